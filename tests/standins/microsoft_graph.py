@@ -1,0 +1,340 @@
+"""A stand-in for the calendars of Microsoft Graph v1.0. It has never met the real service.
+
+Every user and calendar exists but `missing`. A user's own calendar has the id `default`.
+
+Documented, in the reference or the models of the SDK:
+
+- Delta needs a window, which its links carry on, and takes no `$select`, `$expand` or `$filter`.
+- `cancelledOccurrences` (`OID.{master}.{day}`) needs `$select`; `exceptionOccurrences` needs `$select` and `$expand`,
+  and has the fields selected for the master. Both come only with a GET of the master.
+- `iCalUId` is read-only and differs for each occurrence. `transactionId` guards a retry, and can't be changed.
+- Times come in UTC and bodies as HTML, unless `Prefer` says otherwise. Whole days go from midnight to midnight.
+- `startDate` is the day of `start`. Fields that a pattern ignores are still checked, and answered with fillers.
+- An occurrence can't move to or past the day of a neighbour.
+- Attendees get mail, with no way to hold it back; only those added or removed, if nothing but `attendees` is sent.
+
+Reported by users:
+
+- A deleted occurrence gets no `@removed`: delta repeats the master and the occurrences that are left.
+- A `transactionId` used for a different event gives `ErrorDuplicateTransactionId`.
+
+Assumed:
+
+- Delta gives masters and exceptions whole, occurrences slim, and no extended properties. An event that changes
+  outside the window, or leaves it, comes as `@removed` although it exists. Pages show the state at the first.
+- The same POST again answers 201 with the event. Deleting the event frees its `transactionId`.
+- A stale `If-Match` gives 412. A series and its occurrences have one `changeKey`, which a change of any renews.
+- A new time, pattern or range drops exceptions and cancellations; sending the same again doesn't. Exceptions follow
+  the master in fields not set on them. A cancelled occurrence is 404, and no neighbour.
+- A master's start moves to the first day that fits. The 31st falls on the last day of shorter months.
+- `originalStart` needs `$select`. An `occurrenceId` serves as an id, and has the day in the series' zone.
+- All-day events are at midnight in any zone asked for, but their `originalStart` is converted. Any IANA zone is taken.
+- Text comes back with CRLF, and one more at its end. Subjects are cut at 255 characters. The GUID of an extended
+  property comes back in lower case. Read-only fields, the organizer and attendees' answers are ignored when sent.
+- Filters ignore case. Lists and delta have ten items on a page unless more are asked for.
+- `instances` spans at most five years. Delta has no such limit here; whether it really has none is not known.
+- Ids never change, with or without `ImmutableId`. Most error codes, and which changes cause no mail.
+
+Stricter than Graph may be: unknown fields and parameters give 400, as do a wrong `startDate`, an event without times,
+and what isn't built here, such as other filters and `$orderby`.
+"""
+
+import re
+import uuid
+from datetime import UTC, datetime, timedelta
+from urllib.parse import urlencode
+
+import microsoft_event as events
+from microsoft_event import PROPERTIES, Event
+from microsoft_time import zone
+from service import Answer, Invalid, Refusal, Service, check_client, number, only, parsed, without
+
+SCOPE = "https://graph.microsoft.com/.default"
+WINDOW = ["startdatetime", "enddatetime"]
+SHAPING = ["$select", "$expand"]
+PAGING = ["$top", "$skip"]
+SLIM = ("@odata.etag", "id", "seriesMasterId", "type", "start", "end")
+# These concern only the owner, so no attendee hears of them.
+PERSONAL = (PROPERTIES, "categories", "showAs", "isReminderOn", "reminderMinutesBeforeStart")
+QUOTED = r"'((?:[^']|'')*)'"
+TYPE = {"@odata.type": "#microsoft.graph.event"}
+
+
+class Microsoft(Service):
+    CODES = {
+        400: "BadRequest",
+        401: "InvalidAuthenticationToken",
+        410: "SyncStateNotFound",
+        429: "ApplicationThrottled",
+    }
+
+    def __init__(self, *options):
+        super().__init__(*options)
+        self.mailboxes = {}
+
+    def route(self, request):
+        calendar, rest = self.locate(request.segments)
+        match request.method, *(word.lower() for word in rest):
+            case ["GET"]:
+                method, parameters = self.describe, ["$select"]
+            case "GET", "calendarview", "delta" | "delta()":
+                method, parameters = self.delta, [*WINDOW, "$skiptoken", "$deltatoken"]
+            case "GET", "events":
+                method, parameters = self.list, [*SHAPING, *PAGING, "$filter"]
+            case "POST", "events":
+                method, parameters = self.create, SHAPING
+            case "GET", "events", _:
+                method, parameters = self.get, SHAPING
+            case "PATCH" | "DELETE", "events", _:
+                method, parameters = self.change, SHAPING
+            case "GET", "events", _, "instances":
+                method, parameters = self.instances, SHAPING + PAGING + WINDOW
+            case _:
+                raise Invalid("No such method.")
+        request.query = {name.lower(): value for name, value in request.pairs}
+        if without(request.query, parameters) or len(request.query) < len(request.pairs):
+            raise Refusal(400, "ErrorInvalidUrlQuery", f"This takes only {', '.join(parameters)}, each once.")
+        view = View(request, of_events=bool(rest))
+        named = [calendar.find(rest[1])] if len(rest) > 1 and rest[0].lower() == "events" else []
+        body = method(request, view, calendar, *named)
+        if body is None:
+            return Answer(204)
+        body = {"@odata.context": f"{self.origin}/v1.0/$metadata#{'events' if rest else 'calendars'}"} | body
+        return Answer(201 if request.method == "POST" else 200, body, view.applied)
+
+    def locate(self, segments):
+        """The calendar that a path means, and the rest of the path."""
+        if segments[:2] != ["v1.0", "users"] or len(segments) < 4:
+            raise Invalid("No such resource.")
+        user, name, rest = segments[2].lower(), "default", segments[3:]
+        if user == "missing":
+            raise Refusal(404, "ErrorInvalidUser", "No such user.")
+        mailbox = self.mailboxes.setdefault(user, {})
+        match rest:
+            case ["calendars", "missing", *_]:
+                raise Refusal(404, "ErrorItemNotFound", "No such calendar.")
+            case ["calendars", _, *_]:
+                name, rest = rest[1], rest[2:]
+            case ["calendar", *_]:
+                rest = rest[1:]
+            case ["events", key, *_]:
+                serial, _ = events.split_id(key)
+                name = next((one.name for one in mailbox.values() if serial in one.events), name)
+        return mailbox.setdefault(name, Calendar(name, user)), rest
+
+    def describe(self, request, view, calendar):
+        is_default = calendar.name == "default"
+        body = {
+            **dict.fromkeys(["canEdit", "canShare", "canViewPrivateItems"], True),
+            "id": calendar.name,
+            "name": "Calendar" if is_default else calendar.name,
+            "color": "auto",
+            "hexColor": "",
+            "changeKey": "AAAAAA==",
+            "isDefaultCalendar": is_default,
+            "isRemovable": not is_default,
+            "owner": {"name": calendar.owner.partition("@")[0], "address": calendar.owner},
+        }
+        selected = selection(request.query.get("$select", "*"), body)
+        return body if "*" in selected else only(body, ["id", *selected])
+
+    def delta(self, request, view, calendar):
+        query = request.query
+
+        def begin():
+            token = query.get("$deltatoken")
+            span, since = self.recall(calendar, token) if token else (window(query), None)
+            return [*calendar.changes(span, since)], (span, len(calendar.log))
+
+        items, following, mark = self.page((calendar, "page"), query.get("$skiptoken"), view.page_size, begin)
+        body = {"value": [TYPE | view.change(item) for item in items]}
+        if following:
+            return body | {"@odata.nextLink": self.link(request, {"$skiptoken": following})}
+        return body | {"@odata.deltaLink": self.link(request, {"$deltatoken": self.remember(calendar, mark)})}
+
+    def list(self, request, view, calendar):
+        found = [*calendar.events.values()]
+        if "$filter" in request.query:
+            key, value = property_filter(request.query["$filter"])
+            found = [event for event in found if key in event.fields[PROPERTIES]]
+            # Exchange compares text without regard to case.
+            found = [event for event in found if event.fields[PROPERTIES][key].lower() == value.lower()]
+        return self.listing(request, view, found)
+
+    def instances(self, request, view, calendar, master):
+        start, end = window(request.query)
+        if master.type != "seriesMaster" or end - start > timedelta(days=1825):
+            raise Refusal(400, "ErrorInvalidRequest", "Only a series has instances, and for 1825 days at a time.")
+        return self.listing(request, view, master.within(start, end))
+
+    def listing(self, request, view, found):
+        skip = number(request.query.get("$skip", 0), least=0)
+        end = skip + min(number(request.query.get("$top", view.page_size)), self.page_max, 1000)
+        body = {"value": [view.show(event) for event in found[skip:end]]}
+        if end < len(found):
+            body["@odata.nextLink"] = self.link(request, request.query | {"$skip": end})
+        return body
+
+    def link(self, request, query):
+        return f"{self.origin}{request.path}?{urlencode(query, safe='$')}"
+
+    def get(self, request, view, calendar, event):
+        return view.show(event, with_series=True)
+
+    def create(self, request, view, calendar):
+        changes = events.read(request)
+        transaction = changes.get("transactionId")
+        serial, earlier = calendar.transactions.get(transaction, (None, None))
+        if serial in calendar.events:
+            if changes != earlier:
+                raise Refusal(400, "ErrorDuplicateTransactionId", "This transactionId has made another event.")
+            return view.show(calendar.events[serial], with_properties=False)
+        event = Event.create(calendar.owner, changes)
+        calendar.store(event)
+        if transaction:
+            calendar.transactions[transaction] = (event.serial, changes)
+        request.mails = len(event.guests)
+        return view.show(event, with_properties=False)
+
+    def change(self, request, view, calendar, old):
+        if not request.matches(old.etag):
+            raise Refusal(412, "ErrorIrresolvableConflict", "The event has changed.")
+        if request.method == "DELETE":
+            calendar.delete(old)
+            request.mails = len(old.guests)
+            return None
+        changes, master = events.read(request), calendar.events[old.serial]
+        calendar.store(master.with_exception(old.day, changes) if old.day else master.changed(changes))
+        new = calendar.find(old.id)
+        if changes.keys() == {"attendees"}:
+            request.mails = len(old.guests ^ new.guests)
+        elif without(changes, PERSONAL):
+            request.mails = len(old.guests | new.guests) * (1 if new.day else 1 + len(new.exceptions))
+        return view.show(new, with_properties=False)
+
+    def grant(self, form):
+        if form.get("grant_type") != "client_credentials":
+            raise Refusal(400, "unsupported_grant_type", "No such grant.")
+        check_client(form)
+        if form.get("scope") != SCOPE:
+            raise Refusal(400, "invalid_scope", f"The scope must be {SCOPE}.")
+        return {SCOPE}
+
+    def error_body(self, status, code, message):
+        return {"error": {"code": code, "message": message, "innerError": {"request-id": str(uuid.uuid4())}}}
+
+
+class Calendar:
+    def __init__(self, name, user):
+        self.name = name
+        self.owner = user if "@" in user else f"{user}@example.com"
+        self.events = {}
+        self.transactions = {}
+        self.log = []
+
+    def find(self, key):
+        serial, day = events.split_id(key)
+        event = self.events.get(serial)
+        if not event or day and not event.occurs(day):
+            raise Refusal(404, "ErrorItemNotFound", "No such event.")
+        return event.occurrence(day) if day else event
+
+    def store(self, event):
+        self.events[event.serial] = event
+        self.log.append(event.serial)
+
+    def delete(self, event):
+        if event.day:
+            self.store(self.events[event.serial].with_cancelled(event.day))
+        else:
+            del self.events[event.serial]
+            self.log.append(event.serial)
+
+    def changes(self, span, since):
+        """What delta tells: events, and the bare ids of those that the window doesn't show."""
+        for serial in dict.fromkeys(self.log[since:]):
+            event = self.events.get(serial)
+            inside = event.within(*span) if event else []
+            if inside and event.type == "seriesMaster":
+                yield event
+            yield from inside
+            if not inside and since is not None:
+                yield events.event_id(serial)
+
+
+class View:
+    """How a request wants its answer. Read before a write, so that a refusal leaves nothing changed."""
+
+    def __init__(self, request, of_events):
+        header = ",".join(request.headers.get_all("Prefer", []))
+        # RFC 7240: commas part preferences, and what follows a semicolon is none.
+        pairs = (part.partition(";")[0].partition("=") for part in header.split(","))
+        wishes = {name.strip().lower(): value.strip(' "') for name, _, value in pairs}
+        self.zone_name = wishes.get("outlook.timezone", "UTC")
+        zone(self.zone_name)
+        self.body_type = "text" if wishes.get("outlook.body-content-type", "").lower() == "text" else "html"
+        self.page_size = min(number(wishes.get("odata.maxpagesize", 10)), 1000)
+        heeded = only(wishes, ["outlook.timezone", "outlook.body-content-type", "odata.maxpagesize", "idtype"])
+        applied = ", ".join(f'{name}="{value}"' for name, value in heeded.items())
+        self.applied = {"Preference-Applied": applied} if applied else {}
+        self.property_ids, self.selected, self.selected_of_exceptions = [], {"*"}, None
+        if of_events:
+            self.read_options(request.query)
+
+    def read_options(self, query):
+        known = [*events.WRITABLE, *events.FIXED, "exceptionOccurrences"]
+        self.selected = selection(query.get("$select", "*"), known)
+        # Commas within brackets belong to the inner option.
+        for part in re.split(r",\s*(?![^(]*\))", query["$expand"]) if "$expand" in query else []:
+            if found := re.fullmatch(r"exceptionOccurrences(?:\(\$select=(.+)\))?", part):
+                self.selected_of_exceptions = selection(found[1], known) if found[1] else self.selected
+            elif re.fullmatch(rf"(?i){PROPERTIES}\(\$filter=id eq {QUOTED}( or id eq {QUOTED})*\)", part):
+                self.property_ids = [events.property_id(key.replace("''", "'")) for key in re.findall(QUOTED, part)]
+            else:
+                raise Invalid(f"Can't expand {part}.")
+
+    def show(self, event, with_series=False, with_properties=True):
+        body = self.fields(event, self.selected if with_series else self.selected - {"cancelledOccurrences"})
+        if with_properties and (found := only(event.fields[PROPERTIES], self.property_ids)):
+            body[PROPERTIES] = [{"id": key, "value": value} for key, value in found.items()]
+        asked = "exceptionOccurrences" in self.selected and self.selected_of_exceptions
+        if asked and with_series and event.type == "seriesMaster":
+            exceptions = map(event.occurrence, sorted(event.exceptions))
+            body["exceptionOccurrences"] = [self.fields(one, self.selected_of_exceptions) for one in exceptions]
+        return body
+
+    def change(self, item):
+        if isinstance(item, str):
+            return {"id": item, "@removed": {"reason": "deleted"}}
+        return self.fields(item, SLIM if item.type == "occurrence" else {"*"})
+
+    def fields(self, event, selected):
+        body = event.shown(self.zone_name, self.body_type)
+        if "*" in selected:
+            return without(body, {"originalStart", "cancelledOccurrences"} - selected)
+        return only(body, {"@odata.etag", "id", *selected})
+
+
+def selection(text, known):
+    spellings = {name.lower(): name for name in [*known, "*"]}
+    try:
+        return {spellings[name.strip().lower()] for name in text.split(",")}
+    except KeyError as error:
+        raise Refusal(400, "RequestBroker--ParseUri", f"There is no field {error}.") from error
+
+
+def property_filter(text):
+    found = re.fullmatch(rf"(?i){PROPERTIES}/any\((\w+): ?\1/id eq {QUOTED} and \1/value eq {QUOTED}\)", text)
+    if not found:
+        raise Refusal(400, "ErrorInvalidUrlQueryFilter", "Only the filter by an extended property is built.")
+    return events.property_id(found[2].replace("''", "'")), found[3].replace("''", "'")
+
+
+def window(query):
+    if not all(map(query.get, WINDOW)):
+        raise Refusal(400, "ErrorInvalidParameter", "This needs startDateTime and endDateTime.")
+    times = (parsed(datetime.fromisoformat, query[name]) for name in WINDOW)
+    start, end = (at.replace(tzinfo=at.tzinfo or UTC) for at in times)
+    if end < start:
+        raise Refusal(400, "ErrorInvalidParameter", "The window ends before it starts.")
+    return start, end
