@@ -34,6 +34,9 @@ const READERS_MAX: usize = 8;
 /// An answer to come.
 pub type Tested = Pin<Box<dyn Future<Output = Result<String, String>> + Send>>;
 
+/// Steps that were tried, and what came of each.
+pub type Checked = Pin<Box<dyn Future<Output = Vec<(String, Result<(), String>)>> + Send>>;
+
 /// What the node provides besides the core.
 pub trait Node: Send + Sync + 'static {
     /// This office.
@@ -153,6 +156,11 @@ pub trait Node: Send + Sync + 'static {
     /// Asks a system whether it could be delivered to; gives what it answered, or why it could not.
     fn target_tested(&self, _: Arc<Subscription>) -> Tested {
         Box::pin(async { Err("nobody is there".into()) })
+    }
+
+    /// Tries all that is asked of a system, and leaves nothing there.
+    fn target_checked(&self, _: Arc<Subscription>) -> Checked {
+        Box::pin(async { vec![("it answers".into(), Err("nobody is there".into()))] })
     }
 
     /// Begins a bundle: the same, and all that proves it, piece by piece as for [`Node::back_up`].

@@ -131,6 +131,7 @@ pub(crate) fn routes() -> Vec<Route> {
         OPERATOR delete "/v1/subscriptions/{name}"         subscriptions::remove;
         OPERATOR post   "/v1/subscriptions/{name}/rotate"  subscriptions::rotate;
         OPERATOR post   "/v1/subscriptions/{name}/test"    subscriptions::test;
+        OPERATOR post   "/v1/subscriptions/{name}/check"   subscriptions::check;
         OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::replay;
         READER   get    "/v1/deliveries"                   subscriptions::deliveries;
         READER   get    "/v1/deliveries/{system}/{uid}"    subscriptions::delivery_of;

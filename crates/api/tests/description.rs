@@ -151,6 +151,7 @@ fn systems(tour: &mut Tour) {
     tour.get("/v1/subscriptions/hr");
     tour.ask("POST /v1/subscriptions/hr/rotate", Value::Null);
     tour.ask("POST /v1/subscriptions/hr/test", Value::Null);
+    tour.ask("POST /v1/subscriptions/hr/check", Value::Null);
     tour.ask("PUT /v1/events/owed", json!({ "start": "2024-04-01T09:00:00" }));
     tour.ask("POST /v1/subscriptions/hr/replay", json!({ "uid": "owed" }));
     tour.get("/v1/deliveries");

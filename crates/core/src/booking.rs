@@ -191,6 +191,11 @@ impl Bookings {
         self.by_uid.get(uid).into_iter().flatten().copied()
     }
 
+    /// Whether an event has a booking of a resource that was not given up, by whichever office.
+    pub(crate) fn is_booked(&self, resource: &ResourceId, uid: &str) -> bool {
+        self.register(resource).is_some_and(|it| it.live(uid, |_| true).next().is_some())
+    }
+
     /// Whether there are requests that wait for somebody.
     pub(crate) fn is_asked(&self) -> bool {
         !self.asked.is_empty()

@@ -638,7 +638,7 @@ impl Core {
                 it.reply(|it| ledger.edit_calendar(time, &it.calendar, it.patch))
             }
             Command::Resolve(it) => it.reply(|it| ledger.resolve(time, &it.conflict, &it.keep)),
-            Command::ImportEdit(it) => it.reply(|it| self.import(time, it)),
+            Command::ImportEdit(it) => it.reply(|it| self.import(now, it)),
             Command::Event(it) => {
                 it.reply(|Event { uid }| ledger.event(&uid).ok_or(CommandError::UnknownEvent(uid)))
             }
@@ -741,13 +741,23 @@ impl Core {
     }
 
     /// Writes what an external system says, unless that doesn't know yet what it is told.
-    fn import(&mut self, time: i64, said: ImportEdit) -> Result<bool, CommandError> {
-        let may = self.outbox.may_take_over(said.subscription, &said.uid)?;
-        if may {
-            let aside = Incarnation(self.rng.next());
-            let heads = self.ledger.take_over(time, aside, &said)?;
-            self.outbox.imported(said, heads);
+    fn import(&mut self, now: Now, said: ImportEdit) -> Result<bool, CommandError> {
+        if !self.outbox.may_take_over(said.subscription, &said.uid)? {
+            return Ok(false);
         }
-        Ok(may)
+        let (aside, room) = (Incarnation(self.rng.next()), self.outbox.room(said.subscription));
+        let was_here = !self.ledger.latest_of(&said.uid).is_empty();
+        let heads = match room {
+            Some(room) => self.ledger.take_over_in_room(now.wall, aside, &said, room)?,
+            None => self.ledger.take_over(now.wall, aside, &said)?,
+        };
+        // It may have another thing now than what holds, though nothing has changed here.
+        let is_behind =
+            said.before.is_none() || room.is_some() || heads != self.ledger.latest_of(&said.uid);
+        if was_here && is_behind {
+            self.outbox.tell_again(&mut self.ledger, &self.gossip, now, &said)?;
+        }
+        self.outbox.imported(said, heads);
+        Ok(true)
     }
 }

@@ -26,7 +26,7 @@ use crate::disk::Pages;
 use crate::error::CommandError;
 use crate::events::place::is_calendar;
 use crate::gossip::Gossip;
-use crate::ids::{EntryHash, LogId};
+use crate::ids::{EntryHash, LogId, ResourceId};
 use crate::ledger::Ledger;
 use crate::model::{Appended, ImportEdit};
 use crate::mutation::{Mutation, is};
@@ -34,8 +34,8 @@ use crate::systems::owed::{Breaker, GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pa
 pub(crate) use crate::systems::status::name_of;
 pub use crate::systems::{
     Agreed, Attempt, Backlog, Confirmed, Delivery, DeliveryState, Filter, NewSubscription, Outcome,
-    Owed, Pause, SUBSCRIPTIONS_MAX, Secret, Start, Subscription, SubscriptionEdit, SubscriptionId,
-    System, SystemState, Systems, Target, Tried,
+    Owed, Pause, RoomTaken, SUBSCRIPTIONS_MAX, Secret, Start, Subscription, SubscriptionEdit,
+    SubscriptionId, System, SystemState, Systems, Target, Tried,
 };
 use crate::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 
@@ -412,7 +412,6 @@ impl Outbox {
     }
 
     fn launch(&mut self, ledger: &mut Ledger, now: Now) -> Vec<Attempt> {
-        let source = (ledger.network, ledger.office());
         let mut attempts = Vec::new();
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
@@ -420,7 +419,7 @@ impl Outbox {
                 let current = Current::of(ledger, &uid, state);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let delivery = current.delivery(source, &subscription, &uid, &slot.owed);
+                let delivery = current.delivery(ledger, &subscription, &uid, &slot.owed);
                 let number = self.rng.next();
                 line.launch(number, &delivery);
                 // What was approved is not what was said last, and nobody keeps what was known then.
@@ -502,6 +501,11 @@ impl Outbox {
         let line = self.lines.get(&subscription);
         let line = line.ok_or_else(|| CommandError::UnknownSystem(subscription.to_string()))?;
         Ok(line.slots.get(uid).is_none_or(|slot| slot.flying.is_none()))
+    }
+
+    /// The resource whose calendar a system is.
+    pub(crate) fn room(&self, subscription: SubscriptionId) -> Option<ResourceId> {
+        self.lines.get(&subscription)?.subscription.filter.room
     }
 
     pub(crate) fn imported(&mut self, it: ImportEdit, heads: Vec<EntryHash>) {

@@ -6,7 +6,7 @@ pub(crate) mod owed;
 pub(crate) mod status;
 pub(crate) mod subscription;
 
-pub use delivery::{Attempt, Delivery, Tried};
+pub use delivery::{Attempt, Delivery, RoomTaken, Tried};
 pub use owed::{Agreed, Confirmed, DeliveryState, Outcome, Owed};
 pub use status::{System, SystemState, Systems};
 pub use subscription::{

@@ -381,3 +381,15 @@ fn an_edit_of_what_was_approved_is_beside_what_was_said_since() {
         "{values:?}"
     );
 }
+
+#[test]
+fn our_own_write_whose_answer_was_lost_is_no_second_opinion() {
+    let mut it = Beside::new();
+    for start in ["2030-05-01", "2030-06-01"] {
+        it.world.publish(it.boston, "YSP", start);
+        it.refuse_all();
+    }
+    assert!(it.says(UID, &json!({"start": "2030-05-01T00:00:00"})).unwrap());
+    assert_eq!(it.at(it.boston, UID)["start"], "2030-06-01T00:00:00");
+    assert!(it.world.conflicts(it.boston).is_empty());
+}

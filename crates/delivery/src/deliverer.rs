@@ -73,7 +73,7 @@ impl Notified {
 
 impl Deliverer {
     /// One that tells what came of each attempt, and what it reads. There are never more attempts under way than the core
-    /// allows, and one thing that was read for each system. They run where this is called, which must be within a tokio
+    /// allows, and one batch of what was read for each system. They run where this is called, which must be within a tokio
     /// runtime. On the disk it looks up what was agreed with systems that are read as well.
     pub fn new(reach: Reach, disk: Arc<dyn Disk>) -> (Self, mpsc::UnboundedReceiver<Report>) {
         let (reports, results) = mpsc::unbounded_channel();
@@ -116,6 +116,21 @@ impl Deliverer {
     pub async fn test(&self, subscription: &Subscription) -> Result<String, String> {
         let system = self.system(subscription).map_err(|error| error.to_string())?;
         system.test(subscription).await
+    }
+
+    /// Tries all that is asked of a system, in a calendar with events of its own. Gives each step, and why it failed if it did.
+    pub async fn check(
+        &self,
+        subscription: Arc<Subscription>,
+    ) -> Vec<(String, Result<(), String>)> {
+        let failed = |why: String| vec![("it can be checked".to_owned(), Err(why))];
+        let system = match self.system(&subscription) {
+            Ok(system) => system,
+            Err(error) => return failed(error.to_string()),
+        };
+        // It clears up after itself, also if nobody waits for it any more.
+        let task = self.0.runtime.spawn(async move { system.check(&subscription).await });
+        task.await.unwrap_or_else(|error| failed(error.to_string()))
     }
 
     /// Takes note of all subscriptions: reads the systems that are read as well, unless they are paused, and forgets those that

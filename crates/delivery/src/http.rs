@@ -14,7 +14,7 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use percent_encoding::percent_decode_str;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use tokio::time::{Instant, timeout_at};
 
 use crate::reach::Reach;
@@ -168,6 +168,19 @@ pub(crate) fn parse(url: &str) -> Result<(Uri, Option<HeaderValue>), TargetError
         HeaderValue::from_str(&basic).map_err(|error| TargetError::url(error.to_string()))
     };
     Ok((uri, login.map(basic).transpose()?))
+}
+
+/// A text as part of a path, of a query or of a form.
+pub(crate) fn escaped(text: &str) -> String {
+    const RESERVED: &AsciiSet =
+        &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// A query, or a form.
+pub(crate) fn query(pairs: &[(&str, &str)]) -> String {
+    let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", escaped(value)));
+    pairs.collect::<Vec<_>>().join("&")
 }
 
 /// A URL without the name and the password in it, and these.

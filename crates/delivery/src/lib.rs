@@ -7,9 +7,11 @@
 //! |---|---|
 //! | `deliverer` | carries out what the core asks for, each attempt in a task of its own |
 //! | `system` | which kind a target is; all kinds side by side |
-//! | `webhook`, `brokers`, `caldav`, `mail`, `published`, `folder` | a module for each kind: one attempt in, an outcome out |
+//! | `webhook`, `brokers`, `mail`, `published`, `folder` | a module for each kind: one attempt in, an outcome out |
+//! | `mirror` | keeps a calendar elsewhere in step, both ways, whoever serves it |
+//! | `remote`, `caldav`, `cloud` | what that asks of a server; how CalDAV does it; how Microsoft and Google do |
 //! | `import` | what is read of systems, on its way to the core |
-//! | `http`, `tls` | the client of those that speak HTTP |
+//! | `http`, `tls`, `oauth` | the client of those that speak HTTP |
 //! | `target`, `address`, `report`, `reach`, `envelope` | what all have in common: errors, outcomes, which addresses are allowed, the CloudEvent |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -21,14 +23,18 @@ mod brokers;
 #[path = "brokers/absent.rs"]
 mod brokers;
 mod caldav;
+mod cloud;
 mod deliverer;
 mod envelope;
 mod folder;
 mod http;
 mod import;
 mod mail;
+mod mirror;
+mod oauth;
 mod published;
 mod reach;
+mod remote;
 mod report;
 mod system;
 mod target;

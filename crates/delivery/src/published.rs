@@ -72,7 +72,7 @@ pub(crate) struct Published {
 /// Whether a target is a calendar that is only read.
 pub(crate) fn is_published(target: &Target) -> bool {
     let path = target.url.split(['?', '#']).next().unwrap_or_default();
-    let is_file = path.len() > 4 && path[path.len() - 4..].eq_ignore_ascii_case(".ics");
+    let is_file = path.rsplit_once('.').is_some_and(|it| it.1.eq_ignore_ascii_case("ics"));
     matches!((target.scheme(), is_file), ("webcal" | "webcals", _) | ("http" | "https", true))
 }
 

@@ -9,19 +9,22 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 
 use crate::brokers::Broker;
-use crate::caldav::{self, CalDav, Importer};
+use crate::caldav::{self, CalDav};
+use crate::cloud::{Cloud, Google, Microsoft, google, microsoft};
 use crate::envelope;
 use crate::folder::{self, Folder};
 use crate::mail::{self, Mail, Replies};
+use crate::mirror::{self, Importer, Mirror};
 use crate::published::{self, Follower, Published};
 use crate::reach::Reach;
+use crate::remote::{Options, Remote};
 use crate::report::Report;
 use crate::target::{TargetError, example};
 use crate::webhook::Webhook;
 
 /// A system, and what there is of connections with it.
 pub(crate) enum System {
-    CalDav(Arc<CalDav>),
+    Calendar(Arc<Mirror>),
     Mail(Arc<Mail>),
     Published(Arc<Published>),
     Webhook(Box<Webhook>),
@@ -44,8 +47,16 @@ impl System {
             "amqp" | "amqps" | "nats" | "tls" | "kafka" | "kafka+tls" => {
                 Broker::new(target, reach).map(Self::Broker)
             }
-            "caldav" | "caldavs" => {
-                CalDav::new(target, reach, Arc::clone(disk)).map(|it| Self::CalDav(Arc::new(it)))
+            scheme @ ("caldav" | "caldavs" | "google" | "microsoft") => {
+                let (url, options) = (&target.url, Options::of(target)?);
+                let remote: Box<dyn Remote> = match scheme {
+                    "google" => Box::new(Cloud::new(Google::new(url, &options, reach)?, &options)),
+                    "microsoft" => {
+                        Box::new(Cloud::new(Microsoft::new(url, &options, reach)?, &options))
+                    }
+                    _ => Box::new(CalDav::new(url, &options, reach)?),
+                };
+                Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
             }
             "smtp" | "smtps" => {
                 Mail::new(target, reach, Arc::clone(disk)).map(|it| Self::Mail(Arc::new(it)))
@@ -53,11 +64,13 @@ impl System {
             "file" => Folder::new(target, reach).map(Self::Folder),
             _ => Err(TargetError::url(format!(
                 "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), \
-                 {} (Kafka), {} (a calendar), {} (one that is only read), {} (mailboxes) or {} (a folder)",
+                 {} (Kafka), {}, {} or {} (a calendar), {} (one that is only read), {} (mailboxes) or {} (a folder)",
                 example::RABBITMQ,
                 example::NATS,
                 example::KAFKA,
                 caldav::EXAMPLE,
+                microsoft::EXAMPLE,
+                google::EXAMPLE,
                 published::EXAMPLE,
                 mail::EXAMPLE,
                 folder::EXAMPLE
@@ -69,7 +82,7 @@ impl System {
         match self {
             Self::Webhook(it) => it.deliver(attempt).await,
             Self::Broker(it) => it.deliver(attempt).await,
-            Self::CalDav(it) => it.deliver(attempt).await,
+            Self::Calendar(it) => it.deliver(attempt).await,
             Self::Mail(it) => it.deliver(attempt).await,
             // It is only read.
             Self::Published(_) => Outcome::Confirmed { applied: None, receipt: Vec::new() },
@@ -81,11 +94,24 @@ impl System {
         match self {
             Self::Webhook(it) => it.test(subscription).await,
             Self::Broker(it) => it.test().await,
-            Self::CalDav(it) => it.test().await,
+            Self::Calendar(it) => it.test(subscription.id).await,
             Self::Mail(it) => it.test().await,
             Self::Published(it) => it.test().await,
             Self::Folder(it) => it.test().await,
         }
+    }
+
+    /// Tries all that is asked of it; gives each step, and what came of it.
+    pub(crate) async fn check(
+        &self,
+        subscription: &Subscription,
+    ) -> Vec<(String, Result<(), String>)> {
+        let answers = self.test(subscription).await;
+        let mut steps = vec![("it answers, and lets this node in".to_owned(), answers.map(drop))];
+        if let (Self::Calendar(it), Ok(())) = (self, &steps[0].1) {
+            steps.extend(it.check().await);
+        }
+        steps
     }
 
     /// Reads what people change or answer there, for as long as it runs; none of systems that are only written to.
@@ -96,7 +122,7 @@ impl System {
     ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         let (subscription, reports) = (Arc::clone(subscription), reports.clone());
         match self {
-            Self::CalDav(it) => {
+            Self::Calendar(it) => {
                 Some(Box::pin(Importer::new(Arc::clone(it), subscription, reports).run()))
             }
             Self::Mail(it) => {
@@ -112,7 +138,7 @@ impl System {
     /// Why it can't be read.
     pub(crate) fn problem(&self) -> Option<String> {
         match self {
-            Self::CalDav(it) => it.problem(),
+            Self::Calendar(it) => it.problem(),
             Self::Mail(it) => it.problem(),
             Self::Published(it) => it.problem(),
             Self::Webhook(_) | Self::Broker(_) | Self::Folder(_) => None,
@@ -123,7 +149,7 @@ impl System {
         match self {
             Self::Webhook(it) => it.shown(),
             Self::Broker(it) => it.shown(),
-            Self::CalDav(it) => it.shown(),
+            Self::Calendar(it) => it.shown(),
             Self::Mail(it) => it.shown(),
             Self::Published(it) => it.shown(),
             Self::Folder(it) => it.shown(),
@@ -147,7 +173,9 @@ pub fn is_read_only(target: &Target) -> bool {
 /// A delivery as it is sent to a target: the type of its content, and that.
 pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
     match target.scheme() {
-        "caldav" | "caldavs" => ("text/calendar", caldav::written(delivery)),
+        "caldav" | "caldavs" | "google" | "microsoft" => {
+            ("text/calendar", mirror::written(delivery))
+        }
         "file" => ("text/calendar", folder::written(delivery)),
         _ => (envelope::CONTENT_TYPE, envelope::cloud_event(delivery).to_string()),
     }

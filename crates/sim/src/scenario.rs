@@ -163,13 +163,15 @@ pub struct Systems {
     pub from_start: bool,
     /// So many an office has at least, once its operator came to it.
     pub per_office: u64,
+    /// Whether they are calendars of rooms, in which people book.
+    pub rooms: bool,
     /// Probability that one is unwell for the next seconds.
     pub unwell: f64,
 }
 
 impl Default for Systems {
     fn default() -> Self {
-        Self { operate_every_ms: 0, from_start: false, per_office: 2, unwell: 0.5 }
+        Self { operate_every_ms: 0, from_start: false, per_office: 2, rooms: false, unwell: 0.5 }
     }
 }
 

@@ -62,5 +62,6 @@ scenarios! {
     members: 40,
     partitions: 8,
     rings: 10,
+    rooms: 6,
     slow_disks: 6,
 }

@@ -12,6 +12,7 @@ use fasti_core::command::{
     self, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription, Replay, Replayed,
     SubscriptionView, Subscriptions, Unconfirmed, Unsubscribe,
 };
+use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
     Confirmed, Filter, NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId, Target,
     confirmed, confirmed_after,
@@ -53,6 +54,7 @@ struct Wanted {
     offices: BTreeSet<OfficeId>,
     #[serde(default)]
     approved: bool,
+    room: Option<String>,
     start: Option<String>,
     secret: Option<String>,
 }
@@ -132,9 +134,23 @@ pub(crate) async fn add(
     headers: HeaderMap,
     body: Body,
 ) -> Result<impl IntoResponse, Problem> {
-    let Wanted { name, callback_url, options, types, calendars, offices, approved, start, secret } =
-        body::parsed(&headers, body).await?;
+    let Wanted {
+        name,
+        callback_url,
+        options,
+        types,
+        calendars,
+        offices,
+        approved,
+        room,
+        start,
+        secret,
+    } = body::parsed(&headers, body).await?;
     let target = target(&app, callback_url, &options)?;
+    let room = match room {
+        Some(named) => Some(resource(&app, named).await?),
+        None => None,
+    };
     let is_read_only = app.handle.node().target_is_read_only(&target);
     let types = if is_read_only { BTreeSet::from([NO_CHANGES.to_owned()]) } else { types };
     let secret = match secret {
@@ -146,7 +162,7 @@ pub(crate) async fn add(
     let new = NewSubscription {
         name,
         target,
-        filter: Filter { types, calendars, offices, approved },
+        filter: Filter { types, calendars, offices, approved, room },
         start: start.map_or(Ok(Start::Now), |text| begin(&text))?,
         secret: Secret(secret.into_bytes()),
     };
@@ -154,6 +170,17 @@ pub(crate) async fn add(
     let mut shown = shown(&app, &view);
     shown["secret"] = json!(text);
     Ok((StatusCode::CREATED, done, Json(shown)))
+}
+
+/// The resource that has this name or id.
+async fn resource(app: &AppState, named: String) -> Result<ResourceId, Problem> {
+    let mut all = app.handle.ask(command::Resources).await?;
+    all.retain(|it| it.description.name == named || it.id.to_string() == named);
+    match &all[..] {
+        [one] => Ok(one.id),
+        [] => Err(invalid("room", CommandError::UnknownResource(named).to_string())),
+        _ => Err(invalid("room", CommandError::AmbiguousResource(named).to_string())),
+    }
 }
 
 fn target(app: &AppState, url: String, options: &Map<String, Value>) -> Result<Target, Problem> {
@@ -214,6 +241,7 @@ pub(crate) async fn edit(
         calendars: asked.calendars.unwrap_or_else(|| before.filter.calendars.clone()),
         offices: asked.offices.unwrap_or_else(|| before.filter.offices.clone()),
         approved: asked.approved.unwrap_or(before.filter.approved),
+        room: before.filter.room,
     };
     let edit = SubscriptionEdit {
         name: asked.name,
@@ -263,6 +291,18 @@ pub(crate) async fn test(
         Ok(said) => json!({ "delivered": true, "answer": said }),
         Err(problem) => json!({ "delivered": false, "problem": problem }),
     }))
+}
+
+/// Tries all that is asked of a system, and says what came of each step.
+pub(crate) async fn check(
+    State(app): State<AppState>,
+    Id(system): Id,
+) -> Result<Json<Value>, Problem> {
+    let subscription = app.handle.ask(command::Target { system }).await?;
+    let steps = app.handle.node().target_checked(subscription).await;
+    let passed = steps.iter().all(|it| it.1.is_ok());
+    let steps = steps.into_iter().map(|(step, it)| json!({ "step": step, "problem": it.err() }));
+    Ok(Json(json!({ "passed": passed, "steps": steps.collect::<Vec<_>>() })))
 }
 
 pub(crate) async fn replay(

@@ -6,15 +6,53 @@ use fasti_calendar::ical;
 use serde_json::json;
 
 use crate::edit::calendar::check_uid;
+use crate::edit::reserve::Times;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, Flat};
-use crate::ids::{EntryHash, Incarnation, LogId};
+use crate::ids::{EntryHash, Incarnation, LogId, ResourceId};
 use crate::ledger::Ledger;
 use crate::ledger::lost::mark_added;
 use crate::log::graph::Index;
 use crate::model::ImportEdit;
+use crate::statement::Statement;
 
 impl Ledger {
+    /// As [`Ledger::take_over`], of the calendar of a room: what is there books it, and what is taken out there gives it up.
+    pub(crate) fn take_over_in_room(
+        &mut self,
+        time: i64,
+        aside: Incarnation,
+        said: &ImportEdit,
+        room: ResourceId,
+    ) -> Result<Vec<EntryHash>, CommandError> {
+        let uid = &said.uid;
+        self.bookings.refresh(&self.graph);
+        self.register(&room)?;
+        let was_booked = self.bookings.of_event(uid).any(|it| it == room);
+        if said.event.as_ref().is_none_or(event::takes_no_place) {
+            // Who clears a room's calendar has no say in others' events, nor in those that have gone to another room.
+            let by = self.event(uid).and_then(|it| it.office);
+            let is_ours = by.is_some_and(|it| self.roster().keys(&self.origin()).contains(&it));
+            if is_ours && (!was_booked || self.bookings.is_booked(&room, uid)) {
+                return self.take_over(time, aside, said);
+            }
+            self.release_of(time, uid, vec![room])?;
+            return Ok(said.before.as_ref().map(|it| it.1.clone()).unwrap_or_default());
+        }
+        let heads = self.take_over(time, aside, said)?;
+        // What was given up here, and is still there as it has not been told, asks for nothing.
+        let is_put_in = said.before.as_ref().is_none_or(|it| event::takes_no_place(&it.0));
+        if (is_put_in || !was_booked)
+            && !self.bookings.is_booked(&room, uid)
+            && let Some(view) = self.event(uid).filter(|it| !event::takes_no_place(&it.event))
+            && let Ok(times) = Times::of(&view.event, time)
+            && !times.is_over(time)
+        {
+            self.claim(time, room, uid, times, true)?;
+        }
+        Ok(heads)
+    }
+
     /// Writes it; gives the latest entries that have changed the event, as far as the system knows of them now. `aside`
     /// names a log that is new.
     pub(crate) fn take_over(
@@ -85,6 +123,17 @@ impl Ledger {
         if edits.is_empty() {
             // What is there is what is here, or older.
             return Ok(if said.before.is_some() { hashes } else { latest });
+        }
+        // A value that was written here since came there by a delivery whose answer was lost: it is no second opinion.
+        for at in self.history_of(uid).iter().filter(|at| !self.graph.is_ancestor(**at, &heads)) {
+            if let Some(Statement::Edit(ours)) = self.statement(*at) {
+                edits.retain(|path, leaf| {
+                    !ours.fields.iter().any(|it| it.0 == *path && it.1 == *leaf)
+                });
+            }
+        }
+        if edits.is_empty() {
+            return Ok(hashes);
         }
         let mut shown = present.after(&edits)?;
         mark_added(&flat, &mut shown, &mut edits);

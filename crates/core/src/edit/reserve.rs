@@ -345,11 +345,7 @@ impl Ledger {
             None => self.release(time, uid)?,
         }
         let is_live = |id: ResourceId| {
-            only.is_none_or(|only| only == id)
-                && self
-                    .bookings
-                    .register(&id)
-                    .is_some_and(|it| it.live(uid, |_| true).next().is_some())
+            only.is_none_or(|only| only == id) && self.bookings.is_booked(&id, uid)
         };
         if self.bookings.of_event(uid).any(is_live) {
             return Err(CommandError::NotAllowed(
@@ -426,6 +422,11 @@ impl Times {
             return Err(invalid("event", problem.into()));
         }
         Ok(Self { slots, from })
+    }
+
+    /// Whether nothing of it is to come (milliseconds since 1970).
+    pub(super) fn is_over(&self, now: i64) -> bool {
+        self.slots.iter().all(|it| it.end <= now.div_euclid(1000))
     }
 }
 

@@ -12,7 +12,8 @@ use crate::error::CommandError;
 use crate::gossip::Gossip;
 use crate::ledger::Ledger;
 use crate::model::{
-    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, Replay, Replayed, SubscriptionView,
+    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, Replay, Replayed,
+    SubscriptionView,
 };
 use crate::systems::Delivery;
 use crate::systems::subscription::{
@@ -116,7 +117,7 @@ impl Outbox {
         it.name = edit.name.unwrap_or_else(|| it.name.clone());
         it.target = edit.target.unwrap_or_else(|| it.target.clone());
         let filter = edit.filter.unwrap_or_else(|| it.filter.clone());
-        let told_anew = filter.approved != it.filter.approved;
+        let told_anew = filter.approved != it.filter.approved || filter.room != it.filter.room;
         it.filter = filter;
         it.pause = match edit.paused {
             Some(paused) => paused.then_some(Pause::Asked),
@@ -162,6 +163,26 @@ impl Outbox {
         let id = self.find(system)?;
         self.lines.remove(&id);
         self.writes.push(Row::Unsubscribed(id));
+        Ok(())
+    }
+
+    /// Owes a system the event that it spoke of, if it wants that.
+    pub(crate) fn tell_again(
+        &mut self,
+        ledger: &mut Ledger,
+        gossip: &Gossip,
+        now: Now,
+        said: &ImportEdit,
+    ) -> Result<(), CommandError> {
+        let current = Current::of(ledger, &said.uid, DeliveryState::Tentative);
+        let wants = |line: &Line| {
+            !line.slots.contains_key(&said.uid)
+                && line.subscription.filter.matches(&current.facts(true))
+        };
+        if self.lines.get(&said.subscription).is_some_and(wants) {
+            let (system, what) = (said.subscription.to_string(), Replayed::Event(said.uid.clone()));
+            self.replay(ledger, gossip, now, Replay { system, what })?;
+        }
         Ok(())
     }
 
@@ -261,9 +282,8 @@ impl Outbox {
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
-        let source = (ledger.network, ledger.office());
         let current = Current::of(ledger, uid, state);
-        let delivery = current.delivery(source, &line.subscription, uid, owed);
+        let delivery = current.delivery(ledger, &line.subscription, uid, owed);
         Ok((Arc::clone(&line.subscription), delivery))
     }
 

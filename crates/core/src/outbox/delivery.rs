@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 use super::finality;
 use crate::error::Object;
 use crate::events::policy;
-use crate::ids::{NetworkId, OfficeId};
+use crate::ids::{OfficeId, ResourceId};
 use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::PolicyState;
 use crate::systems::subscription::Facts;
 use crate::systems::{Delivery, DeliveryState, Owed, Subscription, System};
+use crate::views;
 
 /// Whom an event concerns, as it stands.
 pub(crate) struct Concern {
@@ -39,6 +40,9 @@ pub(super) struct Current {
     /// How final it is, cancelled or not.
     finality: DeliveryState,
     awaits_booking: bool,
+    /// What it books, or did; and which of these it has given up.
+    rooms: Vec<ResourceId>,
+    rooms_left: Vec<ResourceId>,
     /// Nobody who counts has changed it.
     gone: bool,
     /// Who changed it last.
@@ -80,7 +84,12 @@ impl Current {
         };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(ledger, uid);
+        let rooms: Vec<ResourceId> = ledger.bookings.of_event(uid).collect();
+        let rooms_left =
+            rooms.iter().copied().filter(|it| !ledger.bookings.is_booked(it, uid)).collect();
         Self {
+            rooms,
+            rooms_left,
             event,
             kind,
             state,
@@ -98,14 +107,16 @@ impl Current {
     pub(super) fn facts(&self, decided: bool) -> Facts<'_> {
         let calendar = text(&self.event, "fasti:calendar").unwrap_or_default();
         let decided = decided && self.approval.is_some();
-        let Self { kind, office, gone, .. } = self;
-        Facts { kind, calendar, office: *office, approved: decided, gone: *gone }
+        let Self { kind, office, gone, rooms, .. } = self;
+        Facts { kind, calendar, office: *office, approved: decided, gone: *gone, rooms }
     }
 
     /// How final it is for one system: who wants what is approved is told that something is cancelled where that was
-    /// approved, or nothing is.
+    /// approved, or nothing is; the calendar of a room where the event takes place without it.
     pub(super) fn state_for(&self, subscription: &Subscription) -> DeliveryState {
+        let has_left = subscription.filter.room.is_some_and(|it| self.rooms_left.contains(&it));
         match &self.approved {
+            _ if has_left => DeliveryState::Cancelled,
             _ if !subscription.filter.approved => self.state,
             Some(approved) if !is_cancelled(approved) => self.finality,
             _ => DeliveryState::Cancelled,
@@ -120,7 +131,7 @@ impl Current {
     /// For one system.
     pub(super) fn delivery(
         &self,
-        source: (NetworkId, OfficeId),
+        ledger: &Ledger,
         subscription: &Subscription,
         uid: &str,
         owed: &Owed,
@@ -131,12 +142,16 @@ impl Current {
             event.insert("uid".into(), json!(uid));
         }
         Delivery {
-            source,
+            source: (ledger.network, ledger.office()),
             uid: uid.to_owned(),
             version: owed.version,
             kind: owed.kind.clone(),
             state: self.state_for(subscription),
             awaits_booking: self.awaits_booking,
+            room_taken: subscription
+                .filter
+                .room
+                .and_then(|it| views::bookings::taken(ledger, uid, &it, owed.made / 1000)),
             made: owed.made,
             attempt: owed.attempts + 1,
             event,

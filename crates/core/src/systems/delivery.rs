@@ -24,6 +24,8 @@ pub struct Delivery {
     pub state: DeliveryState,
     /// Whether the owner of a resource that it books has yet to answer: who is told only once waits for that.
     pub awaits_booking: bool,
+    /// For the calendar of a room: that the event doesn't have it.
+    pub room_taken: Option<RoomTaken>,
     /// When it came about here (milliseconds since 1970).
     pub made: i64,
     /// Which attempt this is, from 1.
@@ -34,6 +36,17 @@ pub struct Delivery {
     pub policy: Option<Object>,
     /// Of a policy: where its approval stands.
     pub approval: Option<Value>,
+}
+
+/// Others hold a room when an event wants it. Moments are in seconds since 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RoomTaken {
+    /// How many of the event's occurrences don't have it.
+    pub count: usize,
+    /// When the first of them begins.
+    pub start: i64,
+    /// When the room is free next for as long as that one takes.
+    pub next_free: Option<i64>,
 }
 
 /// A delivery that is to be tried.

@@ -7,7 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::error::CommandError;
-use crate::ids::OfficeId;
+use crate::ids::{OfficeId, ResourceId};
 
 /// Most subscriptions of a node: as many as its status has room to tell of.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
@@ -94,6 +94,8 @@ pub struct Filter {
     pub offices: BTreeSet<OfficeId>,
     /// Policies as they were approved, and nothing else.
     pub approved: bool,
+    /// The system is the calendar of this resource: it wants the events that book it, and what is made there books it.
+    pub room: Option<ResourceId>,
 }
 
 /// What changes there are, as far as filters ask.
@@ -106,17 +108,19 @@ pub(crate) struct Facts<'a> {
     pub(crate) approved: bool,
     /// Nobody wrote it who counts.
     pub(crate) gone: bool,
+    /// What it books, or did.
+    pub(crate) rooms: &'a [ResourceId],
 }
 
 impl Filter {
     pub(crate) fn matches(&self, facts: &Facts<'_>) -> bool {
-        let Self { types, calendars, offices, approved } = self;
+        let Self { types, calendars, offices, approved, room } = self;
         // Who was told of what is gone must hear that, and nobody knows any more what it was.
         let is_wanted = (types.is_empty() || types.contains(facts.kind))
             && (calendars.is_empty() || calendars.contains(facts.calendar))
             && (offices.is_empty() || offices.contains(&facts.office))
             && (!approved || facts.approved);
-        facts.gone || is_wanted
+        room.is_none_or(|it| facts.rooms.contains(&it)) && (facts.gone || is_wanted)
     }
 
     fn check(&self) -> Result<(), CommandError> {

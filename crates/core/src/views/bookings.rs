@@ -17,6 +17,7 @@ use crate::model::{
     FreeView, OwnerView, ResourceView, WinnerView,
 };
 use crate::person::PersonRole;
+use crate::systems::RoomTaken;
 
 /// Most bookings on one page.
 pub(crate) const BOOKINGS_MAX: usize = 1000;
@@ -95,6 +96,24 @@ pub(crate) fn of_event(ledger: &Ledger, uid: &str, resource: ResourceId) -> Vec<
     keys.sort_by_key(|key| (register.slot(*key), register.id(*key)));
     let mut titles = Titles::new();
     keys.into_iter().map(|key| booking(ledger, register, key, &mut titles)).collect()
+}
+
+/// What an event wants of a resource after a moment (seconds since 1970), and doesn't have.
+pub(crate) fn taken(
+    ledger: &Ledger,
+    uid: &str,
+    resource: &ResourceId,
+    after: i64,
+) -> Option<RoomTaken> {
+    let register = ledger.bookings.register(resource)?;
+    let is_lost = |key: &Key| {
+        register.slot(*key).end > after && state(register, *key) == BookingState::Displaced
+    };
+    let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
+    let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
+    let next_free = fits(register, first).first().and_then(|it| it.start.parse().ok());
+    let next_free = next_free.map(Timestamp::as_second);
+    Some(RoomTaken { count: lost.len(), start: register.slot(first).start, next_free })
 }
 
 /// The states of the bookings of events; those that were given up are left out.

@@ -245,6 +245,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         kind: "event_update".into(),
         state: DeliveryState::Settled,
         awaits_booking: false,
+        room_taken: None,
         made: 1_780_000_000_000,
         attempt: 1,
         event: event.as_object().expect("an object").clone(),

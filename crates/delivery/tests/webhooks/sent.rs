@@ -28,6 +28,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         kind: "policy_start".into(),
         state: DeliveryState::Settled,
         awaits_booking: false,
+        room_taken: None,
         made: 1_764_304_000_123,
         attempt: 1,
         event: object(json!({ "@type": "Event", "uid": UID, "title": "Jeunesse & sport" })),

@@ -26,6 +26,9 @@ pub struct FilterArgs {
     /// Trust the certificates in this file (PEM) and not the system's
     #[arg(long, value_name = "FILE")]
     pub ca: Option<PathBuf>,
+    /// Log in to a calendar with tokens, as this file says (JSON): the key of a Google service account, or see docs/systems.md
+    #[arg(long, value_name = "FILE")]
+    pub oauth: Option<PathBuf>,
 }
 
 /// `fasti system add`
@@ -34,7 +37,8 @@ pub struct SystemArgs {
     /// What people call the system
     pub name: String,
     /// Where to: https://... (a webhook), amqps://... (RabbitMQ), tls://... (NATS JetStream), kafka+tls://...
-    /// (Kafka), caldavs://... (a calendar), https://....ics (one that is only read), smtps://... (mailboxes), file:///... (a folder)
+    /// (Kafka), caldavs://..., microsoft://... or google://... (a calendar), https://....ics (one that is only read),
+    /// smtps://... (mailboxes), file:///... (a folder)
     pub url: String,
     /// What it wants, and how it is reached.
     #[command(flatten)]
@@ -42,6 +46,9 @@ pub struct SystemArgs {
     /// Only policies, as they were approved
     #[arg(long)]
     pub approved: bool,
+    /// It is the calendar of this room: it gets the events that book it, and what people put there books it
+    #[arg(long, value_name = "NAME", conflicts_with = "approved")]
+    pub room: Option<String>,
     /// Begin with what changes from now on, with all that there is (beginning), or with what was changed since a day
     /// or a moment, in UTC
     #[arg(long, default_value = "now", value_name = "WHEN")]
@@ -104,6 +111,13 @@ pub enum SystemCall {
     },
     /// Send a message that is no delivery, and show what the system answers
     Test {
+        /// Its name or id
+        name: String,
+    },
+    /// Find out whether a calendar does all that is asked of it
+    ///
+    /// Writes, reads, changes and deletes events of its own there. They invite nobody, and reach no office.
+    Check {
         /// Its name or id
         name: String,
     },

@@ -144,6 +144,11 @@ impl Node {
         self.run = args.iter().map(|&arg| arg.to_owned()).collect();
     }
 
+    /// With another program, from its next start on.
+    pub fn upgrade_to(&mut self, fasti: &Fasti) {
+        self.fasti = fasti.clone();
+    }
+
     /// Its folder.
     pub fn dir(&self) -> &Path {
         &self.dir

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fasti_api::{Backups, Metric, Record, Tested};
+use fasti_api::{Backups, Checked, Metric, Record, Tested};
 use fasti_core::command::ReportView;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
@@ -194,6 +194,11 @@ impl fasti_api::Node for Shared {
     fn target_tested(&self, subscription: Arc<Subscription>) -> Tested {
         let deliverer = self.deliverer.clone();
         Box::pin(async move { deliverer.test(&subscription).await })
+    }
+
+    fn target_checked(&self, subscription: Arc<Subscription>) -> Checked {
+        let deliverer = self.deliverer.clone();
+        Box::pin(async move { deliverer.check(subscription).await })
     }
 
     fn office(&self) -> OfficeId {

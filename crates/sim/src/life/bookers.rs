@@ -27,7 +27,7 @@ pub(crate) struct Bookers {
     /// How many were asked for.
     resources: u64,
     /// Those that are in use, and whose each was when somebody looked; the latest last.
-    known: Vec<(ResourceId, OfficeId)>,
+    pub(super) known: Vec<(ResourceId, OfficeId)>,
 }
 
 impl Life {

@@ -41,6 +41,11 @@ impl Life {
         let Some(id) = self.world.rng.pick(&all).copied().filter(|_| !few) else {
             return self.subscribe(at);
         };
+        let room = self.world.offices[at].disk.outbox.subscriptions[&id].filter.room;
+        if room.is_some() && self.world.rng.chance(0.7) {
+            let said = self.said_of_room(at, id);
+            return self.operation(at, Operation::Read, Command::ImportEdit(said));
+        }
         let system = id.to_string();
         let (what, command) = match self.world.rng.below(100) {
             0..5 => return self.subscribe(at),
@@ -52,7 +57,11 @@ impl Life {
                 (Operation::Edit, Command::EditSubscription(EditSubscription { system, edit }))
             }
             50..58 => {
-                let filter = Some(self.filter());
+                let filter = Some(if room.is_some() {
+                    Filter { room, ..Filter::default() }
+                } else {
+                    self.filter()
+                });
                 let edit = SubscriptionEdit { filter, ..SubscriptionEdit::default() };
                 (Operation::Edit, Command::EditSubscription(EditSubscription { system, edit }))
             }
@@ -94,7 +103,15 @@ impl Life {
             1 => Start::Time(self.some_moment(at)),
             _ => Start::Beginning,
         };
-        let filter = self.filter();
+        let filter = match self.world.scenario.systems.rooms {
+            true => {
+                let Some((room, _)) = self.world.rng.pick(&self.bookers.known) else {
+                    return Ok(());
+                };
+                Filter { room: Some(*room), ..Filter::default() }
+            }
+            false => self.filter(),
+        };
         self.subscribe_from(at, start, filter)
     }
 
@@ -160,6 +177,28 @@ impl Life {
         let event = Some(event).filter(|_| !self.world.rng.chance(0.1));
         let receipt = serde_json::to_vec(&event.clone().unwrap_or_default()).unwrap_or_default();
         Some(ImportEdit { subscription, uid, event, before, calendar: None, receipt })
+    }
+
+    /// Somebody puts an event into a room's calendar, at an hour that others want too; or moves one, or deletes it.
+    fn said_of_room(&mut self, at: usize, subscription: SubscriptionId) -> ImportEdit {
+        let (day, hour) = (
+            1 + self.world.rng.below(3),
+            9 + self.world.rng.below(self.world.scenario.clients.hours),
+        );
+        let start = json!(format!("2024-04-{day:02}T{hour:02}:00:00"));
+        if self.world.rng.chance(0.5)
+            && let Some(mut said) = self.said(at, subscription)
+        {
+            if let Some(event) = &mut said.event {
+                event.insert("start".into(), start);
+                said.receipt = serde_json::to_vec(event).unwrap_or_default();
+            }
+            return said;
+        }
+        let uid = format!("meeting-{}", self.world.rng.below(24));
+        let event = json!({ "@type": "Event", "uid": uid, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
+        let (receipt, event) = (event.to_string().into_bytes(), event.as_object().cloned());
+        ImportEdit { subscription, uid, event, before: None, calendar: None, receipt }
     }
 
     /// Before everything, or lately.

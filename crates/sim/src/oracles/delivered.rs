@@ -133,10 +133,26 @@ impl Oracles {
             let Some(touched) = touched.get(&view.uid).filter(|it| wants(known, view, it)) else {
                 continue;
             };
-            let expected = match known.filter.approved {
+            let mut expected = match known.filter.approved {
                 true => approved(view, policy),
                 false => self.expected(world, view, policy, bookings),
             };
+            if let Some(room) = known.filter.room {
+                let booked = bookings.iter().filter(|it| it.uid == view.uid && it.resource == room);
+                let states: BTreeSet<BookingState> = booked.map(|it| it.state).collect();
+                if states.is_empty() {
+                    continue;
+                } else if states == [BookingState::Cancelled].into() {
+                    expected.states = vec![DeliveryState::Cancelled];
+                }
+                let is_lost = states.contains(&BookingState::Displaced);
+                if has(&view.uid).is_some_and(|it| it.room_taken.is_some() != is_lost) {
+                    return Some(format!(
+                        "{id} of office {at} is wrong about who has the room: {} is {states:?}",
+                        view.uid
+                    ));
+                }
+            }
             let Some(has) = has(&view.uid) else {
                 let Touched { last, .. } = touched;
                 return Some(format!(

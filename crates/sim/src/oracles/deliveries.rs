@@ -97,10 +97,11 @@ pub(crate) fn broken(detail: String) -> Result<(), Broken> {
 
 /// Whether this is known to be wanted without a look at the event: by who changed it last.
 fn is_wanted(filter: &Filter, by: OfficeId) -> bool {
-    let Filter { types, calendars, offices, approved } = filter;
+    let Filter { types, calendars, offices, approved, room } = filter;
     types.is_empty()
         && calendars.is_empty()
         && !approved
+        && room.is_none()
         && (offices.is_empty() || offices.contains(&by))
 }
 

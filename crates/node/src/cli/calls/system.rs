@@ -25,6 +25,7 @@ fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> 
     body.insert("name".into(), json!(args.name));
     body.insert("callback_url".into(), json!(args.url));
     body.insert("approved".into(), json!(args.approved));
+    body.insert("room".into(), json!(args.room));
     body.insert("start".into(), json!(args.from.as_str()));
     if let Some(Secret(secret)) = args.secret {
         let secret = if secret == "-" { ask::line()?.trim().to_owned() } else { secret };
@@ -51,6 +52,12 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
     if let Some(file) = &args.ca {
         let pem = std::fs::read_to_string(file);
         options["ca"] = json!(pem.with_context(|| format!("{} can't be read", file.display()))?);
+    }
+    if let Some(file) = &args.oauth {
+        let text =
+            std::fs::read(file).with_context(|| format!("{} can't be read", file.display()))?;
+        options["oauth"] = serde_json::from_slice(&text)
+            .with_context(|| format!("{} is no JSON", file.display()))?;
     }
     if options != json!({}) {
         body.insert("options".into(), options);
@@ -114,6 +121,9 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
             let text = format!("delivered; it answered {}\n", clean(&plain(&answer["answer"])));
             Ok(if json { pretty(&answer) } else { text })
         }
+        SystemCall::Check { name } => {
+            checked(&client.post(&format!("{}/check", path(&name)), &json!({}))?, json)
+        }
         SystemCall::Rotate { name } => {
             let answer = client.post(&format!("{}/rotate", path(&name)), &json!({}))?;
             if json {
@@ -123,6 +133,23 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
             Ok(format!("the old secret is good until {until}\n{}", with_secret(&answer)?))
         }
     }
+}
+
+fn checked(answer: &Value, json: bool) -> anyhow::Result<String> {
+    let mut out = String::new();
+    for it in answer["steps"].as_array().into_iter().flatten() {
+        let step = clean(&plain(&it["step"]));
+        let _ = match it["problem"].as_str() {
+            Some(problem) => writeln!(out, "FAILED  {step}: {}", clean(problem)),
+            None => writeln!(out, "ok      {step}"),
+        };
+    }
+    let out = if json { pretty(answer) } else { out };
+    if answer["passed"] == true {
+        return Ok(out);
+    }
+    anstream::print!("{out}");
+    Err(anyhow!("it doesn't do all that is asked of it"))
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
@@ -169,7 +196,7 @@ pub(crate) fn since(milliseconds: Option<i64>) -> String {
 
 fn shown(answer: &Value) -> anyhow::Result<String> {
     let it: SubscriptionView = read(answer)?;
-    let Filter { types, calendars, offices, approved } = &it.filter;
+    let Filter { types, calendars, offices, approved, room } = &it.filter;
     let listed = |values: Vec<String>| {
         cell(if values.is_empty() { "all".into() } else { values.join(", ") })
     };
@@ -188,6 +215,9 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         ("options", cell(answer["options"].to_string())),
         ("id", cell(it.id.to_string())),
     ];
+    if let Some(room) = room {
+        facts.push(("room", cell(room.to_string())));
+    }
     if it.backlog {
         facts.push(("backlog", cell("what was there before is still being looked at")));
     }

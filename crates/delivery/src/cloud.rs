@@ -1,0 +1,333 @@
+//! Calendars of Microsoft 365 and of Google. Both keep an event as fields of their own, and each changed occurrence as another
+//! item: so a write reads what is there, and patches the fields that differ, each item with `If-Match`. What only they know of, such as
+//! guests and reminders, is never touched. Leaves to a [`Service`] what the fields and requests are called.
+
+mod api;
+mod event;
+pub(crate) mod google;
+pub(crate) mod microsoft;
+mod pattern;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_calendar::{Object, Zone, ical};
+use futures::future::try_join_all;
+use hyper::{Method, StatusCode};
+use jiff::civil::DateTime;
+use serde_json::{Value, json};
+
+use self::api::Api;
+use self::event::{Event, Fields};
+pub(crate) use self::google::Google;
+pub(crate) use self::microsoft::Microsoft;
+use crate::envelope;
+use crate::remote::{
+    Asked, Changes, Failure, Fetched, Options, Remote, Resource, Write, Written, event_in,
+};
+
+/// In what the two differ.
+pub(crate) trait Service: Send + Sync {
+    fn api(&self) -> &Api;
+
+    /// See [`Remote::test`].
+    fn test(&self) -> impl Future<Output = Result<String, Failure>> + Send;
+
+    /// See [`Remote::changes`]. A changed occurrence is a change of its series.
+    fn changes(&self, token: Option<&str>)
+    -> impl Future<Output = Result<Changes, Failure>> + Send;
+
+    /// An event with its changed occurrences. The inner error: it is there, and can't be understood.
+    fn get(
+        &self,
+        id: &str,
+    ) -> impl Future<Output = Result<Result<Option<Stored>, String>, Failure>> + Send;
+
+    /// The ids of events with this uid.
+    fn find(&self, uid: &str) -> impl Future<Output = Result<Vec<String>, Failure>> + Send;
+
+    /// An occurrence of a series, as it is now.
+    fn occurrence(
+        &self,
+        series: &Stored,
+        id: DateTime,
+    ) -> impl Future<Output = Result<Option<Value>, Failure>> + Send;
+
+    /// Reads an answer; an occurrence on the clock of its series.
+    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, String>;
+
+    /// All that we write of an item. An error for what the service has no words for.
+    fn body(&self, fields: &Fields) -> Result<Object, String>;
+
+    /// The member by which a new event has our uid.
+    fn uid(&self, uid: &str) -> (String, Value);
+
+    /// Whether what was deleted can be patched back to life.
+    const REVIVES: bool;
+}
+
+/// An event, a series, or one of its occurrences.
+pub(crate) struct Item {
+    id: String,
+    etag: String,
+    /// None if it was deleted.
+    fields: Option<Fields>,
+}
+
+/// An event as a service has it.
+pub(crate) struct Stored {
+    id: String,
+    etag: String,
+    uid: String,
+    has_guests: bool,
+    /// None if it was deleted.
+    event: Option<Event>,
+    /// The ids of changed occurrences.
+    exceptions: BTreeMap<DateTime, String>,
+}
+
+impl Stored {
+    fn new(Item { id, etag, fields }: Item, uid: &str) -> Self {
+        Self {
+            id,
+            etag,
+            uid: uid.to_owned(),
+            has_guests: false,
+            event: fields.map(Event::new),
+            exceptions: BTreeMap::new(),
+        }
+    }
+
+    fn resource(&self) -> Option<Resource> {
+        self.event.as_ref().map(|it| Resource { etag: it.tag(), text: it.text(&self.uid) })
+    }
+}
+
+pub(crate) struct Cloud<S> {
+    service: S,
+    /// For events without one, which neither service knows of.
+    zone: Zone,
+}
+
+impl<S: Service> Remote for Cloud<S> {
+    fn open<'a>(&'a self, _: Option<&'a str>) -> Asked<'a, String> {
+        Box::pin(async { Ok(self.service.api().url("", &[])) })
+    }
+
+    fn test(&self) -> Asked<'_, String> {
+        Box::pin(self.service.test())
+    }
+
+    fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes> {
+        Box::pin(self.service.changes(token))
+    }
+
+    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
+        Box::pin(try_join_all(hrefs.iter().map(|id| async {
+            let found = self.service.get(id).await?;
+            Ok((id.clone(), found.map(|it| it?.resource())))
+        })))
+    }
+
+    fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written> {
+        Box::pin(self.put(write))
+    }
+
+    fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
+        Box::pin(self.service.api().delete(href, None))
+    }
+
+    /// Without how it is written: nobody wrote these lines.
+    fn event_in(&self, text: &str) -> Result<Object, String> {
+        let mut event = event_in(text)?;
+        event.shift_remove(ical::KEPT);
+        Ok(event)
+    }
+
+    fn align(&self, here: &Object, before: &mut Object, after: &mut Object) {
+        let read = [here, &*before, &*after].map(|it| Event::of(it, &self.zone));
+        if let [Ok(mut ours), Ok(old), Ok(new)] = read {
+            ours.spell_as(&new);
+            // A start means nothing without its zone, which may be another one there.
+            if old.main.start != new.main.start && ours.main.zone != new.main.zone {
+                before.insert("timeZone".into(), json!(here.get("timeZone")));
+            }
+            // A write of ours that broke off has changed the series and not yet its occurrences: that is nobody's edit of them.
+            let body = |it: &Event| self.service.body(&it.main).ok();
+            if body(&old) != body(&new) && body(&ours) == body(&new) {
+                let is_left = |id: &&DateTime| {
+                    new.changed.get(*id).is_none_or(|it| Some(it) == old.changed.get(*id))
+                };
+                for id in old.changed.keys().filter(is_left) {
+                    for it in [&mut *before, &mut *after] {
+                        event::forget_override(it, *id);
+                    }
+                }
+            }
+        }
+        // The one place that they know of is the first one here.
+        if let Some(id) = here.get("locations").and_then(|it| it.as_object()?.keys().next()) {
+            for places in [before, after].into_iter().filter_map(|it| it.get_mut("locations")) {
+                *places = json!({ id: places[event::LOCATION].take() });
+            }
+        }
+    }
+}
+
+impl<S: Service> Cloud<S> {
+    pub(crate) fn new(service: S, options: &Options) -> Self {
+        Self { service, zone: options.zone() }
+    }
+
+    async fn put(&self, write: Write<'_>) -> Result<Written, Failure> {
+        let event = event_in(write.text)?;
+        let has_place =
+            !envelope::is_cancelled(&event) && event.get("@type") == Some(&json!("Event"));
+        let mut wanted = has_place.then(|| Event::of(&event, &self.zone)).transpose()?;
+        let stored = match (write.href, write.etag) {
+            (Some(id), Some(_)) => self.service.get(id).await??,
+            _ => self.find(write.uid, "").await?,
+        };
+        let there = stored.as_ref().and_then(|it| it.event.as_ref());
+        let is_done = match (&mut wanted, there) {
+            (Some(wanted), Some(there)) => {
+                wanted.spell_as(there);
+                self.difference(Some(&there.main), &wanted.main)?.is_empty()
+                    && self.occurrences_to_write(there, wanted).is_empty()
+            }
+            (wanted, there) => wanted.is_none() && there.is_none(),
+        };
+        if !is_done && there.map(Event::tag).as_deref() != write.etag {
+            return Err(changed_there());
+        }
+        let stored = match (wanted, stored) {
+            (Some(wanted), Some(stored)) if !is_done => Some(self.update(stored, &wanted).await?),
+            (Some(wanted), None) => Some(self.create(write.uid, &wanted).await?),
+            (None, Some(stored)) if !is_done => {
+                self.service.api().delete(&stored.id, Some(&stored.etag)).await?;
+                None
+            }
+            (_, stored) => stored,
+        };
+        let there = stored.and_then(|it| Some((it.resource()?, it.id)));
+        Ok(there.map_or(Written::Absent, |(resource, id)| Written::There(id, resource)))
+    }
+
+    /// What has this uid, and not this id. It may be ours, of an attempt whose answer was lost.
+    async fn find(&self, uid: &str, but: &str) -> Result<Option<Stored>, Failure> {
+        for id in self.service.find(uid).await? {
+            if id != but
+                && let Some(stored) = self.service.get(&id).await??
+                && stored.uid == uid
+            {
+                return Ok(Some(stored));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn create(&self, uid: &str, wanted: &Event) -> Result<Stored, Failure> {
+        let (api, mut body) = (self.service.api(), self.service.body(&wanted.main)?);
+        body.extend([self.service.uid(uid)]);
+        let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
+        self.write_occurrences(Stored::new(self.service.item(&made, None)?, uid), wanted).await
+    }
+
+    async fn update(&self, mut stored: Stored, wanted: &Event) -> Result<Stored, Failure> {
+        let before = stored.event.clone();
+        let body = self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?;
+        if !body.is_empty() {
+            let patched = self.service.api().patch(&stored.id, &stored.etag, body).await?;
+            let item = self.service.item(&patched, None)?;
+            stored = match before {
+                Some(before) if before.changed.is_empty() => Stored::new(item, &stored.uid),
+                // Changed occurrences may have followed the series, or have been dropped.
+                _ => {
+                    let now = self.service.get(&stored.id).await??;
+                    let is_ours = |it: &Event| {
+                        Some(&it.main) == item.fields.as_ref()
+                            && before.as_ref().is_none_or(|old| it.follows_from(old))
+                    };
+                    now.filter(|it| it.event.as_ref().is_some_and(is_ours))
+                        .ok_or_else(changed_there)?
+                }
+            };
+        }
+        let is_back = |(id, it): (&DateTime, &Option<Fields>)| {
+            it.is_none() && wanted.occurrence(*id).is_some()
+        };
+        if !S::REVIVES && stored.event.as_ref().is_some_and(|it| it.changed.iter().any(is_back)) {
+            return self.replace(stored, wanted).await;
+        }
+        self.write_occurrences(stored, wanted).await
+    }
+
+    /// Makes a series anew. The new one first: if that breaks off, nothing looks deleted.
+    async fn replace(&self, old: Stored, wanted: &Event) -> Result<Stored, Failure> {
+        if old.has_guests {
+            return Err("a deleted occurrence of a meeting with guests can't be brought back there: make it an event of its own".into());
+        }
+        let api = self.service.api();
+        if let Some(unfinished) = self.find(&old.uid, &old.id).await? {
+            api.delete(&unfinished.id, None).await?;
+        }
+        let new = self.create(&old.uid, wanted).await?;
+        api.delete(&old.id, Some(&old.etag)).await?;
+        Ok(new)
+    }
+
+    /// Gives what is there in the end by the answers alone: another reading might have an edit of somebody else's in it.
+    async fn write_occurrences(
+        &self,
+        mut stored: Stored,
+        wanted: &Event,
+    ) -> Result<Stored, Failure> {
+        let (api, mut there) =
+            (self.service.api(), stored.event.clone().ok_or_else(changed_there)?);
+        for id in self.occurrences_to_write(&there, wanted) {
+            let found = self.service.occurrence(&stored, id).await?;
+            let found =
+                found.ok_or_else(|| format!("the series has no occurrence of {id} there"))?;
+            let item = self.service.item(&found, Some(&there.main))?;
+            if item.fields != there.occurrence(id) {
+                return Err(changed_there());
+            }
+            let now = match wanted.occurrence(id) {
+                Some(wanted) => {
+                    let body = self.difference(item.fields.as_ref(), &wanted)?;
+                    let patched = api.patch(&item.id, &item.etag, body).await?;
+                    self.service.item(&patched, Some(&there.main))?.fields
+                }
+                None => api.delete(&item.id, Some(&item.etag)).await.map(|()| None)?,
+            };
+            there.set(id, now);
+        }
+        stored.event = Some(there);
+        Ok(stored)
+    }
+
+    fn occurrences_to_write(&self, there: &Event, wanted: &Event) -> BTreeSet<DateTime> {
+        let body = |it: &Event, id| it.occurrence(id).map(|it| self.service.body(&it));
+        let ids = there.changed.keys().chain(wanted.changed.keys()).copied();
+        ids.filter(|id| body(there, *id) != body(wanted, *id)).collect()
+    }
+
+    /// The patch that makes one of the other.
+    fn difference(&self, there: Option<&Fields>, wanted: &Fields) -> Result<Object, String> {
+        /// They are checked against each other.
+        const TOGETHER: [&str; 3] = ["start", "end", "isAllDay"];
+        let there = there.and_then(|it| self.service.body(it).ok()).unwrap_or_default();
+        let mut body = self.service.body(wanted)?;
+        for name in there.keys() {
+            body.entry(name).or_insert(Value::Null);
+        }
+        let moves = TOGETHER.iter().any(|it| there.get(*it) != body.get(*it));
+        body.retain(|name, it| {
+            there.get(name) != Some(it) || moves && TOGETHER.contains(&name.as_str())
+        });
+        Ok(body)
+    }
+}
+
+fn changed_there() -> Failure {
+    Failure::conflict(StatusCode::PRECONDITION_FAILED)
+}

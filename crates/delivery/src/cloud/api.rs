@@ -1,0 +1,140 @@
+//! Requests to one calendar of a service, in JSON.
+
+use fasti_calendar::Object;
+use hyper::{Method, Request, StatusCode};
+use serde_json::Value;
+use tokio::sync::Semaphore;
+
+use crate::http::{self, Answer};
+use crate::reach::Reach;
+use crate::remote::{ANSWER_BYTES_MAX, Client, Failure, Options};
+use crate::target::TargetError;
+
+/// Microsoft takes no more for one mailbox.
+const AT_ONCE: usize = 4;
+
+pub(crate) struct Api {
+    client: Client,
+    /// Scheme and host, with a slash at the end.
+    origin: String,
+    /// The calendar's path, after that.
+    calendar: String,
+    prefer: Option<&'static str>,
+    places: Semaphore,
+}
+
+impl Api {
+    pub(super) fn new(
+        origin: &str,
+        calendar: String,
+        prefer: Option<&'static str>,
+        options: &Options,
+        reach: Reach,
+    ) -> Result<Self, TargetError> {
+        if options.oauth.is_none() {
+            return Err(TargetError::new(
+                "oauth",
+                "it takes tokens: give --oauth FILE, as docs/systems.md says",
+            ));
+        }
+        let origin = format!("{}/", options.api.as_deref().unwrap_or(origin).trim_end_matches('/'));
+        http::parse(&origin).map_err(|it| TargetError::new("api", it.problem))?;
+        let client = Client::new(options, None, reach)?;
+        Ok(Self { client, origin, calendar, prefer, places: Semaphore::new(AT_ONCE) })
+    }
+
+    /// Of something in the calendar.
+    pub(super) fn url(&self, path: &str, query: &[(&str, &str)]) -> String {
+        let mark = if query.is_empty() { "" } else { "?" };
+        format!("{}{}{path}{mark}{}", self.origin, self.calendar, http::query(query))
+    }
+
+    /// None if it is not there, or no more.
+    pub(super) async fn get(&self, url: String) -> Result<Option<Value>, Failure> {
+        let answer = self.send(Method::GET, url, None, String::new()).await?;
+        match answer.status {
+            StatusCode::NOT_FOUND | StatusCode::GONE => Ok(None),
+            _ => read(&answer).map(Some),
+        }
+    }
+
+    pub(super) async fn patch(&self, id: &str, etag: &str, body: Object) -> Result<Value, Failure> {
+        self.write(Method::PATCH, self.url(&path_of(id), &[]), Some(etag), body).await
+    }
+
+    pub(super) async fn write(
+        &self,
+        method: Method,
+        url: String,
+        etag: Option<&str>,
+        body: Object,
+    ) -> Result<Value, Failure> {
+        read(&self.send(method, url, etag, Value::Object(body).to_string()).await?)
+    }
+
+    pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), Failure> {
+        let answer =
+            self.send(Method::DELETE, self.url(&path_of(id), &[]), etag, String::new()).await?;
+        match answer.status {
+            StatusCode::NO_CONTENT | StatusCode::NOT_FOUND | StatusCode::GONE => Ok(()),
+            _ => read(&answer).map(drop),
+        }
+    }
+
+    async fn send(
+        &self,
+        method: Method,
+        url: String,
+        etag: Option<&str>,
+        body: String,
+    ) -> Result<Answer, Failure> {
+        // Links come in answers, and our token would go with them.
+        if !url.starts_with(&self.origin) {
+            return Err(format!("an answer leads away from {}", self.origin).into());
+        }
+        let mut request = Request::builder().method(method).uri(url);
+        let kind = (!body.is_empty()).then_some("application/json");
+        for (name, value) in [("content-type", kind), ("if-match", etag), ("prefer", self.prefer)] {
+            if let Some(value) = value {
+                request = request.header(name, value);
+            }
+        }
+        let _place = self.places.acquire().await;
+        self.client.send(request.body(body).map_err(|it| it.to_string())?, ANSWER_BYTES_MAX).await
+    }
+}
+
+/// Of an event, in its calendar.
+pub(super) fn path_of(id: &str) -> String {
+    format!("/events/{}", http::escaped(id))
+}
+
+pub(super) fn no_calendar() -> Failure {
+    "there is no such calendar, or it is not shared with this account".into()
+}
+
+/// A text of an answer; empty if there is none.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+pub(super) fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn read(answer: &Answer) -> Result<Value, Failure> {
+    let body = serde_json::from_slice(&answer.body).ok().filter(Value::is_object);
+    match answer.status {
+        status if status.is_success() => Ok(body.ok_or("the answer is no whole object of JSON")?),
+        status @ (StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT) => {
+            Err(Failure::conflict(status))
+        }
+        status => {
+            let message = body.as_ref().and_then(|it| it["error"]["message"].as_str());
+            Err(Failure::of(
+                answer,
+                message.map_or_else(|| answer.said(), |it| format!("{status}: {it:.300}")),
+            ))
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Google Calendar, by its API v3. Our uid is an event's `iCalUID`, and what changed is asked for by sync tokens. Nobody is sent
+//! mail, as we never ask for that.
+
+use fasti_calendar::{Object, Zone, ical};
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use percent_encoding::percent_decode_str;
+use serde_json::{Value, json};
+
+use super::api::{Api, list, no_calendar, path_of, text};
+use super::event::{Event, Fields, Recurrence, object, tidy, zone};
+use super::{Item, Service, Stored};
+use crate::http::escaped;
+use crate::reach::Reach;
+use crate::remote::{ANSWERS_MAX, Changes, Failure, Options, event_in};
+use crate::target::TargetError;
+
+pub(crate) const EXAMPLE: &str = "google://office@example.org";
+
+/// The lines of iCalendar that a series is said in.
+const LINES: [&str; 3] = ["RRULE", "RDATE", "EXDATE"];
+/// Changed occurrences of one series that are read: no entry holds more.
+const EXCEPTIONS_MAX: usize = 5000;
+
+pub(crate) struct Google {
+    api: Api,
+    /// For events that name none.
+    zone: Zone,
+}
+
+impl Service for Google {
+    const REVIVES: bool = true;
+
+    fn api(&self) -> &Api {
+        &self.api
+    }
+
+    async fn test(&self) -> Result<String, Failure> {
+        let page = self
+            .api
+            .get(self.api.url("/events", &[("maxResults", "1")]))
+            .await?
+            .ok_or_else(no_calendar)?;
+        match text(&page["accessRole"]) {
+            "owner" | "writer" => Ok(format!("{} is a calendar", page["summary"])),
+            _ => Err(
+                "this account may only read the calendar: share it with \"Make changes to events\""
+                    .into(),
+            ),
+        }
+    }
+
+    async fn changes(&self, token: Option<&str>) -> Result<Changes, Failure> {
+        if let Some(token) = token
+            && let Some(changes) = self.listed(&[("syncToken", token)]).await?
+        {
+            return Ok(changes);
+        }
+        Ok(Changes { whole: true, ..self.listed(&[]).await?.ok_or_else(no_calendar)? })
+    }
+
+    async fn get(&self, id: &str) -> Result<Result<Option<Stored>, String>, Failure> {
+        let Some(main) = self.api.get(self.api.url(&path_of(id), &[])).await? else {
+            return Ok(Ok(None));
+        };
+        if main["recurrence"].is_null() || main["status"] == "cancelled" {
+            return Ok(self.stored(&main, &[]).map(Some));
+        }
+        // The series once more, as it is at the moment of its occurrences.
+        let all = self.with_uid(text(&main["iCalUID"])).await?;
+        let main = all.iter().find(|it| it["id"] == id).unwrap_or(&main);
+        Ok(self.stored(main, &all).map(Some))
+    }
+
+    async fn find(&self, uid: &str) -> Result<Vec<String>, Failure> {
+        let all =
+            self.with_uid(uid).await?.into_iter().filter(|it| it["recurringEventId"].is_null());
+        Ok(all.map(|it| text(&it["id"]).to_owned()).collect())
+    }
+
+    async fn occurrence(&self, series: &Stored, id: DateTime) -> Result<Option<Value>, Failure> {
+        let moment = series.event.as_ref().and_then(|it| it.main.clock()?.to_timestamp(id));
+        let start = moment.map_or_else(|| id.date().to_string(), |it| it.to_string());
+        let path = format!("{}/instances", path_of(&series.id));
+        let page = self
+            .api
+            .get(self.api.url(&path, &[("originalStart", &start), ("showDeleted", "true")]))
+            .await?;
+        Ok(page.and_then(|it| list(&it["items"]).first().cloned()))
+    }
+
+    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, String> {
+        let (id, etag) = (text(&said["id"]).to_owned(), text(&said["etag"]).to_owned());
+        if said["status"] == "cancelled" {
+            return Ok(Item { id, etag, fields: None });
+        }
+        let clock =
+            series.and_then(Fields::clock).or_else(|| zone(text(&said["start"]["timeZone"])));
+        let clock = clock.unwrap_or_else(|| self.zone.clone());
+        let mut fields = Fields {
+            title: tidy(&said["summary"]),
+            description: tidy(&said["description"]),
+            location: tidy(&said["location"]),
+            start: local(&said["start"], &clock)?,
+            end: local(&said["end"], &clock)?,
+            zone: said["start"]["date"].is_null().then(|| clock.name().to_owned()),
+            is_free: said["transparency"] == "transparent",
+            is_tentative: said["status"] == "tentative",
+            privacy: match text(&said["visibility"]) {
+                "" | "default" | "public" => None,
+                "confidential" => Some("secret"),
+                _ => Some("private"),
+            },
+            recurrence: Recurrence::default(),
+        };
+        if let lines @ [_, ..] = list(&said["recurrence"]) {
+            fields.recurrence = recurrence(&fields, lines)?;
+        }
+        Ok(Item { id, etag, fields: Some(fields) })
+    }
+
+    fn body(&self, it: &Fields) -> Result<Object, String> {
+        // A patch is merged into what is there: what doesn't apply has to be null.
+        let time = |at: DateTime| match &it.zone {
+            Some(zone) => json!({ "date": null, "dateTime": at.to_string(), "timeZone": zone }),
+            None => json!({ "date": at.date().to_string(), "dateTime": null, "timeZone": null }),
+        };
+        let mut body = json!({
+            "summary": it.title,
+            "description": it.description,
+            "location": it.location,
+            "start": time(it.start),
+            "end": time(it.end),
+            "transparency": if it.is_free { "transparent" } else { "opaque" },
+            "status": if it.is_tentative { "tentative" } else { "confirmed" },
+            "visibility": it.privacy.map_or("default", |it| if it == "secret" { "confidential" } else { it }),
+        });
+        if it.recurrence != Recurrence::default() {
+            let file = ical::components_of(Event::new(it.clone()).text("-").as_bytes());
+            let event = file.iter().flat_map(|it| &it.components).filter(|it| it.name == "VEVENT");
+            let lines =
+                event.flat_map(|it| &it.lines).filter(|it| LINES.contains(&it.name.as_str()));
+            body["recurrence"] = lines.map(|it| it.text.as_str()).collect();
+        }
+        Ok(object(body))
+    }
+
+    fn uid(&self, uid: &str) -> (String, Value) {
+        ("iCalUID".into(), json!(uid))
+    }
+}
+
+impl Google {
+    pub(crate) fn new(url: &str, options: &Options, reach: Reach) -> Result<Self, TargetError> {
+        let id =
+            url.strip_prefix("google://").filter(|it| !it.is_empty() && !it.contains(['/', ':']));
+        let id = id.ok_or_else(|| {
+            TargetError::url(format!("expected a calendar's id, as in {EXAMPLE}"))
+        })?;
+        let path = format!(
+            "calendar/v3/calendars/{}",
+            escaped(&percent_decode_str(id).decode_utf8_lossy())
+        );
+        let api = Api::new("https://www.googleapis.com", path, None, options, reach)?;
+        Ok(Self { api, zone: options.zone() })
+    }
+
+    /// None if the calendar or the token is not known.
+    async fn listed(&self, query: &[(&str, &str)]) -> Result<Option<Changes>, Failure> {
+        let mut changes = Changes::default();
+        let note = |it: &Value| match it["recurringEventId"].as_str() {
+            Some(series) => changes.note(series.to_owned(), Some(String::new())),
+            None => {
+                let alone = self.item(it, None).ok().filter(|_| it["recurrence"].is_null());
+                let tag =
+                    alone.map_or(Some(String::new()), |it| Some(Event::new(it.fields?).tag()));
+                changes.note(text(&it["id"]).to_owned(), tag)
+            }
+        };
+        let last = self.each(query, note).await?;
+        Ok(last.map(|it| Changes {
+            token: it["nextSyncToken"].as_str().map(str::to_owned),
+            ..changes
+        }))
+    }
+
+    async fn with_uid(&self, uid: &str) -> Result<Vec<Value>, Failure> {
+        let mut all = Vec::new();
+        let keep = |it: &Value| {
+            all.push(it.clone());
+            if all.len() > EXCEPTIONS_MAX { Err(Failure::endless()) } else { Ok(()) }
+        };
+        self.each(&[("iCalUID", uid), ("showDeleted", "true")], keep)
+            .await?
+            .ok_or_else(no_calendar)?;
+        Ok(all)
+    }
+
+    /// Goes through a list of events; gives its last page.
+    async fn each(
+        &self,
+        query: &[(&str, &str)],
+        mut take: impl FnMut(&Value) -> Result<(), Failure>,
+    ) -> Result<Option<Value>, Failure> {
+        let first = self.api.url("/events", &[query, &[("maxResults", "500")]].concat());
+        let mut url = first.clone();
+        for _ in 0..ANSWERS_MAX {
+            let Some(page) = self.api.get(url).await? else { return Ok(None) };
+            list(&page["items"]).iter().try_for_each(&mut take)?;
+            let Some(next) = page["nextPageToken"].as_str() else { return Ok(Some(page)) };
+            url = format!("{first}&pageToken={}", escaped(next));
+        }
+        Err(Failure::endless())
+    }
+
+    fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, String> {
+        let mut stored = Stored::new(self.item(main, None)?, text(&main["iCalUID"]));
+        if let Some(event) = &mut stored.event {
+            let clock = event.main.clock().unwrap_or_else(Zone::utc);
+            for one in others.iter().filter(|it| it["recurringEventId"] == main["id"]) {
+                let fields = self.item(one, Some(&event.main))?.fields;
+                event.set(local(&one["originalStartTime"], &clock)?, fields);
+            }
+        }
+        Ok(stored)
+    }
+}
+
+fn local(time: &Value, clock: &Zone) -> Result<DateTime, String> {
+    let moment = text(&time["dateTime"]).parse::<Timestamp>().map(|it| clock.to_local(it));
+    moment.or_else(|_| text(&time["date"]).parse()).map_err(|_| "it has no start, or no end".into())
+}
+
+fn recurrence(first: &Fields, lines: &[Value]) -> Result<Recurrence, String> {
+    let lines: Vec<&str> = lines.iter().map(text).collect();
+    if let Some(other) = lines.iter().find(|line| !LINES.iter().any(|it| line.starts_with(it))) {
+        return Err(format!("it repeats in a way that is not understood: {other:.60}"));
+    }
+    let end = format!("\r\n{}\r\nEND:VEVENT", lines.join("\r\n"));
+    let event = Value::Object(event_in(
+        &Event::new(first.clone()).text("-").replace("\r\nEND:VEVENT", &end),
+    )?);
+    let dates = |excluded: bool| {
+        let all = event["recurrenceOverrides"].as_object().into_iter().flatten();
+        all.filter(|it| (it.1["excluded"] == true) == excluded)
+            .filter_map(|it| it.0.parse().ok())
+            .collect()
+    };
+    Ok(Recurrence {
+        rules: list(&event["recurrenceRules"]).to_vec(),
+        added: dates(false),
+        excluded: dates(true),
+    })
+}

@@ -1,0 +1,247 @@
+//! A calendar elsewhere, kept in step both ways. A delivery writes what the event is now on top of what was agreed last: so nothing
+//! that somebody wrote there is overwritten unread. What was written there is read by [`import`], and becomes an edit of this
+//! office. Leaves to a [`Remote`] how the server is spoken to.
+
+mod check;
+mod import;
+mod room;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use fasti_calendar::ical;
+use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, Outcome, SubscriptionId};
+use fasti_core::{Disk, DiskError, EntryHash};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::sync::{Notify, OnceCell, RwLock};
+
+pub(crate) use self::import::Importer;
+use crate::envelope;
+use crate::import::Obstacle;
+use crate::remote::{
+    Failure, Options, Remote, Resource, Write, Written, event_in, hashed, is_same,
+};
+
+pub(crate) struct Mirror {
+    remote: Box<dyn Remote>,
+    options: Options,
+    disk: Arc<dyn Disk>,
+    /// The calendar's name in receipts, once it is found.
+    name: OnceCell<String>,
+    /// What is there, by its href, as far as it was written or read by us.
+    known: Mutex<BTreeMap<String, KnownResource>>,
+    /// Deliveries share it; the importer has it alone from fetching events until they are taken over. Else it could fetch what
+    /// we wrote, find that we have written again since, and take the older state for somebody's edit.
+    turn: RwLock<()>,
+    /// A write was refused, as something else was there: it is read at once.
+    conflict: Notify,
+    /// Why it can't be read, or what of it.
+    obstacle: Obstacle,
+}
+
+/// What we know of a resource on the server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct KnownResource {
+    uid: String,
+    /// None once it was deleted.
+    etag: Option<String>,
+}
+
+/// What is kept of an event when both sides have it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Receipt {
+    /// On which server, and in which calendar.
+    calendar: String,
+    href: String,
+    /// None if it was deleted there.
+    etag: Option<String>,
+    /// As it was written or read there; cancelled if it was deleted.
+    text: String,
+    /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sent: Option<String>,
+}
+
+impl Receipt {
+    fn deleted(self) -> Self {
+        Self { etag: None, text: cancelled(&self.text), sent: None, ..self }
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).unwrap_or_default()
+    }
+}
+
+impl Mirror {
+    pub(crate) fn new(remote: Box<dyn Remote>, options: Options, disk: Arc<dyn Disk>) -> Self {
+        Self {
+            remote,
+            options,
+            disk,
+            name: OnceCell::new(),
+            known: Mutex::default(),
+            turn: RwLock::default(),
+            conflict: Notify::new(),
+            obstacle: Obstacle::default(),
+        }
+    }
+
+    pub(crate) fn shown(&self) -> Value {
+        self.options.shown()
+    }
+
+    /// Why it can't be read, or what of it.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.obstacle.get()
+    }
+
+    /// Whether it is a calendar that we may read.
+    pub(crate) async fn test(&self, id: SubscriptionId) -> Result<String, String> {
+        self.open(id).await.map_err(|it| it.reason)?;
+        self.remote.test().await.map_err(|it| it.reason)
+    }
+
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
+        match self.put(attempt.subscription.id, &attempt.delivery).await {
+            Ok(receipt) => {
+                let receipt = receipt.map(|it| it.encode()).unwrap_or_default();
+                Outcome::Confirmed { applied: None, receipt }
+            }
+            Err(Failure { reason, retry_after, is_conflict }) => {
+                if is_conflict {
+                    self.conflict.notify_one();
+                }
+                Outcome::Failed { reason, retry_after }
+            }
+        }
+    }
+
+    /// Gives nothing if there is nothing to be written, as it never was there.
+    async fn put(
+        &self,
+        id: SubscriptionId,
+        delivery: &Delivery,
+    ) -> Result<Option<Receipt>, Failure> {
+        self.open(id).await?;
+        let _turn = self.turn.read().await;
+        let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
+        let Some((mut before, _)) = self.agreed(id, uid)? else {
+            return match is_cancelled {
+                true => Ok(None),
+                false => self.write(uid, &written(delivery), None).await,
+            };
+        };
+        match self.known().get(&before.href) {
+            Some(there) if there.uid == delivery.uid => before.etag.clone_from(&there.etag),
+            // Another event is there now.
+            Some(_) => before.etag = None,
+            None => {}
+        }
+        // Where those who wrote it don't count any more, its contents are not known.
+        let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
+        let text = if is_gone { cancelled(&before.text) } else { written(delivery) };
+        let nothing_to_do = match before.etag {
+            Some(_) => before.sent == Some(hashed(&text)) || is_same(&before.text, &text),
+            None => is_cancelled,
+        };
+        if nothing_to_do {
+            if before.etag.is_none() {
+                // Neither side has it: whatever became of it there, that is as it should be.
+                self.known().remove(&before.href);
+                before.text = cancelled(&before.text);
+            }
+            return Ok(Some(before));
+        }
+        self.write(uid, &text, Some(before)).await
+    }
+
+    async fn write(
+        &self,
+        uid: &str,
+        text: &str,
+        before: Option<Receipt>,
+    ) -> Result<Option<Receipt>, Failure> {
+        let href = before.as_ref().map(|it| it.href.as_str());
+        let etag = before.as_ref().and_then(|it| it.etag.as_deref());
+        let written = self.remote.write(Write { uid, text, href, etag }).await?;
+        if let Some(href) = href {
+            self.known().remove(href);
+        }
+        Ok(match written {
+            Written::There(href, there) => {
+                self.set_known(&href, uid, Some(&there.etag));
+                let sent = (there.text != text).then(|| hashed(text));
+                Some(Receipt { sent, ..self.new_receipt(&href, there) })
+            }
+            Written::Absent => before.map(Receipt::deleted),
+        })
+    }
+
+    async fn open(&self, id: SubscriptionId) -> Result<(), Failure> {
+        let find = || async {
+            let mut before: Option<Receipt> = None;
+            outbox::all_agreed(&*self.disk, id, |_, it| {
+                before = before.take().or_else(|| serde_json::from_slice(&it.receipt).ok());
+            })
+            .map_err(disk_error)?;
+            self.remote.open(before.as_ref().map(|it| it.calendar.as_str())).await
+        };
+        self.name.get_or_try_init(find).await.map(drop)
+    }
+
+    fn known(&self) -> MutexGuard<'_, BTreeMap<String, KnownResource>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn set_known(&self, href: &str, uid: &str, etag: Option<&str>) {
+        let there = KnownResource { uid: uid.to_owned(), etag: etag.map(str::to_owned) };
+        self.known().insert(href.to_owned(), there);
+    }
+
+    /// How this calendar and the node had an event both, last, and what had changed it here by then.
+    fn agreed(
+        &self,
+        id: SubscriptionId,
+        uid: &str,
+    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, String> {
+        let agreed = outbox::agreed(&*self.disk, id, uid).map_err(disk_error)?;
+        Ok(agreed.and_then(|it| Some((self.receipt(&it.receipt)?, it.heads))))
+    }
+
+    /// Unless it is of another calendar, where the subscription led before.
+    fn receipt(&self, bytes: &[u8]) -> Option<Receipt> {
+        let receipt: Receipt = serde_json::from_slice(bytes).ok()?;
+        (Some(&receipt.calendar) == self.name.get()).then_some(receipt)
+    }
+
+    fn new_receipt(&self, href: &str, Resource { etag, text }: Resource) -> Receipt {
+        let calendar = self.name.get().cloned().unwrap_or_default();
+        Receipt { calendar, href: href.to_owned(), etag: Some(etag), text, sent: None }
+    }
+}
+
+fn disk_error(error: DiskError) -> String {
+    format!("{error}: {}", error.0)
+}
+
+/// An event for calendar programs: without what they have no place for, and could lose.
+pub(crate) fn written(delivery: &Delivery) -> String {
+    let mut event = envelope::for_calendars(delivery);
+    if let Some(taken) = &delivery.room_taken {
+        room::mark(&mut event, taken);
+    }
+    event.retain(|name, _| !name.starts_with("fasti:") || name == ical::KEPT);
+    ical::write(&[event])
+}
+
+/// The same event, cancelled.
+fn cancelled(text: &str) -> String {
+    match event_in(text) {
+        Ok(mut event) => {
+            envelope::cancel(&mut event);
+            ical::write(&[event])
+        }
+        Err(_) => text.to_owned(),
+    }
+}

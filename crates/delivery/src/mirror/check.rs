@@ -1,0 +1,146 @@
+//! Finds out whether a server does all that keeping in step relies on, with one series of our own. It invites nobody, takes
+//! nobody's time, is taken over by no office, and is deleted in the end.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_calendar::{Series, Zone, ical};
+use jiff::civil::Date;
+use jiff::{Timestamp, ToSpan as _};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::Mirror;
+use crate::remote::{Failure, Remote, Write, Written, event_in};
+
+/// How the uids of such events begin.
+pub(super) const UIDS: &str = "fasti-check-";
+/// How long a change may take to come into the server's list.
+const LISTED_WITHIN: Duration = Duration::from_secs(15);
+const LOOK_PAUSE: Duration = Duration::from_millis(500);
+
+type Steps = Vec<(String, Result<(), String>)>;
+
+struct Check<'a> {
+    remote: &'a dyn Remote,
+    uid: String,
+    event: Value,
+    /// Where it is, and its etag.
+    there: Option<(String, String)>,
+    token: Option<String>,
+}
+
+impl Mirror {
+    /// Each step and what came of it, up to the first that fails.
+    pub(crate) async fn check(&self) -> Steps {
+        let uid = format!("{UIDS}{}", Timestamp::now().as_microsecond());
+        let first = Zone::utc().to_local(Timestamp::now()).date().saturating_add(7.days());
+        let event = json!({
+            "@type": "Event", "uid": uid, "title": "Fasti checks this calendar", "freeBusyStatus": "free",
+            "start": at(first, 0, 3), "timeZone": "America/Denver", "duration": "PT30M",
+            "recurrenceRules": [{ "@type": "RecurrenceRule", "frequency": "weekly", "count": 3 }],
+        });
+        let mut check = Check { remote: &*self.remote, uid, event, there: None, token: None };
+        let mut steps = Steps::new();
+        check.edit(first, &mut steps).await;
+        if let Some((href, _)) = check.there.clone() {
+            note(&mut steps, "it is deleted, and the list says so", check.delete(&href).await);
+        }
+        steps
+    }
+}
+
+impl Check<'_> {
+    async fn edit(&mut self, first: Date, steps: &mut Steps) -> Option<()> {
+        let listed = self.remote.changes(None).await.map(|it| self.token = it.token);
+        note(steps, "its events are listed", listed)?;
+        note(
+            steps,
+            "a series is written, read back the same, and listed as changed",
+            self.write().await,
+        )?;
+        let stale = self.there.clone();
+        self.event["title"] = json!("Fasti checks this calendar: ñ, ü; 日");
+        note(steps, "its title is changed", self.write().await)?;
+        self.event["recurrenceOverrides"][at(first, 1, 3)] = json!({ "start": at(first, 1, 4) });
+        note(steps, "one occurrence is moved", self.write().await)?;
+        self.event["recurrenceOverrides"][at(first, 2, 3)] = json!({ "excluded": true });
+        note(steps, "another one is left out", self.write().await)?;
+        (self.there, self.event["title"]) = (stale, json!("Fasti wrote over this"));
+        let refused = match self.write().await {
+            Err(failure) if failure.is_conflict => Ok(()),
+            Err(failure) => Err(failure),
+            Ok(()) => Err("it was taken: what people write there may be lost".into()),
+        };
+        note(steps, "a write on top of an older state is refused", refused)
+    }
+
+    async fn write(&mut self) -> Result<(), Failure> {
+        let text = ical::write(&[self.event.as_object().cloned().unwrap_or_default()]);
+        let (href, etag) = self.there.as_ref().map(|it| (it.0.as_str(), it.1.as_str())).unzip();
+        let write = Write { uid: &self.uid, text: &text, href, etag };
+        let Written::There(href, written) = self.remote.write(write).await? else {
+            return Err("it was not kept".into());
+        };
+        self.there = Some((href.clone(), written.etag.clone()));
+        let found = self.remote.fetch(&[href]).await?.pop().map_or(Ok(None), |it| it.1)?;
+        let found = found.ok_or("it is not there after it was written")?;
+        let (wrote, read) = (occurrences(&text)?, occurrences(&found.text)?);
+        if wrote != read {
+            return Err(format!("wrote {wrote:?}, read {read:?}").into());
+        }
+        if found.etag != written.etag {
+            return Err("it is in another state than the answer to the write said".into());
+        }
+        self.listed(false).await
+    }
+
+    async fn delete(&mut self, href: &str) -> Result<(), Failure> {
+        let deleted = self.remote.delete(href).await;
+        deleted
+            .map_err(|it| format!("{}; delete {} there by hand", it.reason, self.event["title"]))?;
+        self.listed(true).await
+    }
+
+    async fn listed(&mut self, as_deleted: bool) -> Result<(), Failure> {
+        let (href, _) = self.there.clone().unwrap_or_default();
+        let until = Instant::now() + LISTED_WITHIN;
+        while Instant::now() < until {
+            let it = self.remote.changes(self.token.as_deref()).await?;
+            self.token = it.token;
+            // Either has it fetched, which tells the rest.
+            let is_named = it.changed.contains_key(&href) || it.deleted.contains(&href);
+            if is_named || as_deleted && it.whole {
+                let found = self.remote.fetch(std::slice::from_ref(&href)).await?.pop();
+                if matches!(found, Some((_, Ok(None)))) == as_deleted {
+                    return Ok(());
+                }
+            }
+            tokio::time::sleep(LOOK_PAUSE).await;
+        }
+        Err(format!("the list of changes doesn't tell of it within {} s", LISTED_WITHIN.as_secs())
+            .into())
+    }
+}
+
+/// An hour, some weeks after a day.
+fn at(day: Date, weeks: i32, hour: i8) -> String {
+    day.saturating_add(weeks.weeks()).at(hour, 0, 0, 0).to_string()
+}
+
+fn note(steps: &mut Steps, step: &str, outcome: Result<(), Failure>) -> Option<()> {
+    let outcome = outcome.map_err(|it| it.reason);
+    steps.push((step.to_owned(), outcome.clone()));
+    outcome.ok()
+}
+
+/// What people see of an event.
+fn occurrences(text: &str) -> Result<Vec<String>, String> {
+    let series = Series::new(Arc::new(event_in(text)?)).map_err(|it| it.to_string())?;
+    let all = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), 5).occurrences;
+    let said = all.iter().map(|it| {
+        let event = Value::Object(series.instance(it.recurrence_id));
+        format!("{} {} from {} to {}", event["uid"], event["title"], it.starts_at, it.ends_at)
+    });
+    Ok(said.collect())
+}

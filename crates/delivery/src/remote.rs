@@ -1,0 +1,299 @@
+//! What is asked of a calendar elsewhere, so that it can be kept in step: say what changed, give events, and write one on top of
+//! what was read. Events go as iCalendar. Leaves to `mirror` what was agreed, and what follows from a change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use data_encoding::HEXLOWER;
+use fasti_calendar::{Object, Zone, ical};
+use fasti_core::entry::BODY_BYTES_MAX;
+use fasti_core::outbox::Target;
+use futures::future::BoxFuture;
+use http_body_util::Full;
+use hyper::header::{AUTHORIZATION, HeaderValue, USER_AGENT};
+use hyper::{Request, StatusCode};
+use jiff::tz::TimeZone;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use crate::http::{self, Answer, Http};
+use crate::oauth::{Credentials, Tokens};
+use crate::reach::Reach;
+use crate::target::{TIMEOUT_S, TargetError, timeout};
+
+/// How much of an answer is read: a list of 100,000 events, or some events with what is attached to them.
+pub(crate) const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Answers that a list of changes may come in.
+pub(crate) const ANSWERS_MAX: usize = 1000;
+/// Events of a calendar: as many as a network is made for.
+pub(crate) const EVENTS_MAX: usize = 100_000;
+/// Longest text of an event that is read: what no entry can hold need not be understood.
+const TEXT_BYTES_MAX: usize = 2 * BODY_BYTES_MAX;
+const LOOK_EVERY_S_MAX: u64 = 3600;
+
+/// An answer to come.
+pub(crate) type Asked<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+
+/// A calendar on somebody's server. An `href` is the server's name for an event with all its occurrences.
+pub(crate) trait Remote: Send + Sync {
+    /// Finds the calendar, before all else is asked, and gives a name that no other has. Of several it takes the one used before.
+    fn open<'a>(&'a self, before: Option<&'a str>) -> Asked<'a, String>;
+
+    /// Whether it is a calendar that we may read, in words.
+    fn test(&self) -> Asked<'_, String>;
+
+    /// What has changed since a list ended with this token; all that is there without one, or if it is forgotten.
+    fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes>;
+
+    /// What is there of each of these.
+    fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>>;
+
+    /// Writes an event, unless something else is there than is expected. It is no failure if that is what was to be written: an
+    /// earlier answer was lost.
+    fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written>;
+
+    /// Deletes an event, whatever it says.
+    fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()>;
+
+    /// The event in a text that it gave.
+    fn event_in(&self, text: &str) -> Result<Object, String> {
+        event_in(text)
+    }
+
+    /// For servers that keep an event in a form of their own: makes the difference between two readings fit the event as it is here.
+    fn align(&self, _here: &Object, _before: &mut Object, _after: &mut Object) {}
+}
+
+/// What is different at the server.
+#[derive(Default)]
+pub(crate) struct Changes {
+    /// Etags by href; empty where the list doesn't tell.
+    pub(crate) changed: BTreeMap<String, String>,
+    pub(crate) deleted: BTreeSet<String>,
+    pub(crate) token: Option<String>,
+    /// All that is there is among what changed.
+    pub(crate) whole: bool,
+}
+
+impl Changes {
+    /// Takes a line of a list, without an etag for what was deleted. The last word on an event counts.
+    pub(crate) fn note(&mut self, href: String, etag: Option<String>) -> Result<(), Failure> {
+        self.changed.remove(&href);
+        self.deleted.remove(&href);
+        match etag {
+            Some(etag) => drop(self.changed.insert(href, etag)),
+            None => drop(self.deleted.insert(href)),
+        }
+        match self.changed.len() + self.deleted.len() > EVENTS_MAX {
+            true => Err(format!("it has more than {EVENTS_MAX} events").into()),
+            false => Ok(()),
+        }
+    }
+}
+
+/// An event as the server has it.
+pub(crate) struct Resource {
+    pub(crate) etag: String,
+    pub(crate) text: String,
+}
+
+/// An href, and what is there, or why that can't be read.
+pub(crate) type Fetched = (String, Result<Option<Resource>, String>);
+
+/// What is to be written.
+#[derive(Clone, Copy)]
+pub(crate) struct Write<'a> {
+    pub(crate) uid: &'a str,
+    pub(crate) text: &'a str,
+    /// Where it is, or was.
+    pub(crate) href: Option<&'a str>,
+    /// What is expected there; none for nothing.
+    pub(crate) etag: Option<&'a str>,
+}
+
+/// What came of it.
+pub(crate) enum Written {
+    /// It is at this href, like this.
+    There(String, Resource),
+    /// The server has no place for it: it is cancelled, or no event.
+    Absent,
+}
+
+/// Why a server did not do what it was asked.
+#[derive(Debug)]
+pub(crate) struct Failure {
+    pub(crate) reason: String,
+    /// In microseconds.
+    pub(crate) retry_after: Option<u64>,
+    /// Something else is there than was expected.
+    pub(crate) is_conflict: bool,
+}
+
+impl Failure {
+    pub(crate) fn conflict(status: StatusCode) -> Self {
+        Self {
+            is_conflict: true,
+            ..format!("{status}: it was changed there, which is read first").into()
+        }
+    }
+
+    pub(crate) fn of(answer: &Answer, reason: String) -> Self {
+        Self { retry_after: answer.retry_after(), ..reason.into() }
+    }
+
+    pub(crate) fn endless() -> Self {
+        "the server's list has no end".into()
+    }
+}
+
+impl From<String> for Failure {
+    fn from(reason: String) -> Self {
+        Self { reason, retry_after: None, is_conflict: false }
+    }
+}
+
+impl From<&str> for Failure {
+    fn from(reason: &str) -> Self {
+        reason.to_owned().into()
+    }
+}
+
+/// How a calendar is kept in step, as the subscription says it.
+#[derive(Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Options {
+    /// How long to wait for an answer.
+    timeout_s: u64,
+    /// Authorities to trust instead of the system's: certificates in PEM.
+    ca: Option<String>,
+    /// How often to look what was changed there.
+    pub(crate) look_every_s: u64,
+    /// The calendar of the network that events belong to which were made there.
+    pub(crate) calendar: Option<String>,
+    /// What the calendar is called there, if the URL names a CalDAV server and no more.
+    pub(crate) name: Option<String>,
+    /// Where Microsoft's or Google's interface is, if not where it is for most.
+    pub(crate) api: Option<String>,
+    pub(crate) oauth: Option<Credentials>,
+    zone: Option<String>,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            timeout_s: TIMEOUT_S,
+            ca: None,
+            look_every_s: 10,
+            calendar: None,
+            name: None,
+            api: None,
+            oauth: None,
+            zone: None,
+        }
+    }
+}
+
+impl Options {
+    pub(crate) fn of(target: &Target) -> Result<Self, TargetError> {
+        let options: Self = serde_json::from_str(&target.options)
+            .map_err(|error| TargetError::new("options", error.to_string()))?;
+        if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
+            let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
+            return Err(TargetError::new("look_every_s", problem));
+        }
+        if options.zone.as_deref().is_some_and(|it| Zone::iana(it).is_none()) {
+            return Err(TargetError::new("zone", "expected a time zone such as America/Denver"));
+        }
+        Ok(options)
+    }
+
+    /// The office's time zone, for events that have none: as it was given, or this machine's.
+    pub(crate) fn zone(&self) -> Zone {
+        let machine = TimeZone::system();
+        self.zone.as_deref().or(machine.iana_name()).and_then(Zone::iana).unwrap_or_else(Zone::utc)
+    }
+
+    /// Without what is secret.
+    pub(crate) fn shown(&self) -> Value {
+        let Self { timeout_s, ca, look_every_s, calendar, name, api, oauth, zone: _ } = self;
+        json!({
+            "timeout_s": timeout_s, "ca": ca, "look_every_s": look_every_s, "calendar": calendar, "name": name,
+            "api": api, "oauth": oauth.as_ref().map(Credentials::shown), "zone": self.zone().name(),
+        })
+    }
+}
+
+/// Asks a server as somebody whom it knows: by tokens if the options say how, else by a password.
+pub(crate) struct Client {
+    http: Http,
+    basic: Option<HeaderValue>,
+    tokens: Option<Tokens>,
+}
+
+impl Client {
+    pub(crate) fn new(
+        options: &Options,
+        basic: Option<HeaderValue>,
+        reach: Reach,
+    ) -> Result<Self, TargetError> {
+        let http = Http::new(reach, options.ca.as_deref(), timeout(options.timeout_s)?)?;
+        Ok(Self { http, basic, tokens: options.oauth.as_ref().map(Tokens::new).transpose()? })
+    }
+
+    pub(crate) async fn send(
+        &self,
+        request: Request<String>,
+        bytes_max: usize,
+    ) -> Result<Answer, Failure> {
+        let mut request = request.map(|body| Full::new(Bytes::from(body)));
+        request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
+        let send = |login: Option<HeaderValue>| {
+            let mut request = request.clone();
+            request.headers_mut().extend(login.map(|it| (AUTHORIZATION, it)));
+            self.http.send(request, bytes_max)
+        };
+        let Some(tokens) = &self.tokens else { return Ok(send(self.basic.clone()).await?) };
+        let token = tokens.header(&self.http, None).await?;
+        let mut answer = send(Some(token.clone())).await?;
+        // A token may be revoked before its time.
+        if answer.status == StatusCode::UNAUTHORIZED {
+            answer = send(Some(tokens.header(&self.http, Some(&token)).await?)).await?;
+        }
+        match answer.status {
+            StatusCode::UNAUTHORIZED => {
+                Err(format!("it refuses a new token; is its scope right? {}", answer.said()).into())
+            }
+            _ => Ok(answer),
+        }
+    }
+}
+
+/// The only event in a text.
+pub(crate) fn event_in(text: &str) -> Result<Object, String> {
+    if text.len() > TEXT_BYTES_MAX {
+        return Err(format!("it has {} bytes, and at most {TEXT_BYTES_MAX} are read", text.len()));
+    }
+    let mut file = ical::read(text.as_bytes());
+    match (file.events.len(), file.problems.first()) {
+        (1, _) => Ok(file.events.remove(0).1),
+        (0, Some(problem)) => Err(problem.to_string()),
+        (count, _) => {
+            Err(format!("expected one event or task with its occurrences, found {count}"))
+        }
+    }
+}
+
+/// Whether two texts say the same.
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
+    match (event_in(one), event_in(other)) {
+        (Ok(one), Ok(other)) => {
+            ical::changed(&one, &other).is_empty() && ical::changed(&other, &one).is_empty()
+        }
+        _ => one == other,
+    }
+}
+
+pub(crate) fn hashed(text: &str) -> String {
+    HEXLOWER.encode(&Sha256::digest(text)[..16])
+}
