@@ -6,6 +6,7 @@ mod mail;
 #[cfg(target_os = "linux")]
 pub mod netns;
 mod radicale;
+mod servers;
 
 use std::path::Path;
 
@@ -18,6 +19,7 @@ pub use dav::{Dav, DavAnswer};
 pub use load::{Answered, Load};
 pub use mail::MailServers;
 pub use radicale::Radicale;
+pub use servers::{DavServer, Service, StandIn};
 
 /// The binary under test, which cargo puts beside the folder of the tests that were built with it.
 pub fn fasti() -> Fasti {

@@ -23,7 +23,15 @@ pub fn environment(home: &Path, requirements: &Path) -> PathBuf {
     }
     run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment));
     run(Command::new(environment.join("bin/python"))
-        .args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"])
+        .args([
+            "-m",
+            "pip",
+            "install",
+            "--quiet",
+            "--no-compile",
+            "--disable-pip-version-check",
+            "-r",
+        ])
         .arg(requirements));
     // Last: what was installed halfway is begun anew.
     fs::write(&mark, wanted).expect("the target directory can be written");

@@ -1,0 +1,187 @@
+//! Calendar servers of offices: real ones that speak CalDAV, and stand-ins for Google and Microsoft 365.
+
+use std::io::{BufRead as _, BufReader};
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context as _, ensure};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::{Dav, DavAnswer, Node};
+
+/// A program that says a line when it is ready, and ends with its standard input.
+#[derive(Debug)]
+struct Running(Child);
+
+impl Running {
+    fn start(command: &mut Command) -> anyhow::Result<(Self, String)> {
+        let mut running = Self(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+        let mut line = String::new();
+        BufReader::new(running.0.stdout.as_mut().context("its output")?).read_line(&mut line)?;
+        ensure!(!line.is_empty(), "{command:?} does not start");
+        Ok((running, line.trim().to_owned()))
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // This closes its input first.
+        let _ = self.0.wait();
+    }
+}
+
+/// One of `tests/servers`, with an account that has a calendar.
+#[derive(Debug)]
+pub struct DavServer {
+    _running: Running,
+    _home: TempDir,
+    /// As a target of Fasti: the host, and no path.
+    pub target: String,
+    /// The calendar, as a person's calendar app has it.
+    pub dav: Dav,
+}
+
+impl DavServer {
+    /// Starts the one of this name. Installs what it needs of Python, in `tmp`.
+    ///
+    /// # Errors
+    /// If it doesn't start.
+    pub fn start(name: &str, tmp: &Path) -> anyhow::Result<Self> {
+        let (home, port) =
+            (tempfile::tempdir()?, TcpListener::bind("127.0.0.1:0")?.local_addr()?.port());
+        let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let mut script = Command::new(tests.join("servers").join(name));
+        script.env(
+            "PYTHON",
+            fasti_python::environment(tmp, &tests.join("requirements.txt")).join("bin/python"),
+        );
+        let (running, path) = Running::start(script.arg(home.path()).arg(port.to_string()))?;
+        let dav = Dav::new(&format!("http://127.0.0.1:{port}{path}"), "denver", "secret");
+        let target = format!("caldav://denver:secret@127.0.0.1:{port}");
+        Ok(Self { _running: running, _home: home, target, dav })
+    }
+}
+
+/// Whom a stand-in stands in for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Service {
+    /// Google Calendar.
+    Google,
+    /// Microsoft 365.
+    Microsoft,
+}
+
+/// One of `tests/standins`, with one calendar.
+#[derive(Debug)]
+pub struct StandIn {
+    _running: Running,
+    /// Whom it stands in for.
+    pub service: Service,
+    /// Its scheme, host and port.
+    pub origin: String,
+    person: Dav,
+}
+
+impl StandIn {
+    /// Starts one that lists so many events at a time. Installs what it needs, in `tmp`.
+    ///
+    /// # Errors
+    /// If it doesn't start.
+    pub fn start(service: Service, page: usize, tmp: &Path) -> anyhow::Result<Self> {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("standins");
+        let python =
+            fasti_python::environment(&tmp.join("standins"), &folder.join("requirements.txt"));
+        let (name, calendar) = match service {
+            Service::Google => ("google", "calendar/v3/calendars/office@example.org"),
+            Service::Microsoft => ("microsoft", "v1.0/users/office@example.org/calendar"),
+        };
+        let mut command = Command::new(python.join("bin/python"));
+        command.arg("-B").arg(folder.join("serve.py")).args([name, "--page", &page.to_string()]);
+        let (running, port) = Running::start(&mut command)?;
+        let origin = format!("http://127.0.0.1:{port}");
+        let person = Dav::new(&format!("{origin}/{calendar}/events"), "", "").as_operator("person");
+        Ok(Self { _running: running, service, origin, person })
+    }
+
+    /// Adds its calendar to a node, as a system that is called like the service, with further arguments.
+    ///
+    /// # Errors
+    /// If the node refuses that.
+    pub fn add_to(&self, node: &Node, more: &[&str]) -> anyhow::Result<()> {
+        let tokens = format!("{}/token", self.origin);
+        let oauth = match self.service {
+            Service::Google => self.person.at("/control/key").request("GET", "", &[], "")?.body,
+            Service::Microsoft => {
+                json!({ "tenant": "denver", "token_uri": tokens, "client_id": "fasti", "client_secret": "secret" }).to_string()
+            }
+        };
+        let file = tempfile::NamedTempFile::new()?;
+        std::fs::write(&file, oauth)?;
+        let (name, api) = (format!("{:?}", self.service), format!("api={}", self.origin));
+        let (url, file) = (
+            format!("{}://office@example.org", name.to_lowercase()),
+            file.path().to_string_lossy(),
+        );
+        let args = [
+            "system",
+            "add",
+            &name,
+            &url,
+            "--oauth",
+            &file,
+            "--option",
+            &api,
+            "--from",
+            "beginning",
+        ];
+        node.call(&[&args, more].concat()).map(drop)
+    }
+
+    /// Asks as a person does, at a path below the calendar's events.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn ask(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+        ask(&self.person, method, path, body)
+    }
+
+    /// All pages of a list, without what was deleted.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn list(&self, path: &str) -> anyhow::Result<Vec<Value>> {
+        let (mut all, mut page) = (Vec::new(), self.ask("GET", path, &Value::Null)?);
+        loop {
+            let items = page["items"].as_array().or(page["value"].as_array()).context("a list")?;
+            all.extend(items.iter().filter(|it| it["status"] != "cancelled").cloned());
+            page = match (page["nextPageToken"].as_str(), page["@odata.nextLink"].as_str()) {
+                (Some(next), _) => {
+                    self.ask("GET", &format!("{path}?pageToken={next}"), &Value::Null)?
+                }
+                (_, Some(next)) => {
+                    self.ask("GET", next.split_once("/events").context("a link")?.1, &Value::Null)?
+                }
+                _ => return Ok(all),
+            };
+        }
+    }
+
+    /// Makes it unkind, as `serve.py` says; with null it tells what it has counted.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn control(&self, wish: &Value) -> anyhow::Result<Value> {
+        ask(&self.person.at("/control"), if wish.is_null() { "GET" } else { "POST" }, "", wish)
+    }
+}
+
+fn ask(who: &Dav, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+    let prefer = "outlook.body-content-type=\"text\", odata.maxpagesize=1000";
+    let headers = [("content-type", "application/json"), ("prefer", prefer)];
+    let body = if body.is_null() { String::new() } else { body.to_string() };
+    let DavAnswer { status, body, .. } = who.request(method, path, &headers, &body)?;
+    ensure!(status < 300, "{method} {path}: {status} {body}");
+    Ok(serde_json::from_str(&body).unwrap_or_default())
+}

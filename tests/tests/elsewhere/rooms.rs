@@ -1,0 +1,72 @@
+//! A room's calendar in an office's own system.
+
+use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti_with_faults};
+use serde_json::json;
+
+use super::sides::{Edit, Side, text};
+use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp};
+
+const ROOM: [&str; 4] = ["--room", "Room 1", OFTEN[0], OFTEN[1]];
+
+fn bookings(node: &Node) -> Vec<String> {
+    let all = node.api().get("/v1/bookings").unwrap();
+    let all = all["bookings"].as_array().unwrap().iter().filter(|it| it["state"] != "cancelled");
+    let mut all: Vec<String> =
+        all.map(|it| format!("{} {}", text(&it["title"]), text(&it["state"]))).collect();
+    all.sort();
+    all
+}
+
+fn titles(side: &dyn Side) -> Vec<String> {
+    let mut all: Vec<String> = side.titles().into_iter().map(|it| it.1).collect();
+    all.sort();
+    all
+}
+
+#[test]
+#[ignore = "needs Radicale and more from PyPI: .ci/test has it"]
+fn two_offices_that_are_cut_off_book_one_room_in_two_systems() {
+    let home = tempfile::tempdir().unwrap();
+    let radicale = Radicale::start(home.path(), tmp()).unwrap();
+    let outlook = StandIn::start(Service::Microsoft, 50, tmp()).unwrap();
+    let cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston"]).unwrap();
+    let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
+    denver.call(&["resource", "add", "Room 1"]).unwrap();
+    cluster.wait_until_equal().unwrap();
+    outlook.add_to(denver, &ROOM).unwrap();
+    boston.call(&[&["system", "add", "Room", &radicale.target()][..], &ROOM].concat()).unwrap();
+    denver.add("Elsewhere", hour(0, 9), false);
+
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    outlook.add("Budget", hour(0, 9), false);
+    radicale.add("Visit", hour(0, 9), false);
+    becomes(denver, || bookings(denver), ["Budget settled"]);
+    becomes(boston, || bookings(boston), ["Visit tentative"]);
+    cluster.divide(&[&[0, 1]]).unwrap();
+    let mark = format!("[Room taken: free {} 10:00] Visit", day(0));
+    becomes(boston, || titles(&radicale), ["Budget", &mark]);
+    becomes(denver, || titles(&outlook), ["Budget", &mark]);
+
+    // Boston can't clear the room of what Denver holds.
+    assert!(radicale.edit(&radicale.find("Budget").unwrap(), &Edit::Delete));
+    becomes(boston, || titles(&radicale), ["Budget", &mark]);
+
+    // The mark is no part of the event, and goes when it is moved to where there is room.
+    assert!(radicale.edit("Visit.ics", &Edit::Title(format!("{mark} of the mayor"))));
+    becomes(boston, || bookings(denver), ["Budget settled", "Visit of the mayor displaced"]);
+    becomes(boston, || radicale.edit("Visit.ics", &Edit::Move(hour(0, 10))), true);
+    becomes(boston, || bookings(boston), ["Budget settled", "Visit of the mayor settled"]);
+    becomes(boston, || titles(&radicale), ["Budget", "Visit of the mayor"]);
+    becomes(denver, || titles(&outlook), ["Budget", "Visit of the mayor"]);
+
+    // The owner can: the event stays, also when somebody tidies up what is left of it.
+    assert!(outlook.edit(&outlook.find("Visit").unwrap(), &Edit::Delete));
+    becomes(boston, || titles(&radicale), ["Budget"]);
+    delivers_all(boston);
+    assert!(radicale.edit("Visit.ics", &Edit::Delete));
+    radicale.add("Lunch", hour(0, 10), false);
+    becomes(boston, || bookings(boston), ["Budget settled", "Lunch settled"]);
+    assert!(radicale.edit("Lunch.ics", &Edit::Delete));
+    becomes(denver, || event(denver, "Lunch")["status"].take(), "cancelled");
+    assert_eq!((event(denver, "Visit")["status"].take(), conflicts(denver)), (json!(null), vec![]));
+}
