@@ -1,0 +1,190 @@
+//! What `docs/upgrading.md` promises. `tests/releases` has what each release wrote: a node's folder, its backup, a report's bundle,
+//! and what the node answered. These files are never made anew: a change that fails here needs a way from the old format.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use fasti_tests::{Cluster, Dav, Fasti, Node, fasti, fasti_with_faults, says, wait_for};
+use serde_json::{Value, json};
+
+/// What every member answers alike, and what only the office itself knows.
+const OF_THE_NETWORK: [&str; 6] = [
+    "/v1/events/round",
+    "/v1/events/round/history",
+    "/v1/events/policy-YSP",
+    "/v1/policies/YSP",
+    "/v1/bookings",
+    "/v1/conflicts",
+];
+const OF_THE_OFFICE: [&str; 2] = ["/v1/events", "/v1/subscriptions"];
+
+fn releases() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("releases")
+}
+
+fn tar(how: &str, archive: &Path, folder: &Path, names: &[&str]) {
+    let status =
+        Command::new("tar").arg(how).arg(archive).arg("-C").arg(folder).args(names).status();
+    assert!(status.unwrap().success());
+}
+
+/// A call whose arguments have no spaces in them.
+fn does(node: &Node, line: &str) -> String {
+    node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
+}
+
+/// A later version may say more than an earlier one, and nothing else.
+#[track_caller]
+fn still_says(then: &Value, now: &Value, at: &str) {
+    match (then, now) {
+        (Value::Object(then), Value::Object(_)) => {
+            then.iter().for_each(|(name, it)| still_says(it, &now[name], &format!("{at}/{name}")));
+        }
+        (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
+            then.iter().zip(now).for_each(|(then, now)| still_says(then, now, at));
+        }
+        _ => assert_eq!(now, then, "{at}"),
+    }
+}
+
+#[test]
+fn the_folders_backups_and_proofs_of_all_releases_are_read() {
+    let all: Vec<_> = fs::read_dir(releases()).unwrap().map(|it| it.unwrap().path()).collect();
+    assert!(!all.is_empty());
+    for archive in all {
+        let home = tempfile::tempdir().unwrap();
+        let file = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
+        tar("-xozf", &archive, home.path(), &[]);
+        let then: Value = serde_json::from_slice(&fs::read(file("answers.json")).unwrap()).unwrap();
+        let start = |name: &str| {
+            let mut node = Node::new(&fasti(), name, &home.path().join(name));
+            node.start().unwrap();
+            node
+        };
+        let answers = |node: &Node, paths: &[&str]| {
+            paths.iter().for_each(|it| still_says(&then[it], &node.api().get(it).unwrap(), it));
+        };
+        says(home.path(), &["report", "verify", &file("bundle")]);
+        says(&home.path().join("restored"), &["restore", &file("backup")]);
+        answers(&start("restored"), &[&OF_THE_NETWORK[..], &["/v1/events"]].concat());
+
+        let denver = start("denver");
+        answers(&denver, &[&OF_THE_NETWORK[..], &OF_THE_OFFICE].concat());
+        let calendar = format!("{}/dav/calendars/default/", denver.api().address().0);
+        let ann = Dav::new(&calendar, "ann", then["password"].as_str().unwrap());
+        assert!(ann.read("round.ics").unwrap().is_some());
+
+        // A newcomer checks every old signature, and merges every old edit by itself.
+        let ticket = does(&denver, "member invite --office Miami");
+        says(&home.path().join("miami"), &["join", &ticket]);
+        let miami = start("miami");
+        denver.api().publish("NEW", "2091-01-01", "After the upgrade").unwrap();
+        let has_all = || {
+            Ok(miami.api().frontier()? == denver.api().frontier()?
+                && miami.api().get("/v1/status")?["merging"] == 0)
+        };
+        wait_for("the newcomer", has_all).unwrap();
+        answers(&miami, &OF_THE_NETWORK);
+    }
+}
+
+/// From the program that `FASTI_PREVIOUS` names, which the release command builds; without it, from this one.
+#[test]
+fn a_running_network_is_upgraded_node_by_node() {
+    let previous = std::env::var_os("FASTI_PREVIOUS").map_or_else(fasti, Fasti::new);
+    let mut cluster = Cluster::of(&previous, &["Denver", "Boston", "Austin"]).unwrap();
+    does(&cluster.nodes[0], "resource add Hall");
+    cluster.wait_until_equal().unwrap();
+    let mut days = 0;
+    let mut all_work = |cluster: &Cluster| {
+        for node in cluster.nodes.iter().filter(|it| it.pid().is_some()) {
+            days += 1;
+            node.api().publish(&format!("P{days}"), "2090-04-01", "A policy").unwrap();
+            does(
+                node,
+                &format!(
+                    "booking add Hall --start 2090-05-{days:02}T09:00 --duration PT1H --title Round"
+                ),
+            );
+        }
+        days
+    };
+    for at in [1, 0, 2] {
+        cluster.nodes[at].stop().unwrap();
+        all_work(&cluster);
+        cluster.nodes[at].upgrade_to(&fasti());
+        cluster.nodes[at].start().unwrap();
+        let count = all_work(&cluster);
+        for node in &cluster.nodes {
+            let has_all = || {
+                let settled = node.api().get("/v1/bookings?state=settled")?["bookings"].take();
+                Ok(settled.as_array().map(Vec::len) == Some(count)
+                    && node.api().get("/v1/status")?["events"] == 2 * count)
+            };
+            wait_for("all that old and new nodes wrote", has_all).unwrap();
+        }
+    }
+}
+
+#[test]
+#[ignore = "the release command runs it"]
+fn record_this_release() {
+    let archive = releases().join(concat!(env!("CARGO_PKG_VERSION"), ".tar.gz"));
+    assert!(!archive.exists(), "what a release wrote is kept as it is");
+    let mut cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston", "Austin"]).unwrap();
+    let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let ann: Value = serde_json::from_str(&does(denver, "user add ann --json")).unwrap();
+    does(denver, "resource add Hall");
+    does(denver, "system add Hall caldavs://calendar.example/hall/ --room Hall --option zone=UTC");
+    does(denver, "system pause Hall");
+    boston.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
+    for (uid, privacy) in [("round", "public"), ("doctor", "private"), ("erased", "public")] {
+        let event = json!({
+            "title": uid, "start": "2090-05-01T09:00:00", "timeZone": "America/Denver", "privacy": privacy,
+            "recurrenceRules": [{ "frequency": "weekly" }],
+        });
+        denver.api().send("PUT", &format!("/v1/events/{uid}"), &event).unwrap();
+    }
+    // More than a block of the log holds.
+    (0..70).for_each(|it| drop(does(denver, &format!("event edit round description=v{it}"))));
+    cluster.wait_until_equal().unwrap();
+    denver.api().send("POST", "/v1/policies/YSP/approve", &json!({})).unwrap();
+    does(denver, "event erase erased --yes");
+    cluster.divide(&[&[0], &[1, 2]]).unwrap();
+    for node in [denver, boston] {
+        does(node, &format!("event edit round title={}", node.name));
+        does(node, "booking add Hall --start 2090-05-02T09:00 --duration PT1H --title Visit");
+    }
+    cluster.divide(&[&[0, 1, 2]]).unwrap();
+    let conflicts =
+        || Ok(denver.api().get("/v1/conflicts")?["conflicts"].as_array().map(Vec::len) == Some(2));
+    wait_for("a conflict of each kind", conflicts).unwrap();
+    does(denver, "member remove Austin --yes");
+
+    let (root, mut answers) = (cluster.root().to_owned(), json!({ "password": ann["password"] }));
+    for path in OF_THE_NETWORK.into_iter().chain(OF_THE_OFFICE) {
+        answers[path] = denver.api().get(path).unwrap();
+        forget_what_passes(&mut answers[path]);
+    }
+    fs::write(root.join("answers.json"), answers.to_string()).unwrap();
+    fs::write(root.join("bundle"), denver.api().bytes("/v1/report?format=bundle").unwrap())
+        .unwrap();
+    denver.call(&["backup", root.join("backup").to_str().unwrap()]).unwrap();
+    cluster.nodes[0].stop().unwrap();
+    fs::create_dir_all(releases()).unwrap();
+    tar("-czf", &archive, &root, &["denver", "backup", "bundle", "answers.json"]);
+}
+
+/// What depends on who asks, or on the day: what is owed is given up after five days.
+fn forget_what_passes(answer: &mut Value) {
+    match answer {
+        Value::Object(all) => {
+            all.retain(|name, _| !["may", "pending", "dead", "problem"].contains(&name.as_str()));
+            all.values_mut().for_each(forget_what_passes);
+        }
+        Value::Array(all) => all.iter_mut().for_each(forget_what_passes),
+        _ => {}
+    }
+}
