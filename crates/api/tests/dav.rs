@@ -124,6 +124,23 @@ fn an_event_comes_out_as_it_went_in() {
 }
 
 #[test]
+fn when_an_event_was_made_is_told_as_its_app_said_it() {
+    let office = Office::new();
+    let created = |name: &str| {
+        let text = office.dav.read(name).unwrap().unwrap().1;
+        text.lines().find(|it| it.starts_with("CREATED")).map(str::to_owned)
+    };
+    let line = "CREATED:20200101T000000Z";
+    for title in ["Talk", "Walk"] {
+        put(&office.dav, "a.ics", &talk("a").replace("Talk", title), &[]);
+        put(&office.dav, "b.ics", &talk("b").replace("Talk", &format!("{title}\n{line}")), &[]);
+        assert_eq!((created("a.ics"), created("b.ics")), (None, Some(line.into())));
+    }
+    common::json(&office.node, "PUT /v1/events/c", r#"{"start":"2024-04-01T09:00:00"}"#);
+    assert!(created("c.ics").is_some());
+}
+
+#[test]
 fn conditions_guard_against_lost_updates() {
     let office = Office::new();
     let dav = &office.dav;

@@ -341,6 +341,7 @@ fn components(event: &Object) -> Vec<Component> {
         let stamps = [("DTSTAMP", "updated"), ("LAST-MODIFIED", "updated"), ("CREATED", "created")];
         for (name, member) in stamps {
             let value = match (name, stamp(member)) {
+                ("CREATED", _) if kept::knows_created(event) => continue,
                 (_, Some(value)) => value,
                 ("DTSTAMP", None) => "19700101T000000Z".to_owned(),
                 _ => continue,

@@ -19,6 +19,8 @@ use crate::Object;
 
 /// What would have been written of the whole: its hash.
 const WHOLE: &str = "whole";
+/// When its program made an event: kept even if no line says so, or the time when it came here would be written.
+const CREATED: &str = "#CREATED";
 /// What events of policies have (`fasti:policy`). What is approved of them is what they say, so that apps are shown that and nothing
 /// else: whoever may edit could have kept any line.
 const POLICY: &str = "fasti:policy";
@@ -128,8 +130,14 @@ pub(super) fn keep(came: &Groups, event: &Object) -> Value {
             kept.insert(name(key), json!([came, written]));
         }
     }
+    kept.entry(CREATED).or_insert(json!([[], []]));
     kept.insert(WHOLE.into(), json!(hash(&written)));
     Value::Object(kept)
+}
+
+/// Whether it is known how an event said when it was made, be it not at all.
+pub(super) fn knows_created(event: &Object) -> bool {
+    !event.contains_key(POLICY) && event.get(KEPT).is_some_and(|it| it.get(CREATED).is_some())
 }
 
 fn name((place, group): &(String, String)) -> String {
