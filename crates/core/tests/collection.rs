@@ -125,6 +125,22 @@ fn two_people_change_parts_of_one_event_apart_and_lose_nothing() {
 }
 
 #[test]
+fn a_conflict_says_what_people_changed_and_not_how_their_apps_wrote_it() {
+    let mut apps = Apps::new();
+    let (denver, boston) = (apps.denver, apps.boston);
+    apps.save(denver, TALK);
+    apps.world.settle();
+    apps.world.cut(denver, boston);
+    apps.discard(denver).unwrap();
+    apps.save(boston, &TALK.replace("SUMMARY:Talk", "SUMMARY;LANGUAGE=en:Walk"));
+    apps.world.link(denver, boston);
+    apps.world.settle();
+    let conflict = apps.world.conflicts(denver).remove(0);
+    let values: Vec<Value> = conflict.values.into_iter().map(|it| it.value).collect();
+    assert_eq!(values, [json!({ "status": "cancelled" }), json!({ "title": "Walk" })]);
+}
+
+#[test]
 fn what_an_app_never_heard_of_stays() {
     let mut apps = Apps::new();
     let denver = apps.denver;

@@ -10,6 +10,7 @@ use crate::booking::Key;
 use crate::command::CONFLICTS_AT_ONCE;
 use crate::error::Object;
 use crate::events::event::{self, Leaf};
+use crate::events::place::REMOVED;
 use crate::ids::{EntryHash, LogId, OfficeId, ResourceId};
 use crate::ledger::Ledger;
 use crate::ledger::lost::{self, path_of};
@@ -334,7 +335,8 @@ impl Ledger {
         let mut found: BTreeMap<Index, Object> = BTreeMap::new();
         for (path, written) in self.events.fields(&self.pages, &self.graph, uid).unwrap_or_default()
         {
-            if let Some(at) = self.graph.index_by_prefix(&written.by) {
+            let is_for_people = !event::is_kept(&path) && path != REMOVED;
+            if is_for_people && let Some(at) = self.graph.index_by_prefix(&written.by) {
                 found.entry(at).or_default().insert(path, written.leaf.to_json());
             }
         }
