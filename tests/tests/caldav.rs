@@ -193,17 +193,14 @@ fn what_a_person_makes_moves_and_deletes_there_is_done_here() {
     world.wait_for("the move of one occurrence", is_moved);
     assert_eq!(event(world.core(), uid)["description"], "in room 1");
 
-    // What is no event is left out, said, and keeps nothing else from being read.
-    let broken = of_person("nameless", "SUMMARY:Ends before it begins\n")
-        .replace("DTSTART;TZID=America/Denver:20300506T090000\n", "")
-        .replace("VEVENT", "VJOURNAL")
-        .replace("DURATION:PT1H\n", "DTSTART:20300506T090000Z\n");
-    world.radicale.write("journal.ics", &(broken + "END:VCALENDAR\n")).unwrap();
+    // What can't be kept is left out, said, and keeps nothing else from being read.
+    let broken = of_person(&"long".repeat(70), "SUMMARY:Its uid is too long\n");
+    world.radicale.write("broken.ics", &(broken + "END:VCALENDAR\n")).unwrap();
     let shown = || fasti().prints(world.denver().dir(), &["system", "show", "Calendar"]);
-    world.wait_for("the problem", || shown().contains("journal.ics can't be taken over"));
+    world.wait_for("the problem", || shown().contains("broken.ics can't be taken over"));
     let metrics = world.denver().api().text("/metrics").unwrap();
     assert!(metrics.contains("fasti_system_readable{system=\"Calendar\"} 0"), "{metrics}");
-    world.radicale.delete("journal.ics").unwrap();
+    world.radicale.delete("broken.ics").unwrap();
     world.wait_for("the end of the problem", || !shown().contains("can't be taken over"));
 
     // Deleted there is cancelled here; what comes to life again here is there again.

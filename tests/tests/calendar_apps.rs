@@ -359,8 +359,7 @@ fn what_a_server_should_do_is_done() {
         .collect();
     missing.sort_unstable();
     let left_out = [
-        // Journals have no place in JSCalendar, and invitations by mail are not there.
-        "save-load.journal",
+        // Invitations are not there.
         "scheduling",
         // Questions that RFC 4791 gives no meaning.
         "search.text.comp-type-optional",

@@ -11,7 +11,7 @@ const FILE: &str = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Other//EN\r\n\
     BEGIN:VEVENT\r\nUID:http://other.example/e/1\r\nDTSTAMP:20240101T000000Z\r\n\
     DTSTART;VALUE=DATE-TIME;TZID=America/Denver:20240401T090000\r\nDURATION:PT60M\r\nSUMMARY;LANGUAGE=en:Round\r\n\
     LOCATION:Hall\r\nX-ROOM;X-A=1:seven\r\nEND:VEVENT\r\n\
-    BEGIN:VJOURNAL\r\nUID:j\r\nEND:VJOURNAL\r\n\
+    BEGIN:VFREEBUSY\r\nUID:j\r\nEND:VFREEBUSY\r\n\
     BEGIN:VTODO\r\nUID:t1\r\nDTSTAMP:20240101T000000Z\r\nDUE;VALUE=DATE:20240430\r\nSUMMARY:Report\r\nEND:VTODO\r\n\
     END:VCALENDAR\r\n";
 
@@ -39,7 +39,7 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
     let name = file.to_str().unwrap();
     std::fs::write(&file, FILE).unwrap();
 
-    let problem = format!("{name}:13: VJOURNAL is neither an event nor a task, and is not kept\n");
+    let problem = format!("{name}:13: VFREEBUSY is no event, task or journal, and is not kept\n");
     assert_eq!(imports(&core, &[name, "--dry-run"], &problem), "2 events can be imported\n");
     let said = imports(&core, &[name, "--calendar", "other"], &problem);
     assert_eq!(said, "2 events imported: 2 new, 0 known before\n");
@@ -53,8 +53,8 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
     cluster.wait_until_equal().unwrap();
     let lines = exported(&denver);
     for line in FILE.lines().filter(|line| !line.contains("PRODID")) {
-        let is_journal = line.contains("VJOURNAL") || line == "UID:j";
-        assert_eq!(lines.contains(&line.to_owned()), !is_journal, "{line}: {lines:#?}");
+        let is_left_out = line.contains("VFREEBUSY") || line == "UID:j";
+        assert_eq!(lines.contains(&line.to_owned()), !is_left_out, "{line}: {lines:#?}");
     }
     // What was imported stays in its calendar, and is an event like any other.
     let shown = cluster.nodes[1].api().event("http:%2F%2Fother.example%2Fe%2F1").unwrap().unwrap();

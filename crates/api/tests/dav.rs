@@ -141,6 +141,30 @@ fn when_an_event_was_made_is_told_as_its_app_said_it() {
 }
 
 #[test]
+fn journals_are_kept_and_found_and_take_no_time() {
+    let office = Office::new();
+    let dav = &office.dav;
+    let journal = |uid: &str, lines: &str| event(uid, lines).replace("VEVENT", "VJOURNAL");
+    let lines = "DTSTART;VALUE=DATE:20240401\nSTATUS:FINAL\nDESCRIPTION:One\nDESCRIPTION:Two";
+    let minutes = journal("minutes", lines);
+    assert_eq!(put(dav, "minutes.ics", &minutes, &[]).status, 201);
+    assert_eq!(put(dav, "note.ics", &journal("note", "SUMMARY:Some day"), &[]).status, 201);
+    let read = dav.read("minutes.ics").unwrap().unwrap().1;
+    assert!(minutes.lines().skip(3).all(|it| read.contains(it)), "{read}");
+    assert!(!read.contains("DTEND") && !read.contains("JSPROP"), "{read}");
+    let find = |kind: &str, inner: &str| {
+        told(&query(dav, &format!("<c:comp-filter name=\"{kind}\">{inner}</c:comp-filter>")))
+    };
+    let noon = times("20240401T120000Z", "20240401T130000Z");
+    assert_eq!(find("VJOURNAL", ""), of(&[("minutes.ics", 200), ("note.ics", 200)]));
+    assert_eq!(find("VJOURNAL", &noon), of(&[("minutes.ics", 200)]));
+    assert_eq!(find("VEVENT", ""), []);
+    assert_eq!(dav.ask("REPORT", "1", "c:free-busy-query", &noon).unwrap().count("FREEBUSY:"), 0);
+    dav.delete("note.ics").unwrap();
+    assert_eq!(find("VJOURNAL", ""), of(&[("minutes.ics", 200)]));
+}
+
+#[test]
 fn conditions_guard_against_lost_updates() {
     let office = Office::new();
     let dav = &office.dav;
@@ -246,7 +270,7 @@ fn events_are_copied_and_moved_by_the_rules_of_where_they_go() {
 fn what_is_no_event_is_refused_by_name() {
     let office = Office::new();
     let dav = &office.dav;
-    let journal = talk("j").replace("VEVENT", "VJOURNAL");
+    let busy = talk("j").replace("VEVENT", "VFREEBUSY");
     let two = talk("a").replace(
         "END:VCALENDAR\n",
         &talk("b").split_once("BEGIN:VEVENT").map(|it| format!("BEGIN:VEVENT{}", it.1)).unwrap(),
@@ -264,7 +288,7 @@ fn what_is_no_event_is_refused_by_name() {
             &talk("a").replace("DTSTART:20240401T090000Z", "DTSTART:yesterday"),
             "valid-calendar-data",
         ),
-        (&journal, "supported-calendar-component"),
+        (&busy, "supported-calendar-component"),
         (&two, "valid-calendar-object-resource"),
         (&no_uid, "valid-calendar-object-resource"),
         (&method, "valid-calendar-object-resource"),

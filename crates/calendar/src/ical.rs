@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use self::groups::Groups;
 use self::zones::Zones;
-use crate::{Object, Zone};
+use crate::{Kind, Object, Zone};
 
 /// Content lines and components: how an event is written.
 pub use self::lines::{Component, Line};
@@ -80,7 +80,7 @@ pub fn read_each(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Ve
     let mut order = Vec::new();
     for component in &inside {
         match &*component.name {
-            "VEVENT" | "VTODO" => {
+            name if Kind::of_component(name).is_some() => {
                 let uid = uid_of(component);
                 if !families.contains_key(&uid) {
                     order.push(uid.clone());
@@ -90,7 +90,7 @@ pub fn read_each(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Ve
             "VTIMEZONE" => {}
             other => problems.push(problem(
                 component.at,
-                format!("{other} is neither an event nor a task, and is not kept"),
+                format!("{other} is no event, task or journal, and is not kept"),
             )),
         }
     }

@@ -22,7 +22,7 @@ mod split;
 mod zone;
 
 pub use agenda::{Agenda, AgendaItem, Page, Span};
-pub use object::{ADDED, Object};
+pub use object::{ADDED, Kind, Object};
 pub use occurrences::lost::{added, lost, nearest};
 pub use occurrences::{Anchor, Found, Occurrence, Problem, Series, SeriesError};
 pub use patch::{PatchError, apply_patch};

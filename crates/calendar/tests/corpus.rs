@@ -96,7 +96,7 @@ fn components(lines: &[String]) -> Vec<Vec<&str>> {
     for line in lines {
         let upper = line.trim_end().to_ascii_uppercase();
         match depth {
-            0 if matches!(&*upper, "BEGIN:VEVENT" | "BEGIN:VTODO") => depth = 1,
+            0 if matches!(&*upper, "BEGIN:VEVENT" | "BEGIN:VTODO" | "BEGIN:VJOURNAL") => depth = 1,
             0 => {}
             1 if upper.starts_with("END:") => {
                 depth = 0;
@@ -168,7 +168,11 @@ fn every_event_comes_back_with_its_meaning_and_its_lines() {
 fn assert_independent_reader_agrees(text: &str, components: usize, name: &str) {
     let read = calcard::icalendar::ICalendar::parse(text);
     let read = read.unwrap_or_else(|error| panic!("{name}: {error:?}: {text}"));
-    let kinds = [ICalendarComponentType::VEvent, ICalendarComponentType::VTodo];
+    let kinds = [
+        ICalendarComponentType::VEvent,
+        ICalendarComponentType::VTodo,
+        ICalendarComponentType::VJournal,
+    ];
     let count = read.components.iter().filter(|it| kinds.contains(&it.component_type)).count();
     assert_eq!(count, components, "{name}: {text}");
 }

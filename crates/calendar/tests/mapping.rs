@@ -250,7 +250,7 @@ fn an_edit_rewrites_only_its_lines() {
 
 #[test]
 fn what_can_not_be_read_is_named_and_the_rest_is_there() {
-    let text = "BEGIN:VCALENDAR\nBEGIN:VJOURNAL\nUID:j\nEND:VJOURNAL\nBEGIN:VEVENT\nUID:a\nDTSTART:yesterday\nEND:VEVENT\n\
+    let text = "BEGIN:VCALENDAR\nBEGIN:VFREEBUSY\nUID:j\nEND:VFREEBUSY\nBEGIN:VEVENT\nUID:a\nDTSTART:yesterday\nEND:VEVENT\n\
         no line\nBEGIN:VEVENT\nUID:b\nDTSTART:20240401T090000\nRRULE:FREQ=SOMETIMES\nEND:VEVENT\nBEGIN:VEVENT\nUID:c\n";
     let contents = ical::read(text.as_bytes());
     let problems: Vec<String> = contents.problems.iter().map(ToString::to_string).collect();
@@ -258,7 +258,7 @@ fn what_can_not_be_read_is_named_and_the_rest_is_there() {
         problems,
         [
             "line 1: BEGIN:VCALENDAR without its END",
-            "line 2: VJOURNAL is neither an event nor a task, and is not kept",
+            "line 2: VFREEBUSY is no event, task or journal, and is not kept",
             "line 5: DTSTART is no date: \"yesterday\"",
             "line 9: expected NAME:VALUE, found \"no line\"",
             "line 10: RRULE is no rule: \"FREQ=SOMETIMES\"",

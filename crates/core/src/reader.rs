@@ -9,7 +9,7 @@ mod search;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_calendar::{Agenda, AgendaItem, Series, Span, Zone};
+use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Span, Zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
@@ -154,7 +154,8 @@ impl Reader<'_> {
             }
             let Some(stored) = self.stored(&uid)? else { continue };
             let Ok(series) = Series::new(Arc::new(stored.times())) else { continue };
-            if !agenda.add(&uid, &series) {
+            // A journal is about a day, and takes none of it.
+            if Kind::of(series.event()) == Kind::Journal || !agenda.add(&uid, &series) {
                 continue;
             }
             let (is_recurring, is_of_days) = (series.is_recurring(), is_of_days(series.event()));

@@ -268,12 +268,11 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
     denver.node.mend();
     assert_eq!(denver.says(&import), "9 events imported: 7 new, 2 known before\n");
 
-    let journal = "BEGIN:VJOURNAL\r\nUID:j\r\nEND:VJOURNAL\r\n";
-    std::fs::write(&file, format!("BEGIN:VCALENDAR\r\n{events}{journal}END:VCALENDAR\r\n"))
-        .unwrap();
+    let busy = "BEGIN:VFREEBUSY\r\nUID:j\r\nEND:VFREEBUSY\r\n";
+    std::fs::write(&file, format!("BEGIN:VCALENDAR\r\n{events}{busy}END:VCALENDAR\r\n")).unwrap();
     let (status, out, err) = denver.call(&import, "");
     assert_eq!((status, out.as_str()), (1, "9 events imported: 0 new, 9 known before\n"));
-    assert!(err.contains(":47: VJOURNAL") && err.contains("not all of"), "{err}");
+    assert!(err.contains(":47: VFREEBUSY") && err.contains("not all of"), "{err}");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use fasti_calendar::Kind;
 use fasti_core::CommandError;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
 use fasti_core::command::{Condition, Discard, EditCalendar, Object};
@@ -12,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED, error};
 use super::path::Target;
-use super::properties::{COMPONENTS, DEAD, KINDS, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
+use super::properties::{COMPONENTS, DEAD, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
 use super::reports::zone_in;
 use super::request::{Asked, Refusal, names_of, prefers};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Element, Name};
@@ -154,12 +155,15 @@ impl Changes {
                 let comps = element.into_iter().flat_map(Element::elements);
                 let comps = comps.filter(|it| it.is(CALDAV, "comp"));
                 let names: Vec<&str> = comps.filter_map(|it| it.attribute("name")).collect();
-                let kept: Vec<&str> =
-                    KINDS.into_iter().filter(|kind| names.contains(kind)).collect();
+                let kept: Vec<&str> = Kind::ALL
+                    .into_iter()
+                    .map(Kind::component)
+                    .filter(|kind| names.contains(kind))
+                    .collect();
                 if element.is_some() && kept.is_empty() {
                     return Err(StatusCode::FORBIDDEN);
                 }
-                set(COMPONENTS, json!((kept.len() < KINDS.len()).then_some(kept)));
+                set(COMPONENTS, json!((kept.len() < Kind::ALL.len()).then_some(kept)));
             }
             // What follows from other things can't be said.
             (DAV | CALDAV, _) | (CALENDARSERVER, "getctag") => return Err(StatusCode::FORBIDDEN),

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
-use fasti_calendar::{Series, ical};
+use fasti_calendar::{Kind, Series, ical};
 use fasti_core::collection::Place;
 use fasti_core::command::Object;
 use fasti_core::reader::Item;
@@ -31,8 +31,8 @@ impl From<Item> for Event {
 }
 
 impl Event {
-    pub(crate) fn is_task(&self) -> bool {
-        self.member("@type") == Some("Task")
+    pub(crate) fn kind(&self) -> Kind {
+        Kind::of(&self.object)
     }
 
     pub(crate) fn target(&self) -> Target {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use fasti_calendar::ical::{self, Component, Line, components_of};
-use fasti_calendar::{Occurrence, Zone};
+use fasti_calendar::{Kind, Occurrence, Zone};
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
 
@@ -104,7 +104,7 @@ impl CompFilter {
         // RFC 4791, section 9.9: it has no meaning there.
         if whole.time.is_some() {
             return Err(malformed(
-                "a time-range stands in the comp-filter of a VEVENT, VTODO or VALARM",
+                "a time-range stands in the comp-filter of a VEVENT, VTODO, VJOURNAL or VALARM",
             ));
         }
         if whole.name != "VCALENDAR" || inside.next().is_some() {
@@ -139,13 +139,13 @@ impl CompFilter {
                 .comps
                 .iter()
                 .all(|it| it.props.is_empty() && it.comps.is_empty() && !it.is_not_defined)
-            && self.comps.iter().all(|it| it.name == "VEVENT" || it.name == "VTODO")
+            && self.comps.iter().all(|it| Kind::of_component(&it.name).is_some())
     }
 
     /// Whether an event fits, as far as a list of the calendar tells; none if the event has to be looked at.
-    pub(crate) fn fits_listed(&self, is_task: bool) -> Option<bool> {
+    pub(crate) fn fits_listed(&self, kind: Kind) -> Option<bool> {
         let is_told = self.is_plain() && self.comps.iter().all(|it| it.time.is_none());
-        is_told.then(|| self.comps.iter().all(|it| it.name == kind_of(is_task)))
+        is_told.then(|| self.comps.iter().all(|it| it.name == kind.component()))
     }
 
     /// Whether an event fits.
@@ -157,7 +157,7 @@ impl CompFilter {
         match &calendar {
             Some(calendar) => self.holds(&[calendar], &look),
             None => self.comps.iter().all(|it| {
-                it.name == kind_of(event.is_task())
+                it.name == event.kind().component()
                     && it.time.as_ref().is_none_or(|at| look.is_in(at))
             }),
         }
@@ -174,7 +174,7 @@ impl CompFilter {
         // That of events and tasks is of the series that all of their components are together.
         let in_time = match (&self.time, &*self.name) {
             (None, _) | (Some(_), "VCALENDAR") => true,
-            (Some(range), "VEVENT" | "VTODO") => look.is_in(range),
+            (Some(range), "VEVENT" | "VTODO" | "VJOURNAL") => look.is_in(range),
             (Some(range), "VALARM") => look.is_alarmed(candidates, range),
             (Some(_), _) => false,
         };
@@ -193,10 +193,6 @@ impl CompFilter {
 /// How many elements there are in one.
 fn count(element: &Element) -> usize {
     element.elements().map(|it| 1 + count(it)).sum()
-}
-
-fn kind_of(is_task: bool) -> &'static str {
-    if is_task { "VTODO" } else { "VEVENT" }
 }
 
 /// Whose components are looked at.
@@ -236,7 +232,7 @@ fn is_task_in(event: &Event, at: &Occurrence, range: &TimeRange) -> bool {
 impl Look<'_> {
     fn is_in(&self, range: &TimeRange) -> bool {
         match self.event.series() {
-            Some(series) if self.event.is_task() => {
+            Some(series) if self.event.kind() == Kind::Task => {
                 let found = series.occurrences(with_edges(range), self.zone, EDGES_MAX);
                 let is_in = |it: &Occurrence| is_task_in(self.event, it, range);
                 found.is_partial || found.occurrences.iter().any(is_in)
@@ -245,7 +241,7 @@ impl Look<'_> {
                 let found = series.occurrences(range.clone(), self.zone, 1);
                 found.is_partial || !found.occurrences.is_empty()
             }
-            None => is_undated_in(self.event, range),
+            None => self.event.kind() != Kind::Journal && is_undated_in(self.event, range),
         }
     }
 

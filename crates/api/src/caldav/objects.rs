@@ -3,7 +3,7 @@
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use fasti_calendar::ical;
+use fasti_calendar::{Kind, ical};
 use fasti_core::collection::{Place, is_name, uid_beside};
 use fasti_core::command::{Condition, Discard, Object, Save};
 use fasti_core::reader::Item;
@@ -54,7 +54,7 @@ pub(crate) async fn get(
 /// An event as it is.
 fn shown(status: StatusCode, event: &Event) -> Result<Response, Refusal> {
     let etag = conditions::etag(&event.etag)?;
-    let content_type = [(header::CONTENT_TYPE, content_type(event.is_task()))];
+    let content_type = [(header::CONTENT_TYPE, content_type(event.kind()))];
     let mut response = (status, etag, content_type, event.text().to_owned()).into_response();
     let updated = event.member("updated").and_then(|it| it.parse().ok());
     if let Some(value) = updated.and_then(|at| HeaderValue::try_from(http_date(at)).ok()) {
@@ -85,8 +85,8 @@ fn read(body: &[u8]) -> Result<Object, Refusal> {
         return invalid("expected one VCALENDAR, in iCalendar");
     }
     let mut kept = calendar.components.iter().filter(|it| it.name != "VTIMEZONE");
-    if kept.any(|it| it.name != "VEVENT" && it.name != "VTODO") {
-        let detail = "only events and tasks (VEVENT, VTODO) are kept here";
+    if kept.any(|it| Kind::of_component(&it.name).is_none()) {
+        let detail = "only events, tasks and journals (VEVENT, VTODO, VJOURNAL) are kept here";
         return refuse(StatusCode::FORBIDDEN, "c:supported-calendar-component", detail);
     }
     if calendar.line("METHOD").is_some() {
@@ -124,8 +124,7 @@ fn check_kept(reader: Reader<'_>, calendar: &str, event: &Object) -> Result<(), 
             "there is no such calendar: make it first, with MKCALENDAR",
         );
     };
-    let is_task = event.get("@type").is_some_and(|it| it == "Task");
-    let kind = if is_task { "VTODO" } else { "VEVENT" };
+    let kind = Kind::of(event).component();
     let kinds = about.get(COMPONENTS).and_then(serde_json::Value::as_array);
     if kinds.is_some_and(|kinds| !kinds.iter().any(|it| it == kind)) {
         let detail = format!("this calendar was made for other things than {kind}");

@@ -1,6 +1,7 @@
 //! Properties of what is under `/dav/`: RFC 4918 (section 15), 3744, 4791, 5397, 6578 and 6638, and those of Apple that
 //! calendar apps ask for.
 
+use fasti_calendar::Kind;
 use fasti_core::collection::DEFAULT_CALENDAR;
 use fasti_core::entry::BODY_BYTES_MAX;
 use jiff::Timestamp;
@@ -143,7 +144,7 @@ impl View<'_> {
                 _ => return None,
             },
             "getetag" => xml.say(&format!("\"{}\"", of.etag()?)),
-            "getcontenttype" => xml.say(content_type(of.is_task()?)),
+            "getcontenttype" => xml.say(content_type(of.kind()?)),
             "getcontentlength" => xml.say(&of.event()?.text().len().to_string()),
             "getlastmodified" => {
                 let at: Timestamp = of.event()?.member("updated")?.parse().ok()?;
@@ -237,7 +238,9 @@ impl View<'_> {
                 let told = told.and_then(Value::as_array).map(|all| {
                     all.iter().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>()
                 });
-                for name in told.unwrap_or_else(|| KINDS.map(str::to_owned).to_vec()) {
+                for name in
+                    told.unwrap_or_else(|| Kind::ALL.map(|it| it.component().to_owned()).to_vec())
+                {
                     xml.text.push_str("<c:comp name=\"");
                     xml.say(&name);
                     xml.text.push_str("\"/>");
@@ -290,13 +293,11 @@ impl View<'_> {
     }
 }
 
-/// The components that are kept.
-pub(crate) const KINDS: [&str; 2] = ["VEVENT", "VTODO"];
-
-pub(crate) fn content_type(is_task: bool) -> &'static str {
-    match is_task {
-        true => "text/calendar; charset=utf-8; component=vtodo",
-        false => "text/calendar; charset=utf-8; component=vevent",
+pub(crate) fn content_type(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Event => "text/calendar; charset=utf-8; component=vevent",
+        Kind::Task => "text/calendar; charset=utf-8; component=vtodo",
+        Kind::Journal => "text/calendar; charset=utf-8; component=vjournal",
     }
 }
 

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::ical::{self, components_of};
-use fasti_calendar::{Occurrence, Zone};
+use fasti_calendar::{Kind, Occurrence, Zone};
 use fasti_core::reader::ItemHead;
 use fasti_core::{DiskError, Reader};
 use jiff::Timestamp;
@@ -124,7 +124,7 @@ fn fitting(
     names: &[Name],
 ) -> Result<Option<Resource>, DiskError> {
     let uid = match candidate {
-        Candidate::Listed(calendar, head) => match filter.fits_listed(head.is_task) {
+        Candidate::Listed(calendar, head) => match filter.fits_listed(head.kind) {
             Some(true) => return view.listed(calendar, head, Some(names)),
             Some(false) => return Ok(None),
             None => head.uid,
@@ -223,7 +223,7 @@ pub(crate) async fn free_busy(
             let mut busy = Vec::new();
             for uid in view.reader.near(&range)? {
                 let event = view.reader.item_of(&uid)?.map(Event::from);
-                let event = event.filter(|it| is_inside(it, &target) && !it.is_task());
+                let event = event.filter(|it| is_inside(it, &target) && it.kind() == Kind::Event);
                 if event.is_some_and(|it| !add_busy(&mut busy, &it, &range, &view.asked.zone)) {
                     let detail = "there is more in this range than one answer holds: ask for less";
                     let name = "d:number-of-matches-within-limits";

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use axum::response::Response;
+use fasti_calendar::Kind;
 use fasti_core::command::{Object, PersonRole};
 use fasti_core::reader::ItemHead;
 use fasti_core::{DiskError, Reader};
@@ -184,10 +185,10 @@ impl Resource {
         }
     }
 
-    pub(crate) fn is_task(&self) -> Option<bool> {
+    pub(crate) fn kind(&self) -> Option<Kind> {
         match &self.what {
-            What::Listed(head) => Some(head.is_task),
-            What::Event(event) => Some(event.is_task()),
+            What::Listed(head) => Some(head.kind),
+            What::Event(event) => Some(event.kind()),
             _ => None,
         }
     }

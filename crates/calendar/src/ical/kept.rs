@@ -15,7 +15,7 @@ use super::reading;
 use super::values::Clock;
 use super::writing;
 use super::zones::Zones;
-use crate::Object;
+use crate::{Kind, Object};
 
 /// What would have been written of the whole: its hash.
 const WHOLE: &str = "whole";
@@ -218,7 +218,7 @@ const ORDER: [&str; 12] = [
 
 /// Puts the lines of an event together: the whole first, then its occurrences.
 pub(super) fn components(event: &Object, groups: &Groups) -> Vec<Component> {
-    let kind = if event.get("@type") == Some(&json!("Task")) { "VTODO" } else { "VEVENT" };
+    let kind = Kind::of(event).component();
     let mut found: BTreeMap<&str, Component> = BTreeMap::new();
     for wants_alarms in [false, true] {
         let mut by_place: BTreeMap<&str, Vec<(&str, &Vec<String>)>> = BTreeMap::new();

@@ -9,7 +9,7 @@ use super::Problem;
 use super::lines::{Component, Line};
 use super::values::{self, Clock, When};
 use super::zones::Zones;
-use crate::object::{ADDED, Object, RANGE, THIS_AND_FUTURE};
+use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
 use crate::patch::NOT_OVERRIDDEN;
 use crate::zone::Zone;
 
@@ -139,11 +139,12 @@ fn component(
     zones: &Zones<'_>,
     bad: &mut Vec<Problem>,
 ) -> Result<Read, Problem> {
-    let is_task = component.name == "VTODO";
+    let kind = Kind::of_component(&component.name).unwrap_or(Kind::Event);
+    let is_task = kind == Kind::Task;
     let mut object = Object::new();
-    object.insert("@type".into(), json!(if is_task { "Task" } else { "Event" }));
+    object.insert("@type".into(), json!(kind.name()));
     let mut reasons = Vec::new();
-    let clock = times(component, zones, is_task, &mut object, &mut reasons)
+    let clock = times(component, zones, kind, &mut object, &mut reasons)
         .map_err(|reason| problem(component, reason))?;
     // The organizer first: what an attendee says of itself counts, wherever it stands.
     let organizers = component.lines_of("ORGANIZER");
@@ -181,10 +182,11 @@ fn on_clock(line: &Line, when: When, clock: &Clock, zones: &Zones<'_>) -> jiff::
 fn times(
     component: &Component,
     zones: &Zones<'_>,
-    is_task: bool,
+    kind: Kind,
     object: &mut Object,
     bad: &mut Vec<String>,
 ) -> Result<Clock, String> {
+    let is_task = kind == Kind::Task;
     let no_date = |line: &Line| format!("{} is no date: {:?}", line.name, shortened(&line.value));
     let mut when_of = |name: &str| {
         let line = component.line(name)?;
@@ -197,7 +199,7 @@ fn times(
     let first = component.line("DTSTART").or_else(|| component.line("DUE").filter(|_| is_task));
     let Some(first) = first else {
         let clock = Clock { zone: None, is_utc: false, is_date: false };
-        return if is_task { Ok(clock) } else { Err("DTSTART is missing".into()) };
+        return if kind != Kind::Event { Ok(clock) } else { Err("DTSTART is missing".into()) };
     };
     let start = values::when(&first.value).ok_or_else(|| no_date(first))?;
     let named = first.param("TZID").filter(|_| !start.is_date && !start.is_utc);

@@ -12,7 +12,7 @@ use super::reading::{
 };
 use super::values::{self, Clock};
 use super::zones;
-use crate::object::{ADDED, Object, RANGE, THIS_AND_FUTURE};
+use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
 use crate::zone::Zone;
 
 /// The clock of an event's local times.
@@ -177,7 +177,8 @@ impl Writer<'_> {
         if let (true, Some(due)) = (is_task, local("due")) {
             self.time("DUE", due, clock, object);
         }
-        let duration = object.get("duration").and_then(Value::as_str).filter(|_| !is_task);
+        let has_end = Kind::of(object) == Kind::Event;
+        let duration = object.get("duration").and_then(Value::as_str).filter(|_| has_end);
         let (Some(start), Some(duration)) = (start, duration) else { return };
         let end = duration.parse::<Span>().ok().and_then(|span| clock.after(start, span));
         // An end says less than a duration: whether days or hours pass.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::Kind;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Number, Value};
@@ -400,14 +401,17 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
     let changed = |name: &str| before.is_none_or(|before| before.get(name) != event.get(name));
     let is_new = |name: &str| before.is_none_or(|before| !before.contains_key(name));
     event.keys().filter(|name| is_new(name)).try_for_each(|name| property::check(name))?;
-    let kind = event.get("@type").and_then(Value::as_str);
-    if changed("@type") && !matches!(kind, Some("Event" | "Task")) {
-        return Err(invalid("@type", "expected \"Event\" or \"Task\" (groups are not kept)"));
+    let kind = Kind::of(event);
+    if changed("@type") && event.get("@type").is_none_or(|it| it != kind.name()) {
+        return Err(invalid(
+            "@type",
+            "expected \"Event\", \"Task\" or \"fasti:Journal\" (groups are not kept)",
+        ));
     }
     if changed("start") {
         match event.get("start") {
             Some(Value::String(start)) if is_local_date_time(start) => {}
-            None if kind == Some("Task") => {}
+            None if kind != Kind::Event => {}
             None => {
                 return Err(invalid(
                     "start",

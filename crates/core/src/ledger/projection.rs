@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use fasti_calendar::{Series, Span};
+use fasti_calendar::{Kind, Series, Span};
 use serde::de::{IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use crate::disk::{Pages, Table};
@@ -89,7 +88,8 @@ impl<'de> Visitor<'de> for Members {
 pub(crate) struct Placed {
     pub(crate) uid: String,
     pub(crate) etag: String,
-    pub(crate) is_task: bool,
+    /// Its place in [`Kind::ALL`].
+    pub(crate) kind: u8,
 }
 
 /// Calendars' ids and names have no control characters.
@@ -186,8 +186,8 @@ fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
 fn found_by(uid: &str, stored: &Stored, event: &Object) -> BTreeMap<(Table, Vec<u8>), Vec<u8>> {
     let mut rows = BTreeMap::new();
     if let Some((calendar, name)) = &stored.place {
-        let is_task = event.get("@type") == Some(&json!("Task"));
-        let placed = Placed { uid: uid.to_owned(), etag: stored.etag.clone(), is_task };
+        let kind = Kind::of(event) as u8;
+        let placed = Placed { uid: uid.to_owned(), etag: stored.etag.clone(), kind };
         let placed = postcard::to_stdvec(&placed).unwrap_or_default();
         rows.insert((Table::Places, place_key(calendar, name)), placed);
         let known_as = known_as(event).unwrap_or(uid);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::Kind;
 use serde_json::json;
 
 use super::Reader;
@@ -40,8 +41,8 @@ pub struct ItemHead {
     pub name: String,
     /// Without quotes.
     pub etag: String,
-    /// Whether it is a task.
-    pub is_task: bool,
+    /// What it is.
+    pub kind: Kind,
 }
 
 /// Something that is different in a calendar.
@@ -58,8 +59,9 @@ fn text(bytes: &[u8]) -> String {
 }
 
 fn head(name: &[u8], row: &[u8]) -> Result<ItemHead, DiskError> {
-    let Placed { uid, etag, is_task } = decoded(Table::Places, row)?;
-    Ok(ItemHead { uid, name: text(name), etag, is_task })
+    let Placed { uid, etag, kind } = decoded(Table::Places, row)?;
+    let kind = Kind::ALL.get(usize::from(kind)).copied().unwrap_or(Kind::Event);
+    Ok(ItemHead { uid, name: text(name), etag, kind })
 }
 
 impl Reader<'_> {
