@@ -6,6 +6,7 @@
 //! here; its properties are only there for apps that look for them), and access rules of single calendars (what
 //! people may do, their role says).
 
+mod busy;
 mod collections;
 mod data;
 mod event;
@@ -30,7 +31,6 @@ use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use fasti_calendar::Zone;
 use fasti_core::command::PersonRole;
 use fasti_core::{CommandError, DiskError};
 
@@ -142,7 +142,7 @@ async fn answer(
         is_minimal: prefers(&headers, "return=minimal")
             || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
         wanted: None,
-        zone: Zone::utc(),
+        zone: app.zone.clone(),
     };
     let is_new = matches!(method.as_str(), "MKCALENDAR" | "MKCOL");
     // Read before anything is refused: a connection with an unread body is closed, and with it goes the client's next request.
@@ -249,9 +249,7 @@ async fn report(asked: &Asked, target: Target, body: Element) -> Result<Response
         (CALDAV, "calendar-multiget") if is_of_events => {
             reports::multiget(asked, target, body).await
         }
-        (CALDAV, "free-busy-query") if is_of_events => {
-            reports::free_busy(asked, target, body).await
-        }
+        (CALDAV, "free-busy-query") if is_of_events => busy::query(asked, target, body).await,
         (DAV, "sync-collection") => match target {
             Target::Calendar(id) => sync::answer(asked, id, &body).await,
             _ => Err(unsupported()),

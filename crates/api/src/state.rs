@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use fasti_calendar::Zone;
 use tokio::sync::watch;
 use tokio_rustls::rustls::ServerConfig;
 
@@ -28,6 +29,8 @@ pub struct Guard {
     pub behind_proxy: bool,
     /// Who says who people are, besides this node.
     pub sign_on: SignOn,
+    /// The IANA time zone of the office: that of events without one, in calendars that name none.
+    pub zone: String,
 }
 
 impl std::fmt::Debug for Guard {
@@ -55,6 +58,8 @@ pub(crate) struct AppState {
     /// See [`crate::Guard::behind_proxy`].
     pub(crate) behind_proxy: bool,
     pub(crate) sign_on: Arc<SignOn>,
+    /// See [`crate::Guard::zone`].
+    pub(crate) zone: Zone,
     /// Becomes true when the server stops: answers without an end must end then.
     pub(crate) stopping: watch::Receiver<bool>,
 }
@@ -78,6 +83,7 @@ impl AppState {
             names: guard.names.clone().into(),
             behind_proxy: guard.behind_proxy,
             sign_on: Arc::new(guard.sign_on.clone()),
+            zone: Zone::iana(&guard.zone).unwrap_or_else(Zone::utc),
             stopping,
         })
     }

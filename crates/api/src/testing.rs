@@ -98,6 +98,7 @@ impl TestNode {
             names: Vec::new(),
             behind_proxy: false,
             sign_on: SignOn::default(),
+            zone: "UTC".into(),
         };
         change(&mut guard);
         let state = Arc::new(State::found());

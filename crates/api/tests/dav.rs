@@ -19,7 +19,11 @@ struct Office {
 
 impl Office {
     fn new() -> Self {
-        let node = TestNode::start();
+        Self::in_zone("UTC")
+    }
+
+    fn in_zone(zone: &str) -> Self {
+        let node = TestNode::start_with(|guard| guard.zone = zone.into());
         let ann = common::json(&node, "POST /v1/users", r#"{"name":"ann"}"#).json();
         let base = format!("http://{}/dav/calendars/default/", node.address);
         let dav = Dav::new(&base, "ann", ann["password"].as_str().unwrap());
@@ -823,6 +827,25 @@ fn free_and_busy_times_are_joined() {
             "FREEBUSY;FBTYPE=BUSY-TENTATIVE:20240409T120000Z/20240409T130000Z"
         ]
     );
+}
+
+#[test]
+fn times_without_a_zone_are_busy_where_they_were_booked_or_their_calendar_or_the_office_is() {
+    let office = Office::in_zone("America/Denver");
+    let zone = "<d:set><d:prop><c:calendar-timezone>BEGIN:VCALENDAR\nBEGIN:VTIMEZONE\nTZID:Europe/Berlin\n\
+                END:VTIMEZONE\nEND:VCALENDAR</c:calendar-timezone></d:prop></d:set>";
+    let berlin = office.calendar("berlin");
+    berlin.ask("MKCALENDAR", "0", "c:mkcalendar", zone).unwrap();
+    let nine = "DTSTART:20240401T090000\nDURATION:PT1H";
+    put(&office.dav, "a.ics", &event("a", nine), &[]);
+    put(&berlin, "b.ics", &event("b", nine), &[]);
+    let booked = r#"{"start":"2024-04-01T09:00:00","duration":"PT1H","fasti:zone":"Asia/Tokyo"}"#;
+    common::json(&office.node, "PUT /v1/events/c", booked);
+    let (all, day) =
+        (office.dav.at("/dav/calendars/"), times("20240401T000000Z", "20240402T000000Z"));
+    let busy = all.ask("REPORT", "1", "c:free-busy-query", &day).unwrap().body;
+    let hours = busy.lines().filter_map(|it| it.strip_prefix("FREEBUSY:20240401T")?.get(..2));
+    assert_eq!(hours.collect::<Vec<_>>(), ["00", "07", "15"]);
 }
 
 /// What is asked for and isn't there must not be answered with something else.

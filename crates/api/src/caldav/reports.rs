@@ -1,18 +1,16 @@
-//! Reports about events: `calendar-query`, `calendar-multiget` and `free-busy-query` (RFC 4791, section 7).
+//! Reports about events: `calendar-query` and `calendar-multiget` (RFC 4791, section 7).
 
 use std::collections::{BTreeSet, VecDeque};
-use std::fmt::Write as _;
 
-use axum::http::{StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::StatusCode;
+use axum::response::Response;
+use fasti_calendar::Zone;
 use fasti_calendar::ical::{self, components_of};
-use fasti_calendar::{Kind, Occurrence, Zone};
 use fasti_core::reader::ItemHead;
 use fasti_core::{DiskError, Reader};
-use jiff::Timestamp;
 
 use super::event::Event;
-use super::filter::{BadFilter, CompFilter, TimeRange, time_range, with_edges};
+use super::filter::{BadFilter, CompFilter, with_edges};
 use super::multistatus::error;
 use super::path::Target;
 use super::properties::TIME_ZONE;
@@ -22,9 +20,6 @@ use super::xml::{CALDAV, DAV, Element, Name};
 use crate::listing;
 use crate::listing::Listing;
 use crate::piecewise::Rest;
-
-/// Most occurrences that are looked at for a free-busy answer.
-const BUSY_MAX: usize = 20_000;
 
 impl From<BadFilter> for Refusal {
     fn from(bad: BadFilter) -> Self {
@@ -42,22 +37,26 @@ impl From<BadFilter> for Refusal {
     }
 }
 
-/// The zone in which events without one are looked at: that of the request, of the calendar, or UTC.
+/// The zone in which events without one are looked at: that of the request, of the calendar, or the node's.
 pub(crate) async fn zone_of(
     asked: &Asked,
     body: &Element,
     target: &Target,
 ) -> Result<Zone, Refusal> {
     let told = body.child(CALDAV, "timezone").map(Element::text);
-    let text = match (told, target.clone()) {
-        (Some(told), _) => Some(told),
-        (None, Target::Calendar(id)) => {
-            let about = asked.read(move |view| Ok(view.reader.calendar(&id)?)).await?;
-            about.and_then(|it| listing::text(&it, TIME_ZONE).map(str::to_owned))
+    match (told.and_then(|it| zone_in(&it)), target.clone()) {
+        (Some(told), _) => Ok(told),
+        (None, Target::Calendar(id) | Target::Object(id, _)) => {
+            asked.read(move |view| Ok(zone_of_calendar(view, &id)?)).await
         }
-        _ => None,
-    };
-    Ok(text.and_then(|it| zone_in(&it)).unwrap_or_else(Zone::utc))
+        _ => Ok(asked.zone.clone()),
+    }
+}
+
+/// The zone that a calendar names, or else that of the request.
+pub(crate) fn zone_of_calendar(view: &View<'_>, id: &str) -> Result<Zone, DiskError> {
+    let named = view.reader.calendar(id)?.and_then(|it| zone_in(listing::text(&it, TIME_ZONE)?));
+    Ok(named.unwrap_or_else(|| view.asked.zone.clone()))
 }
 
 /// The time zone that a calendar with a VTIMEZONE defines.
@@ -138,7 +137,7 @@ fn fitting(
     Ok(event.map(Resource::from))
 }
 
-fn is_inside(event: &Event, target: &Target) -> bool {
+pub(crate) fn is_inside(event: &Event, target: &Target) -> bool {
     match target {
         Target::Calendar(id) => event.place.calendar == *id,
         Target::Object(..) => event.target() == *target,
@@ -204,76 +203,4 @@ pub(crate) async fn multiget(
             Ok(Rest::More)
         })
         .await
-}
-
-/// A span of time that is taken: whether only tentatively, from when and until when.
-type Busy = (bool, Timestamp, Timestamp);
-
-pub(crate) async fn free_busy(
-    asked: &Asked,
-    target: Target,
-    body: Element,
-) -> Result<Response, Refusal> {
-    let Some(range) = body.child(CALDAV, "time-range") else {
-        return Err(BadFilter::Malformed("a free-busy-query has a time-range".into()).into());
-    };
-    let range = time_range(range)?;
-    asked
-        .read(move |view| {
-            let mut busy = Vec::new();
-            for uid in view.reader.near(&range)? {
-                let event = view.reader.item_of(&uid)?.map(Event::from);
-                let event = event.filter(|it| is_inside(it, &target) && it.kind() == Kind::Event);
-                if event.is_some_and(|it| !add_busy(&mut busy, &it, &range, &view.asked.zone)) {
-                    let detail = "there is more in this range than one answer holds: ask for less";
-                    let name = "d:number-of-matches-within-limits";
-                    return Ok(error(StatusCode::FORBIDDEN, name, "", detail));
-                }
-            }
-            let content_type = [(header::CONTENT_TYPE, "text/calendar; charset=utf-8")];
-            Ok((StatusCode::OK, content_type, written(&range, busy)).into_response())
-        })
-        .await
-}
-
-/// Adds when an event takes time; false if that is too much.
-fn add_busy(busy: &mut Vec<Busy>, event: &Event, range: &TimeRange, zone: &Zone) -> bool {
-    let Some(series) = event.series() else { return true };
-    let found = series.occurrences(range.clone(), zone, BUSY_MAX - busy.len());
-    for Occurrence { recurrence_id, starts_at, ends_at, .. } in found.occurrences {
-        let instance = series.is_recurring().then(|| series.instance(recurrence_id));
-        let text = |name| listing::text(instance.as_ref().unwrap_or(&event.object), name);
-        let is_free = text("freeBusyStatus") == Some("free") || text("status") == Some("cancelled");
-        let (start, end) = (starts_at.max(range.start), ends_at.min(range.end));
-        if !is_free && start < end {
-            busy.push((text("status") == Some("tentative"), start, end));
-        }
-    }
-    !found.is_partial
-}
-
-/// VFREEBUSY, with what overlaps joined.
-fn written(range: &TimeRange, mut busy: Vec<Busy>) -> String {
-    busy.sort();
-    let mut joined: Vec<Busy> = Vec::new();
-    for it in busy {
-        match joined.last_mut() {
-            Some(last) if last.0 == it.0 && it.1 <= last.2 => last.2 = last.2.max(it.2),
-            _ => joined.push(it),
-        }
-    }
-    joined.sort_by_key(|it| it.1);
-    let utc = |at: Timestamp| Zone::utc().to_local(at).strftime("%Y%m%dT%H%M%SZ").to_string();
-    let mut text = String::from(
-        "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Fasti//Fasti//EN\r\nBEGIN:VFREEBUSY\r\n",
-    );
-    // When it was asked is when it ends, to a client that has no use for it; but it must be there.
-    let _ = write!(text, "DTSTAMP:{}\r\n", utc(Timestamp::now()));
-    let _ = write!(text, "DTSTART:{}\r\nDTEND:{}\r\n", utc(range.start), utc(range.end));
-    for (is_tentative, start, end) in joined {
-        let kind = if is_tentative { ";FBTYPE=BUSY-TENTATIVE" } else { "" };
-        let _ = write!(text, "FREEBUSY{kind}:{}/{}\r\n", utc(start), utc(end));
-    }
-    text.push_str("END:VFREEBUSY\r\nEND:VCALENDAR\r\n");
-    text
 }

@@ -109,7 +109,8 @@ impl Component {
         self.lines.iter().filter(move |line| line.name == name)
     }
 
-    pub(crate) fn put(&mut self, name: &str, value: &str) {
+    /// Adds a line without parameters.
+    pub fn put(&mut self, name: &str, value: &str) {
         self.lines.push(Line::new(name, &[], value));
     }
 
@@ -120,6 +121,13 @@ impl Component {
         texts.extend(self.components.iter().flat_map(Self::texts));
         texts.push(format!("END:{}", self.name));
         texts
+    }
+
+    /// What [`Self::write`] writes.
+    pub fn text(&self) -> String {
+        let mut text = String::new();
+        self.write(&mut text);
+        text
     }
 
     /// As text: folded, with the line ends of the standard.

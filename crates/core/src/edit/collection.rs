@@ -15,6 +15,7 @@ use crate::ledger::Ledger;
 pub use crate::events::place::{
     DEFAULT_CALENDAR, NAME_BYTES_MAX, Place, content, is_calendar, is_name, uid_beside,
 };
+pub use crate::events::zone::ZONE;
 
 impl Ledger {
     /// Writes what an app says of an event: what it changed of what it had been shown, and nothing else.

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::error::Object;
 
 /// The time zone in which an event without one is booked: a member of the event.
-pub(crate) const ZONE: &str = "fasti:zone";
+pub const ZONE: &str = "fasti:zone";
 
 /// Whether an event takes place at different moments, depending on where the reader is.
 pub(crate) fn is_floating(event: &Object) -> bool {

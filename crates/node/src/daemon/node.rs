@@ -168,6 +168,7 @@ pub(crate) async fn run(
         names: args.http_names,
         behind_proxy: args.http_behind_proxy,
         sign_on,
+        zone: crate::args::Zone::or_here(None).as_str().to_owned(),
     };
     let served = tokio::select! {
         served = fasti_api::serve(listener, local, handle, guard, stop) => served,
