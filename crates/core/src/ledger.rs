@@ -5,6 +5,7 @@
 
 mod accept;
 mod conflicts;
+pub(crate) mod ends;
 pub(crate) mod erasures;
 pub(crate) mod events;
 mod finish;

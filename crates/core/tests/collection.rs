@@ -141,6 +141,46 @@ fn a_conflict_says_what_people_changed_and_not_how_their_apps_wrote_it() {
 }
 
 #[test]
+fn moved_by_one_and_lengthened_by_the_other_asks_with_both_whole_times() {
+    let single = TALK.replace("DURATION:PT1H", "DTEND;TZID=America/Denver:20300401T100000");
+    let series = "UID:talk@app\nDTSTART;TZID=America/Denver:20300325T090000\nDURATION:PT1H\nRRULE:FREQ=WEEKLY\n\
+                  END:VEVENT\nBEGIN:VEVENT\nUID:talk@app\nRECURRENCE-ID:20300401T150000Z";
+    let occurrence = single.replace("UID:talk@app", series);
+    let hours = [("14", "15"), ("09", "12"), ("14", "17")];
+    for (text, kept) in
+        [&single, &occurrence].into_iter().flat_map(|it| [(it, 0), (it, 1), (it, 2)])
+    {
+        let at = |(from, to): (&str, &str)| {
+            text.replace("01T09", &format!("01T{from}")).replace("01T10", &format!("01T{to}"))
+        };
+        let mut apps = Apps::new();
+        let (denver, boston) = (apps.denver, apps.boston);
+        apps.save(denver, text);
+        apps.world.settle();
+        apps.world.cut(denver, boston);
+        apps.save(denver, &at(hours[0]));
+        apps.save(boston, &at(hours[1]));
+        apps.world.link(denver, boston);
+        apps.world.settle();
+        let open = apps.world.conflicts(denver);
+        assert_eq!(open, apps.world.conflicts(boston));
+        let [conflict] = &open[..] else { panic!("{open:?}") };
+        let ends: Vec<&Value> = conflict.values.iter().map(|it| &it.value["end"]).collect();
+        assert_eq!(ends, ["2030-04-01T15:00:00", "2030-04-01T12:00:00"]);
+
+        let keep = conflict.choices[kept].keep.clone();
+        apps.world.ask(boston, Resolve { conflict: conflict.id.clone(), keep }).unwrap();
+        apps.world.settle();
+        apps.world.assert_agreed();
+        assert_eq!(apps.world.conflicts(denver), []);
+        let shown = apps.text(denver);
+        for line in at(hours[kept]).lines().filter(|it| it.contains("Denver:20300401")) {
+            assert!(shown.contains(line), "{line}: {shown}");
+        }
+    }
+}
+
+#[test]
 fn what_an_app_never_heard_of_stays() {
     let mut apps = Apps::new();
     let denver = apps.denver;

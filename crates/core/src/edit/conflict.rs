@@ -41,6 +41,13 @@ impl Ledger {
         };
         match &open {
             Open::Field { .. } | Open::Occurrence { .. } => unreachable!("are decided above"),
+            Open::Time { uid, id } => {
+                let kept = self.whole_times(uid, id).into_iter().find(|it| it.1.name() == keep);
+                let mut edits = kept.map(|it| it.1.edits).unwrap_or_default();
+                let present = self.present(uid);
+                edits.retain(|path, leaf| leaf.is_some() || present.flat.contains_key(path));
+                self.apply(time, uid, &present, |_| Ok(edits))
+            }
             Open::Cancelled { uid } => {
                 let view = self.event(uid);
                 let path = view.map_or("status", |view| event::status_of(&view.event));
@@ -77,7 +84,13 @@ impl Ledger {
     pub(crate) fn check_decides(&self, open: &Open, keep: &Value) -> Result<(), CommandError> {
         self.check_role(PersonRole::Editor, "decide this")?;
         match (open, keep.as_str().unwrap_or_default()) {
-            (Open::Field { .. } | Open::Cancelled { .. } | Open::Occurrence { .. }, _)
+            (
+                Open::Field { .. }
+                | Open::Time { .. }
+                | Open::Cancelled { .. }
+                | Open::Occurrence { .. },
+                _,
+            )
             | (Open::Policy { .. }, "restore") => Ok(()),
             (Open::Policy { uid }, "withdraw") => self.check_withdraws(uid),
             (Open::Policy { uid }, "approve") => {

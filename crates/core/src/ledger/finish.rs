@@ -111,6 +111,7 @@ impl Ledger {
             let number = numbers.get(&uid).copied().unwrap_or(self.changes.last);
             let event = self.event_anew(&uid);
             self.find_conflicts(&uid, &changed, event.as_ref());
+            self.find_ends(&uid, &changed);
             self.find_lost(&uid, &changed, event.as_ref().map(|it| &it.event));
             if let Some(why) = self.events.problem(&self.pages, &self.graph, &uid) {
                 self.leave(&uid, &why, self.graph.len().saturating_sub(1));

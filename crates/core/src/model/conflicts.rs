@@ -12,6 +12,8 @@ use crate::ids::{EntryHash, OfficeId};
 pub enum ConflictKind {
     /// A field was edited two ways.
     Field,
+    /// An event was moved, and made longer or shorter by somebody who did not know that.
+    Time,
     /// An event was cancelled, and edited by somebody who did not know that.
     Cancelled,
     /// An occurrence was changed that the event has no more, as somebody moved its series who did not know that.

@@ -12,9 +12,9 @@ use crate::error::Object;
 use crate::events::event::{self, Leaf};
 use crate::events::place::REMOVED;
 use crate::ids::{EntryHash, LogId, OfficeId, ResourceId};
-use crate::ledger::Ledger;
 use crate::ledger::lost::{self, path_of};
 use crate::ledger::moved::marked;
+use crate::ledger::{Ledger, ends};
 use crate::log::graph::Index;
 use crate::model::conflict_id;
 use crate::model::{
@@ -33,6 +33,7 @@ pub(crate) const ADD: &str = "add";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Open {
     Field { uid: String, path: String },
+    Time { uid: String, id: String },
     Cancelled { uid: String },
     Occurrence { uid: String, id: String },
     Policy { uid: String },
@@ -56,6 +57,9 @@ impl Ledger {
             }
             if let Some(id) = lost::marked(path) {
                 return Some(Open::Occurrence { uid, id: id.to_owned() });
+            }
+            if let Some(id) = path.strip_prefix(ends::MARK) {
+                return (!self.is_lost(&uid, id)).then(|| Open::Time { uid, id: id.to_owned() });
             }
             // First it has to be clear whether that takes place.
             if lost::id_of(path).is_some_and(|id| self.is_lost(&uid, id)) {
@@ -109,6 +113,7 @@ impl Ledger {
     pub(crate) fn id_of(&self, open: &Open) -> String {
         match open {
             Open::Field { uid, path } => conflict_id(uid, path),
+            Open::Time { uid, id } => conflict_id(uid, &format!("{}{id}", ends::MARK)),
             Open::Cancelled { uid } => conflict_id(uid, ""),
             Open::Occurrence { uid, id } => conflict_id(uid, &format!("/lost/{id}")),
             // No path begins with a slash. Whoever decides has seen what shows: another version is another conflict.
@@ -157,6 +162,7 @@ impl Ledger {
         let id = self.id_of(open);
         let mut view = match open {
             Open::Field { uid, path } => self.field(id, uid, path),
+            Open::Time { uid, id: of } => self.time(id, uid, of),
             Open::Cancelled { uid } => self.cancelled(id, uid),
             Open::Occurrence { uid, id: of } => self.lost(id, uid, of),
             Open::Policy { uid } => self.contested_policy(id, uid)?,
@@ -203,6 +209,37 @@ impl Ledger {
             path: path.to_owned(),
             resource: String::new(),
             values: told,
+            choices,
+        }
+    }
+
+    fn time(&self, id: String, uid: &str, of: &str) -> ConflictView {
+        let (mut values, mut choices) = (Vec::new(), Vec::new());
+        for (by, time) in self.whole_times(uid, of) {
+            let whole = json!({ "start": time.start, "duration": time.duration });
+            let Some((start, end)) = whole.as_object().and_then(event::local_span) else {
+                continue;
+            };
+            let value = json!({ "start": start.to_string(), "end": end.to_string() });
+            values.extend(by.map(|at| self.conflict_value(at, value, "meant this time")));
+            let whose = match by {
+                Some(at) => format!("as {} meant it", self.name_of(&self.graph.author(at))),
+                None => "as it shows now".into(),
+            };
+            choices.push(choice(time.name(), format!("it is from {start} to {end}, {whose}")));
+        }
+        let what = if of.is_empty() { "it".into() } else { format!("its occurrence of {of}") };
+        ConflictView {
+            id,
+            kind: ConflictKind::Time,
+            problem: format!(
+                "{what} was moved while somebody changed its length: nobody wrote the end that shows"
+            ),
+            uid: uid.to_owned(),
+            title: super::title(self, uid),
+            path: String::new(),
+            resource: String::new(),
+            values,
             choices,
         }
     }

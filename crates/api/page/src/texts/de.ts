@@ -79,6 +79,7 @@ const de: Texts = {
     instead: (when: string) => `Der Termin ist ${when}`,
     asSeries: 'Wie in der Serie',
     besides: 'Beide finden statt',
+    bothChanges: 'Mit beiden Änderungen',
     staysCancelled: 'Es bleibt abgesagt',
     takesPlace: 'Es findet statt',
     holder: (title, office) => `„${title}“ (${office})`,

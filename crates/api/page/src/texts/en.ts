@@ -84,6 +84,7 @@ const en = {
     instead: (when: string) => `It takes place ${when}`,
     asSeries: 'As the series has it',
     besides: 'Both take place',
+    bothChanges: 'With both changes',
     staysCancelled: 'It stays cancelled',
     takesPlace: 'It takes place',
     holder: (title: string, office: string) => `“${title}” (${office})`,

@@ -79,6 +79,7 @@ const es: Texts = {
     instead: (when: string) => `Tiene lugar ${when}`,
     asSeries: 'Como en la serie',
     besides: 'Tienen lugar ambos',
+    bothChanges: 'Con ambos cambios',
     staysCancelled: 'Sigue cancelado',
     takesPlace: 'Se celebra',
     holder: (title, office) => `«${title}» (${office})`,

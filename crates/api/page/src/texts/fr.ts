@@ -79,6 +79,7 @@ const fr: Texts = {
     instead: (when: string) => `Il a lieu ${when}`,
     asSeries: 'Comme dans la série',
     besides: 'Les deux ont lieu',
+    bothChanges: 'Avec les deux modifications',
     staysCancelled: 'Il reste annulé',
     takesPlace: 'Il a lieu',
     holder: (title, office) => `« ${title} » (${office})`,

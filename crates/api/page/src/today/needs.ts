@@ -49,6 +49,16 @@ export function needOf(conflict: Conflict): Need {
       const choices = conflict.values.map((it) => keep(isRaw ? t.needs.as(signer(it)) : `${said(it.value)} (${signer(it)})`, it.value));
       return need(t.needs.field(title, what), choices.slice(0, SHOWN));
     }
+    case 'time': {
+      const choices = conflict.choices.map(({ keep: value }, at) => {
+        const meant = conflict.values[at];
+        if (!meant) return keep(t.needs.bothChanges, value);
+        const { start, end } = meant.value as { start: string; end: string };
+        const until = atDay(end) === atDay(start) ? atHour(end) : `${atDay(end)}, ${atHour(end)}`;
+        return keep(`${atDay(start)}, ${atHour(start)} – ${until} (${signer(meant)})`, value);
+      });
+      return need(t.needs.field(title, t.needs.fields.times), choices);
+    }
     case 'cancelled': {
       const [stays, takes] = conflict.choices;
       return need(t.needs.cancelled(title), [keep(t.needs.takesPlace, takes?.keep), keep(t.needs.staysCancelled, stays?.keep)]);
