@@ -234,6 +234,15 @@ impl ResourceBookings {
         books.flat_map(|book| self.keys(book)).filter(|key| !self.is_given_up(*key))
     }
 
+    /// The recurrence ids that those are for.
+    pub(crate) fn occurrences(
+        &self,
+        uid: &str,
+        is_wanted: impl Fn(&OfficeId) -> bool,
+    ) -> BTreeSet<&String> {
+        self.live(uid, is_wanted).map(|key| &self.slot(key).occurrence).collect()
+    }
+
     /// How a claim is named on every node.
     pub(crate) fn id(&self, key: Key) -> ClaimId {
         ClaimId { entry: self.book(key.book).hash, slot: key.slot }

@@ -226,7 +226,11 @@ impl Ledger {
             }
         }
         if !is_asked {
-            claims.retain(|slot| !register.was_given_up(uid, &own, &slot.occurrence));
+            // What was given up once may have been booked again since.
+            let booked = register.occurrences(uid, |author| *author == own);
+            claims.retain(|Slot { occurrence, .. }| {
+                booked.contains(occurrence) || !register.was_given_up(uid, &own, occurrence)
+            });
         }
         releases.sort();
         releases.truncate(CLAIMS_MAX);
