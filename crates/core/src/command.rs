@@ -16,14 +16,14 @@ use crate::events::policy::PolicyEvent;
 use crate::evidence::Evidence;
 use crate::ids::{EntryHash, NetworkId, ResourceId};
 pub use crate::model::{
-    Act, AgendaView, ApprovalView, AsOf, BookRequest, BookingState, BookingView, BookingsQuery,
-    ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, Decision, Deliveries,
-    DeliveriesQuery, DeliveryStatus, DeliveryView, ErasedView, ErasureState, ErasureView,
-    EventText, EventView, FormerMemberView, FreeView, HolderView, ImportEdit, KeepEdit, KeptView,
-    MemberView, NewResource, OccurrenceView, OfficeReach, OwnerView, PolicyReport, PolicyState,
-    PolicyView, ReachView, RecordView, Replay, Replayed, ReportView, ResourceEdit, ResourceView,
-    SignatureView, StatusView, SubscriptionView, SystemReach, SystemStatus, SystemView,
-    UnconfirmedView, UndoneView, WinnerView, WrittenView,
+    Act, AgendaView, ApprovalView, AsOf, Attendance, BookRequest, BookingState, BookingView,
+    BookingsQuery, ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, Decision,
+    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ErasedView, ErasureState,
+    ErasureView, EventText, EventView, FormerMemberView, FreeView, HolderView, ImportEdit,
+    KeepEdit, KeptView, MemberView, NewResource, OccurrenceView, OfficeReach, OwnerView,
+    PolicyReport, PolicyState, PolicyView, ReachView, RecordView, Replay, Replayed, ReportView,
+    ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
+    SystemStatus, SystemView, UnconfirmedView, UndoneView, WinnerView, WrittenView,
 };
 pub use crate::person::{Person, PersonRole};
 use crate::statement::{Admit, Invite, Remove, Succeed};

@@ -7,6 +7,7 @@ pub(crate) mod conflict;
 mod erase;
 pub(crate) mod follow;
 pub(crate) mod import;
+mod invite;
 pub(crate) mod keep;
 pub(crate) mod members;
 pub(crate) mod reserve;

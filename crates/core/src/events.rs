@@ -1,5 +1,6 @@
 //! What an event says: JSCalendar as fields, and the fields in Automerge; where events are; policies as events.
 
+pub mod address;
 pub(crate) mod document;
 pub mod event;
 pub(crate) mod place;

@@ -9,6 +9,7 @@ pub(crate) mod ends;
 pub(crate) mod erasures;
 pub(crate) mod events;
 mod finish;
+pub(crate) mod invited;
 pub(crate) mod lost;
 pub(crate) mod moved;
 mod open;

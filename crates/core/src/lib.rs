@@ -80,7 +80,7 @@ mod views;
 
 pub use booking::resource;
 pub use edit::{approval, collection};
-pub use events::{event, policy};
+pub use events::{address, event, policy};
 pub use gossip::{message, overlay};
 pub use log::{entry, row};
 pub use membership::{join, ticket};

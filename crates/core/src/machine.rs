@@ -14,7 +14,7 @@ use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::{Gossip, Load};
 use crate::ids::{Digest, Incarnation, LogId, NetworkId, OfficeId, TicketId};
-use crate::ledger::projection::{MAY_WRITE, NUMBERING};
+use crate::ledger::projection::{MAY_WRITE, NUMBERING, OFFICE_NAME};
 use crate::ledger::{Ledger, Limits};
 use crate::log::entry::{Ed25519, PERSON_BYTES_MAX, RULES, Signer, Verifier, is_person};
 use crate::log::graph::Index;
@@ -542,6 +542,7 @@ impl Core {
                 effects.push(Effect::Admit { members, tickets });
             }
             self.note_surplus();
+            self.note_name();
         }
         let mut wanted = self.gossip.overlay.neighbours.clone();
         wanted.extend(sponsors);
@@ -551,6 +552,14 @@ impl Core {
         if self.neighbours.as_ref() != Some(&neighbours) {
             self.neighbours = Some(neighbours.clone());
             effects.push(Effect::Neighbours(neighbours));
+        }
+    }
+
+    /// Tells readers what this office is called: its people's addresses have that in them.
+    fn note_name(&mut self) {
+        let (name, key) = (self.ledger.name_of(&self.office()), OFFICE_NAME.as_bytes());
+        if self.ledger.pages.read_as::<String>(Table::Meta, key).unwrap_or_default() != name {
+            self.ledger.pages.put_as(Table::Meta, key, &name);
         }
     }
 

@@ -10,8 +10,8 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 pub use bookings::{
-    BookRequest, BookingState, BookingView, BookingsQuery, FreeView, NewResource, OwnerView,
-    ResourceEdit, ResourceView, WinnerView,
+    Attendance, BookRequest, BookingState, BookingView, BookingsQuery, FreeView, NewResource,
+    OwnerView, ResourceEdit, ResourceView, Rsvp, WinnerView,
 };
 pub(crate) use conflicts::conflict_id;
 pub use conflicts::{ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery};

@@ -99,7 +99,24 @@ impl Reader<'_> {
         Ok(self.near_with_first(range)?.into_iter().map(|it| it.1).collect())
     }
 
-    /// The same, each with the first second in which anything of it can take place.
+    /// Those of them that have each of these addresses somewhere in their text, which is quicker to see than who takes part.
+    pub fn near_naming(
+        &self,
+        range: &std::ops::Range<Timestamp>,
+        addresses: &[&str],
+    ) -> Result<Vec<Vec<String>>, DiskError> {
+        let mut found = vec![Vec::new(); addresses.len()];
+        for uid in self.near(range)? {
+            let stored = self.stored(&uid)?.filter(|it| it.event.contains("participants"));
+            let Some(text) = stored.map(|it| it.event.to_lowercase()) else { continue };
+            for (_, uids) in addresses.iter().zip(&mut found).filter(|it| text.contains(it.0)) {
+                uids.push(uid.clone());
+            }
+        }
+        Ok(found)
+    }
+
+    /// The uids near a range, each with the first second in which anything of it can take place.
     fn near_with_first(
         &self,
         range: &std::ops::Range<Timestamp>,

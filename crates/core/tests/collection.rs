@@ -2,6 +2,8 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 mod common;
+#[path = "collection/invited.rs"]
+mod invited;
 
 use common::World;
 use fasti_calendar::ical;

@@ -8,7 +8,7 @@ use crate::sealed::{seal, unseal};
 
 /// The format that this program writes and reads: which tables there are and what is in them. A file of another one is
 /// refused.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// Never changes its name and types: a file of any format is asked here for its format.
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");

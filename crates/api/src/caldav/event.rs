@@ -24,7 +24,7 @@ pub(crate) struct Event {
 }
 
 impl From<Item> for Event {
-    fn from(Item { uid, place, etag, event }: Item) -> Self {
+    fn from(Item { uid, place, etag, event, .. }: Item) -> Self {
         let (text, series) = (OnceCell::new(), OnceCell::new());
         Self { uid, place, etag, object: Arc::new(event), text, series }
     }

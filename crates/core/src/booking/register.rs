@@ -12,6 +12,9 @@ use crate::booking::resource::{Book, ClaimId, Define, Description, GRANTS_MAX, S
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::{Graph, Index};
 
+/// How far ahead free times are looked for: a quarter of a year.
+const AHEAD: i64 = 92 * 86_400;
+
 /// A resource with all that was said of it.
 #[derive(Clone, Debug)]
 pub(crate) struct ResourceBookings {
@@ -167,6 +170,25 @@ impl ResourceBookings {
     /// What it is now.
     pub(crate) fn description(&self) -> &Description {
         &self.fold.description
+    }
+
+    /// All that it was ever called, the present name first.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
+        let later = self.said.iter().filter_map(|it| match &it.what {
+            What::Describe(description) if it.counts => Some(&description.name),
+            _ => None,
+        });
+        [&self.description().name, &self.first.0.name].into_iter().chain(later)
+    }
+
+    /// Where a displaced claim fits next, unless it waits for the owner's word and no more.
+    pub(crate) fn next_free(&self, key: Key) -> impl Iterator<Item = Span> {
+        let span = self.span(key);
+        let length = span.end - span.start;
+        let ahead = Span { start: span.start, end: span.end + AHEAD };
+        let free = self.state(key).map(|_| self.held().free(ahead)).unwrap_or_default();
+        let fits = free.into_iter().filter(move |it| it.end - it.start >= length);
+        fits.map(move |it| Span { start: it.start, end: it.start + length })
     }
 
     /// Whose it is.

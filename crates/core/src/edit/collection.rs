@@ -48,12 +48,21 @@ impl Ledger {
         let mut placing = place.members(&uid);
         placing.insert(KNOWN_AS.into(), json!(known_as.filter(|it| *it != uid)));
         let is_new = shown.is_none();
-        let mut written = self.apply(time, &uid, &present, |flat| {
-            let mut edits = event::carried_over(flat, &wanted);
-            let flat = if is_new { &Flat::new() } else { flat };
-            edits.extend(event::merge_patch(flat, &placing)?);
-            Ok(edits)
-        })?;
+        let mut edits = event::carried_over(&present.flat, &wanted);
+        let flat = if is_new { &Flat::new() } else { &present.flat };
+        edits.extend(event::merge_patch(flat, &placing)?);
+        let before = shown.map(|it| &it.event);
+        let invites = before
+            .into_iter()
+            .chain([&event])
+            .any(|it| !self.invited(&uid, it).resources.is_empty());
+        if invites {
+            self.uninvited(&uid, before, &present.after(&edits)?)?;
+        }
+        let mut written = self.apply(time, &uid, &present, |_| Ok(edits))?;
+        if invites {
+            self.book_invited(time, &uid, before)?;
+        }
         written.created = is_new;
         Ok(written)
     }

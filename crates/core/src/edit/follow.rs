@@ -75,8 +75,11 @@ impl Ledger {
         }
         // An event that takes no time any more keeps what it has.
         let Ok(times) = Times::of(&event, time) else { return Ok(()) };
-        let mut all = resources.into_iter();
-        all.try_for_each(|resource| self.claim(time, resource, uid, times.clone(), false))
+        let invited = self.invited(uid, &event);
+        resources.into_iter().try_for_each(|resource| {
+            let times = self.times_invited(resource, uid, &invited, times.clone());
+            self.claim(time, resource, uid, times, false)
+        })
     }
 
     /// Looks again at all events for which this office has booked.

@@ -28,7 +28,11 @@ const HORIZON: i64 = 400 * 86_400;
 const FREE_SPAN_MAX: i64 = 367 * 86_400;
 
 impl Ledger {
-    fn reserve(&mut self, time: i64, said: Reservation) -> Result<EntryHash, CommandError> {
+    pub(super) fn reserve(
+        &mut self,
+        time: i64,
+        said: Reservation,
+    ) -> Result<EntryHash, CommandError> {
         self.write(&Statement::Reservation(said), time).map_err(CommandError::from)
     }
 
@@ -391,7 +395,7 @@ impl Ledger {
 }
 
 /// When an event takes place.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(super) struct Times {
     /// Sorted.
     slots: Vec<Slot>,
@@ -430,6 +434,16 @@ impl Times {
             return Err(invalid("event", problem.into()));
         }
         Ok(Self { slots, from })
+    }
+
+    /// Their recurrence ids; an empty one if the event doesn't recur.
+    pub(super) fn occurrences(&self) -> impl Iterator<Item = &String> {
+        self.slots.iter().map(|it| &it.occurrence)
+    }
+
+    /// Keeps some of them, by their recurrence ids.
+    pub(super) fn retain(&mut self, stays: impl Fn(&String) -> bool) {
+        self.slots.retain(|it| stays(&it.occurrence));
     }
 }
 

@@ -1,6 +1,6 @@
 //! The end of a step: what events have become, for readers and followers; and what was edited two ways.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -90,6 +90,7 @@ impl Ledger {
                 }
             }
         }
+        let answered = self.note_answers(&changed);
         let (mut numbers, mut appended) = (BTreeMap::new(), Vec::new());
         let pending = std::mem::take(&mut self.changes.pending);
         if !pending.is_empty() {
@@ -120,7 +121,8 @@ impl Ledger {
                 self.pages.remove(Table::Own, uid.as_bytes());
             }
             let (is_event, is_there) = (!is_calendar(&uid), event.is_some());
-            let was_there = show(&mut self.pages, &uid, number, event);
+            let rsvps = event.as_ref().map(|it| self.rsvps(&uid, &it.event)).unwrap_or_default();
+            let was_there = show(&mut self.pages, &uid, number, event, rsvps);
             self.verified(&uid);
             if is_event && is_there != was_there {
                 self.approvals.note_found_anew(&uid);
@@ -130,6 +132,11 @@ impl Ledger {
                 };
                 self.pages.put_as(Table::Meta, EVENT_COUNT.as_bytes(), &self.events.count);
             }
+        }
+        for (uid, event) in answered {
+            let number = numbers.get(&uid).copied().unwrap_or(self.changes.last);
+            let rsvps = self.rsvps(&uid, &event.event);
+            show(&mut self.pages, &uid, number, Some(event), rsvps);
         }
         self.find_contested_policies();
         for uid in std::mem::take(&mut self.conflicts.booked) {
@@ -153,6 +160,22 @@ impl Ledger {
             let cause = last.entry;
             self.changes.add(cause, changed.into_iter().collect());
         }
+    }
+
+    /// Events that nobody edited, and that get another answer from a resource. Apps fetch what a change names.
+    fn note_answers(&mut self, edited: &[(String, Changed)]) -> BTreeMap<String, EventView> {
+        let mut answered = self.answered_anew();
+        for (uid, _) in edited {
+            answered.remove(uid);
+        }
+        let mut unnamed: BTreeSet<String> = answered.keys().cloned().collect();
+        for uid in self.changes.pending.iter().flat_map(|it| &it.uids) {
+            unnamed.remove(uid);
+        }
+        if !unnamed.is_empty() {
+            self.changes.add(self.graph.len().saturating_sub(1), unnamed.into_iter().collect());
+        }
+        answered
     }
 
     fn appended(&self, at: Index, number: u64, uids: Vec<String>) -> Appended {

@@ -14,7 +14,7 @@ use crate::disk::{Pages, Table};
 use crate::error::Object;
 use crate::events::place::{Place, known_as};
 use crate::ids::OfficeId;
-use crate::model::EventView;
+use crate::model::{EventView, Rsvp};
 
 /// The length of the span of what has no time of its own.
 pub(crate) const UNDATED: u8 = 255;
@@ -33,9 +33,20 @@ pub(crate) struct Stored {
     span: Option<(u8, i64)>,
     /// JSCalendar.
     pub(crate) event: String,
+    /// What the resources answer that it invites.
+    pub(crate) rsvps: Vec<Rsvp>,
 }
 
 impl Stored {
+    /// The entity tag for calendar apps, which are shown the answers as well: the event's, and theirs after a dash.
+    pub(crate) fn item_etag(&self) -> String {
+        if self.rsvps.is_empty() {
+            return self.etag.clone();
+        }
+        let hash = Sha256::digest(postcard::to_stdvec(&self.rsvps).unwrap_or_default());
+        format!("{}-{}", self.etag, hex::encode(&hash[..4]))
+    }
+
     pub(crate) fn object(&self) -> Object {
         serde_json::from_str(&self.event).unwrap_or_default()
     }
@@ -120,7 +131,13 @@ pub(crate) fn time_of(key: &[u8]) -> Option<(i64, String)> {
 
 /// Makes an event show so from now on, under the number of this change; or (`None`) not at all. Says whether it showed
 /// before.
-pub(crate) fn show(pages: &mut Pages, uid: &str, number: u64, event: Option<EventView>) -> bool {
+pub(crate) fn show(
+    pages: &mut Pages,
+    uid: &str,
+    number: u64,
+    event: Option<EventView>,
+    rsvps: Vec<Rsvp>,
+) -> bool {
     let before = pages.read_as::<Stored>(Table::Views, uid.as_bytes());
     let after = event.map(|EventView { etag, office, event, .. }| {
         let place = Place::of(uid, &event).map(|Place { calendar, name }| {
@@ -130,7 +147,7 @@ pub(crate) fn show(pages: &mut Pages, uid: &str, number: u64, event: Option<Even
         let event = Arc::new(event);
         let span = place.as_ref().map(|_| span(&event));
         let text = serde_json::to_string(&*event).unwrap_or_default();
-        (Stored { number, etag, office, place, span, event: text }, event)
+        (Stored { number, etag, office, place, span, event: text, rsvps }, event)
     });
     let old = before.as_ref().map(|it| found_by(uid, it, &it.object())).unwrap_or_default();
     let new = after.as_ref().map(|(it, event)| found_by(uid, it, event)).unwrap_or_default();
@@ -187,7 +204,7 @@ fn found_by(uid: &str, stored: &Stored, event: &Object) -> BTreeMap<(Table, Vec<
     let mut rows = BTreeMap::new();
     if let Some((calendar, name)) = &stored.place {
         let kind = Kind::of(event) as u8;
-        let placed = Placed { uid: uid.to_owned(), etag: stored.etag.clone(), kind };
+        let placed = Placed { uid: uid.to_owned(), etag: stored.item_etag(), kind };
         let placed = postcard::to_stdvec(&placed).unwrap_or_default();
         rows.insert((Table::Places, place_key(calendar, name)), placed);
         let known_as = known_as(event).unwrap_or(uid);
@@ -226,6 +243,7 @@ pub(crate) fn last_in(calendar: &str) -> Vec<u8> {
 pub(crate) const LAST_NUMBER: &str = "last number";
 pub(crate) const EVENT_COUNT: &str = "events";
 pub(crate) const NUMBERING: &str = "numbering";
+pub(crate) const OFFICE_NAME: &str = "office name";
 pub(crate) const MAY_WRITE: &str = "may write";
 
 /// Changes in a row of [`Table::Changes`], which has them in the order of their numbers.

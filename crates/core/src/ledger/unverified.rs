@@ -25,7 +25,7 @@ impl Ledger {
             let event = event::unflatten(&flat);
             let view =
                 EventView { uid: uid.clone(), etag: event::etag(&event), office: None, event };
-            show(&mut self.pages, &uid, number, Some(view));
+            show(&mut self.pages, &uid, number, Some(view), Vec::new());
             self.pages.put(Table::Unverified, uid.as_bytes(), Vec::new());
             self.unverified += 1;
             self.events.count += 1;

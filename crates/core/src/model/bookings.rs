@@ -88,6 +88,8 @@ pub struct ResourceView {
     /// What it is.
     #[serde(flatten)]
     pub description: Description,
+    /// By what calendar apps invite it.
+    pub address: String,
     /// Whose it is.
     pub owner: OwnerView,
     /// What the person who asks may do with it; none if no person does.
@@ -170,4 +172,34 @@ pub struct FreeView {
     pub start: String,
     /// Until when.
     pub end: String,
+}
+
+/// What a resource answers to an event that invites it. It follows from the bookings, and nobody writes it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rsvp {
+    /// By which it is invited.
+    pub address: String,
+    /// The recurrence id of an override; empty for the whole event.
+    pub occurrence: String,
+    /// Its name and kind; none if the address is no resource's.
+    pub resource: Option<(String, ResourceKind)>,
+    /// Whether it comes.
+    pub attendance: Attendance,
+    /// Why not, in a few words.
+    pub reason: String,
+    /// Where what is displaced fitted next when this was answered, on the event's clock.
+    pub next_free: Option<String>,
+}
+
+/// Whether an event has a resource that it invites.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Attendance {
+    /// Its bookings are settled.
+    Accepted,
+    /// That is not known yet.
+    Waiting,
+    /// Some occurrences have it, and others don't.
+    Partly,
+    /// It doesn't.
+    Declined,
 }

@@ -12,11 +12,12 @@ use crate::events::event;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
 use crate::ledger::own::{self, Own};
 use crate::ledger::projection::{
-    ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, Placed, Stored, change_place, departure_key,
-    last_in, place_key, uid_key,
+    ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
+    departure_key, last_in, place_key, uid_key,
 };
 use crate::log::Entries;
 use crate::log::row::Row;
+use crate::model::Rsvp;
 use crate::statement::Statement;
 
 /// An event in a calendar.
@@ -30,6 +31,15 @@ pub struct Item {
     pub etag: String,
     /// JSCalendar, without what says where it is, and with the UID that apps know it by.
     pub event: Object,
+    /// What the resources answer that it invites.
+    pub rsvps: Vec<Rsvp>,
+}
+
+impl Item {
+    /// The event's own entity tag, of an item's: that one changes with the answers of resources too.
+    pub fn etag_of_event(etag: &str) -> &str {
+        etag.split_once('-').map_or(etag, |it| it.0)
+    }
 }
 
 /// The same, as far as a list says.
@@ -83,6 +93,11 @@ impl Reader<'_> {
     /// Whether this office may write.
     pub fn may_write(&self) -> Result<bool, DiskError> {
         self.fact(MAY_WRITE)
+    }
+
+    /// What this office is called.
+    pub fn office_name(&self) -> Result<String, DiskError> {
+        self.fact(OFFICE_NAME)
     }
 
     fn fact<T: Default + serde::de::DeserializeOwned>(&self, name: &str) -> Result<T, DiskError> {
@@ -169,10 +184,11 @@ impl Reader<'_> {
     pub fn item_of(&self, uid: &str) -> Result<Option<Item>, DiskError> {
         let Some(stored) = self.stored(uid)? else { return Ok(None) };
         let event = content(&stored.object());
-        let Stored { etag, place, .. } = stored;
+        let etag = stored.item_etag();
+        let Stored { place, rsvps, .. } = stored;
         Ok(place.map(|(calendar, name)| {
             let place = Place { calendar, name };
-            Item { uid: uid.to_owned(), place, etag, event }
+            Item { uid: uid.to_owned(), place, etag, event, rsvps }
         }))
     }
 
@@ -182,6 +198,7 @@ impl Reader<'_> {
         let told = self.told(uid, &item.event)?;
         Ok(told.map(|event| {
             item.event = event;
+            item.rsvps.clear();
             item
         }))
     }

@@ -8,9 +8,11 @@ use serde_json::json;
 use super::title;
 use crate::booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
 use crate::error::CommandError;
+use crate::events::address;
 use crate::events::zone::zone_of;
 use crate::ids::{OfficeId, ResourceId};
 use crate::ledger::Ledger;
+pub(crate) use crate::ledger::invited::state;
 use crate::model::conflict_id;
 use crate::model::{
     Act, BookingState, BookingView, BookingsQuery, ChoiceView, ConflictKind, ConflictView,
@@ -22,24 +24,38 @@ use crate::person::PersonRole;
 pub(crate) const BOOKINGS_MAX: usize = 1000;
 /// How many winners, and how many free times, a displaced booking names.
 const NAMED_MAX: usize = 3;
-/// How far ahead free times are looked for: a quarter of a year.
-const AHEAD: i64 = 92 * 86_400;
 
 pub(crate) fn resource(ledger: &Ledger, id: &ResourceId) -> Result<ResourceView, CommandError> {
     let register = ledger.bookings.register(id);
     let register = register.ok_or_else(|| CommandError::UnknownResource(id.to_string()))?;
-    Ok(resource_view(ledger, register))
+    Ok(resource_view(ledger, register, &shared_addresses(ledger)))
 }
 
 /// All resources, by name.
 pub(crate) fn resources(ledger: &Ledger) -> Vec<ResourceView> {
-    let mut all: Vec<ResourceView> =
-        ledger.bookings.registers().map(|register| resource_view(ledger, register)).collect();
+    let shared = shared_addresses(ledger);
+    let mut all: Vec<ResourceView> = ledger
+        .bookings
+        .registers()
+        .map(|register| resource_view(ledger, register, &shared))
+        .collect();
     all.sort_by(|a, b| (&a.description.name, a.id).cmp(&(&b.description.name, b.id)));
     all
 }
 
-fn resource_view(ledger: &Ledger, register: &ResourceBookings) -> ResourceView {
+/// Addresses that follow from the names of several resources.
+fn shared_addresses(ledger: &Ledger) -> BTreeSet<String> {
+    let mut seen = BTreeSet::new();
+    let all =
+        ledger.bookings.registers().map(|it| address::of_resource(&it.description().name, None));
+    all.filter(|it| !seen.insert(it.clone())).collect()
+}
+
+fn resource_view(
+    ledger: &Ledger,
+    register: &ResourceBookings,
+    shared: &BTreeSet<String>,
+) -> ResourceView {
     let (id, description) = (register.id, register.description().clone());
     let is_own = register.owner() == ledger.origin();
     let may = ledger.acts([
@@ -47,7 +63,9 @@ fn resource_view(ledger: &Ledger, register: &ResourceBookings) -> ResourceView {
         (Act::Assign, PersonRole::Operator, is_own || ledger.check_admin("").is_ok()),
         (Act::Book, PersonRole::Editor, true),
     ]);
-    ResourceView { id, description, owner: owner(ledger, &register.owner()), may }
+    let is_shared = shared.contains(&address::of_resource(&description.name, None));
+    let address = address::of_resource(&description.name, is_shared.then_some(&id));
+    ResourceView { id, description, address, owner: owner(ledger, &register.owner()), may }
 }
 
 /// An office that owns something.
@@ -114,19 +132,6 @@ pub(crate) fn states<'a>(
         }
     }
     states
-}
-
-pub(crate) fn state(register: &ResourceBookings, key: Key) -> BookingState {
-    if register.is_given_up(key) {
-        return BookingState::Cancelled;
-    }
-    match register.state(key) {
-        Some(State::Held) => BookingState::Settled,
-        Some(State::Waits | State::Out(_)) => BookingState::Displaced,
-        Some(State::Released) => BookingState::Cancelled,
-        None if register.is_lapsed(key.book) => BookingState::Displaced,
-        None => BookingState::Tentative,
-    }
 }
 
 /// Of events, by uid: each is read once, as a series has many bookings.
@@ -222,18 +227,8 @@ fn why(ledger: &Ledger, register: &ResourceBookings, key: Key) -> String {
     }
 }
 
-/// Where a displaced booking fits next, unless it waits for the owner's word and no more.
 fn fits(register: &ResourceBookings, key: Key) -> Vec<FreeView> {
-    if register.state(key).is_none() {
-        return Vec::new();
-    }
-    let span = register.span(key);
-    let length = span.end - span.start;
-    let ahead = Span { start: span.start, end: span.end + AHEAD };
-    let free = register.held().free(ahead).into_iter().filter(|it| it.end - it.start >= length);
-    free.take(NAMED_MAX)
-        .map(|it| FreeView { start: utc(it.start), end: utc(it.start + length) })
-        .collect()
+    register.next_free(key).take(NAMED_MAX).map(|it| free_view(&it)).collect()
 }
 
 pub(crate) fn free_view(span: &Span) -> FreeView {

@@ -88,10 +88,11 @@ fn resources(all: &[ResourceView]) -> String {
                 true => cell(""),
                 false => styled("is no member: give it another --owner", YELLOW),
             },
+            cell(&it.address),
             cell(it.id.to_string()),
         ]
     };
-    let names = ["NAME", "KIND", "CAPACITY", "BUFFER", "OWNER", "", "ID"];
+    let names = ["NAME", "KIND", "CAPACITY", "BUFFER", "OWNER", "", "INVITE AS", "ID"];
     table(names, all.iter().map(row).collect())
 }
 

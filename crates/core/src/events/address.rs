@@ -1,0 +1,95 @@
+//! Calendar user addresses (RFC 6638, section 2.4.1): what people type to invite a resource, or each other. Apps take nothing but
+//! mail addresses there, so these look like some, in a domain to which no mail ever goes (RFC 2606).
+
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use crate::error::Object;
+use crate::ids::ResourceId;
+
+const DOMAIN: &str = "fasti.invalid";
+
+/// Longest part of an address that follows from a name: with what tells names apart it fits the 63 bytes of a DNS label.
+const LETTERS_MAX: usize = 40;
+
+/// Letters that are typed without their accents.
+const ACCENTS: [(&str, &str); 8] = [
+    ("àáâãäå", "a"),
+    ("ç", "c"),
+    ("èéêë", "e"),
+    ("ìíîï", "i"),
+    ("ñ", "n"),
+    ("òóôõöø", "o"),
+    ("ß", "ss"),
+    ("ùúûü", "u"),
+];
+
+/// Of a resource: `room-1@fasti.invalid`. With its id, where several have that.
+pub fn of_resource(name: &str, id: Option<&ResourceId>) -> String {
+    let id = id.map(|id| format!(".{}", hex::encode(&id.0[..4]))).unwrap_or_default();
+    format!("{}{id}@{DOMAIN}", typed(name))
+}
+
+/// Of one of an office's people: `ann@denver.fasti.invalid`, unless their name is a mail address.
+pub fn of_person(name: &str, office: &str) -> String {
+    match name.contains('@') && !name.contains(' ') {
+        true => name.to_lowercase(),
+        false => format!("{}@{}.{DOMAIN}", typed(name), typed(office)),
+    }
+}
+
+/// Whether an address has the form of a resource's.
+pub fn is_of_resource(address: &str) -> bool {
+    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with('@'))
+}
+
+/// Whether an address means something in the network alone: mail can't be sent to it.
+pub fn is_of_network(address: &str) -> bool {
+    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with(['@', '.']))
+}
+
+/// The address in a `mailto:` URI, as addresses are compared.
+pub fn in_uri(uri: &str) -> String {
+    let uri = uri.trim().to_lowercase();
+    uri.strip_prefix("mailto:").unwrap_or(&uri).to_owned()
+}
+
+/// The participants of an event, with their addresses.
+pub fn participants(event: &Object) -> impl Iterator<Item = (String, &Value)> {
+    let all = event.get("participants").and_then(Value::as_object).into_iter().flatten();
+    all.filter_map(|(_, it)| Some((in_uri(it["sendTo"]["imip"].as_str()?), it)))
+}
+
+/// A name in what every keyboard has. Where letters are lost, some of its hash stands for them.
+fn typed(name: &str) -> String {
+    let (mut plain, mut is_whole) = (String::new(), true);
+    for letter in name.to_lowercase().chars() {
+        if plain.len() >= LETTERS_MAX {
+            is_whole = false;
+        } else if letter.is_ascii_alphanumeric() {
+            plain.push(letter);
+        } else if let Some((_, bare)) = ACCENTS.iter().find(|it| it.0.contains(letter)) {
+            plain.push_str(bare);
+        } else {
+            is_whole &= !letter.is_alphanumeric();
+            plain.push(' ');
+        }
+    }
+    if !is_whole || plain.trim().is_empty() {
+        plain = format!("{plain} {}", hex::encode(&Sha256::digest(name)[..3]));
+    }
+    plain.split_whitespace().collect::<Vec<_>>().join("-")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_name_gives_an_address_that_can_be_typed() {
+        assert_eq!(of_resource("Großes Büro (2)", None), "grosses-buro-2@fasti.invalid");
+        assert_eq!(of_person("Ann", "New York"), "ann@new-york.fasti.invalid");
+        assert_eq!(of_person("Ann@example.org", "Denver"), "ann@example.org");
+        assert!(typed("会議室").is_ascii() && typed("会議室") != typed("応接室"));
+    }
+}
