@@ -163,6 +163,7 @@ impl Life {
             (
                 asked @ (Asked::Resource
                 | Asked::Book { .. }
+                | Asked::Invitation
                 | Asked::CancelBooking
                 | Asked::Bookings { .. }
                 | Asked::Decision),

@@ -1,9 +1,13 @@
 //! The people who book, and who decide about resources and policies: few rooms and few hours, so that they get into each
 //! other's way. Leaves what must follow to `promises`.
 
+use std::collections::BTreeMap;
+
+use fasti_calendar::ical;
+use fasti_core::collection::Place;
 use fasti_core::command::{
     ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
-    PolicyView, Propose, ResourceEdit, ResourceView, Withdraw,
+    PolicyView, Propose, ResourceEdit, ResourceView, Save, Withdraw,
 };
 use fasti_core::ids::ResourceId;
 use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
@@ -28,6 +32,8 @@ pub(crate) struct Bookers {
     resources: u64,
     /// Those that are in use, and whose each was when somebody looked; the latest last.
     known: Vec<(ResourceId, OfficeId)>,
+    /// By what apps invite them.
+    addresses: BTreeMap<ResourceId, String>,
 }
 
 impl Life {
@@ -50,7 +56,8 @@ impl Life {
         };
         match self.world.rng.below(100) {
             0..3 => self.add_resource(at),
-            3..60 => self.book_times(at, resource),
+            3..45 => self.book_times(at, resource),
+            45..60 => self.invite_resource(at, resource),
             60..75 => {
                 let uid = self.booked_event();
                 self.request(
@@ -143,6 +150,26 @@ impl Life {
         self.look(at, resource)
     }
 
+    /// A calendar app saves an event with this resource among its attendees, in place of whichever was; or with none.
+    fn invite_resource(&mut self, at: usize, resource: ResourceId) -> Result<(), Broken> {
+        let rng = &mut self.world.rng;
+        // Some are booked for, and cancelled, in the other ways as well.
+        let uid = format!("booking-{}", 8 + rng.below(12));
+        let day = 1 + rng.below(DAYS);
+        let hour = (9 + rng.below(self.world.scenario.clients.hours)) % 24;
+        let minutes = 30 * (1 + rng.below(4));
+        let address = self.bookers.addresses.get(&resource).filter(|_| rng.chance(0.85));
+        let attendee = address.map(|it| format!("ATTENDEE:mailto:{it}\n")).unwrap_or_default();
+        let text = format!(
+            "BEGIN:VEVENT\nUID:{uid}\nDTSTART:202404{day:02}T{hour:02}0000Z\nDURATION:PT{minutes}M\n{attendee}END:VEVENT\n"
+        );
+        let event = ical::read(text.as_bytes()).events.remove(0).1;
+        let place = Place { calendar: "default".into(), name: Place::name_of(&uid) };
+        let save = Save { uid, event, place, condition: Condition::Always };
+        self.request(at, Asked::Invitation, Command::Save(save))?;
+        self.look(at, resource)
+    }
+
     /// The office and another one are asked for a resource's bookings.
     fn look(&mut self, at: usize, resource: ResourceId) -> Result<(), Broken> {
         let other = self.world.rng.below(self.world.offices.len() as u64) as usize;
@@ -223,6 +250,10 @@ impl Life {
                 self.oracles.bookings_shown(&mut self.world, at, None, &views)?;
                 self.oracles.check_booked(&self.world, at, resource, &slots, &views)
             }
+            (Asked::Invitation, Ok(Answer::Written(written))) => {
+                let said = (written.entry, self.world.offices[at].id);
+                self.oracles.answered_for(&self.world, at, std::iter::once(said))
+            }
             (Asked::CancelBooking, Ok(Answer::Booked(views))) => {
                 self.oracles.bookings_shown(&mut self.world, at, None, &views)?;
                 self.oracles.check_cancelled(&self.world, at, &views)
@@ -245,6 +276,7 @@ impl Life {
     }
 
     fn told_of_resource(&mut self, at: usize, view: &ResourceView) -> Result<(), Broken> {
+        self.bookers.addresses.insert(view.id, view.address.clone());
         let known = &mut self.bookers.known;
         match known.iter_mut().find(|it| it.0 == view.id) {
             Some(it) => it.1 = view.owner.office,
@@ -260,7 +292,7 @@ impl Life {
         match (asked, error) {
             (Asked::Resource, CommandError::Invalid { .. })
             | (
-                Asked::Resource | Asked::CancelBooking | Asked::Decision,
+                Asked::Resource | Asked::Invitation | Asked::CancelBooking | Asked::Decision,
                 CommandError::Only { .. } | CommandError::NotAllowed(_),
             ) => Ok(()),
             _ => self.oracles.refused(&self.world, at, error),

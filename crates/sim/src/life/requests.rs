@@ -49,6 +49,8 @@ pub(crate) enum Asked {
     Resource,
     /// These times of a resource.
     Book { resource: ResourceId, slots: Vec<Slot> },
+    /// An event that invites a resource, or does so no more.
+    Invitation,
     /// That nothing is booked any more.
     CancelBooking,
     /// The bookings of a resource, when the office held these entries.

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use fasti_calendar::{Agenda, Series, Zone};
 use fasti_core::collection::Place;
 use fasti_core::command::{
-    AgendaQuery, BookingState, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView, EventsQuery,
+    AgendaQuery, Attendance, BookingState, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView,
+    EventsQuery,
 };
-use fasti_core::reader::{ItemHead, News};
+use fasti_core::reader::{Item, ItemHead, News};
 use fasti_core::step::Appended;
-use fasti_core::{CommandError, DiskError, EntryHash, Reader, log};
+use fasti_core::{CommandError, DiskError, EntryHash, Reader, address, event, log};
 
 use crate::oracles::views::View;
 use crate::oracles::{Broken, Invariant, Oracles};
@@ -117,8 +118,9 @@ impl Oracles {
             return Ok(());
         }
         let store = world.offices[at].disk.store.clone();
-        let found =
-            listed(view).and_then(|()| self.follower(at).compare(Reader(&*store), shown(view)));
+        let found = listed(view)
+            .and_then(|()| answered(Reader(&*store), view))
+            .and_then(|()| self.follower(at).compare(Reader(&*store), shown(view)));
         self.read(at, found)
     }
 }
@@ -144,6 +146,30 @@ fn listed(view: &View) -> Result<(), Problem> {
     let are_all = view.conflicts.len() < CONFLICTS_AT_ONCE;
     let is_right = listed.is_subset(&all) && (!are_all || wanted.is_subset(&listed));
     expect(is_right, || format!("{all:?} are displaced, and {listed:?} listed"))
+}
+
+/// Apps are shown that a resource has accepted exactly where it is settled for the time that the event has.
+fn answered(reader: Reader<'_>, view: &View) -> Result<(), Problem> {
+    for EventView { uid, event, .. } in &view.events {
+        let is_off = event.get("status").is_some_and(|it| it == "cancelled");
+        // Those who invite plan in UTC.
+        let time =
+            event::local_span(event).map(|(from, to)| (format!("{from}Z"), format!("{to}Z")));
+        for (address, _) in address::participants(event) {
+            let resource = view.resources.iter().find(|it| it.address == address);
+            let Some((resource, item)) = resource.zip(reader.item_of(uid)?) else { continue };
+            let is_settled = view.bookings.iter().any(|it| {
+                (&it.uid, it.resource, it.state) == (uid, resource.id, BookingState::Settled)
+                    && time == Some((it.start.clone(), it.end.clone()))
+            });
+            let rsvp = item.rsvps.iter().find(|it| it.address == address);
+            let accepts = rsvp.map(|it| it.attendance == Attendance::Accepted);
+            expect(accepts == Some(is_settled && !is_off), || {
+                format!("{uid:?} is answered {rsvp:?}, and settled: {is_settled}")
+            })?;
+        }
+    }
+    Ok(())
 }
 
 impl Follower {
@@ -242,7 +268,7 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
                 format!("{calendar:?} lists {uid:?} as {name:?}, and has {item:?} there")
             })?;
             let place = Place { calendar: calendar.clone(), name };
-            let before = placed.insert(uid.clone(), (place, etag));
+            let before = placed.insert(uid.clone(), (place, Item::etag_of_event(&etag).to_owned()));
             expect(before.is_none(), || format!("{uid:?} is in two places"))?;
         }
     }

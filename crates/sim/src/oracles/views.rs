@@ -16,7 +16,7 @@ pub(crate) struct View {
     pub(crate) conflicts: Vec<ConflictView>,
     pub(crate) former: Vec<FormerMemberView>,
     pub(crate) policies: Vec<PolicyView>,
-    resources: Vec<ResourceView>,
+    pub(crate) resources: Vec<ResourceView>,
     pub(crate) bookings: Vec<BookingView>,
     pub(crate) after: Option<StatusView>,
 }
