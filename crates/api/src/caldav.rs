@@ -2,9 +2,8 @@
 //! principals, and share one home.
 //!
 //! A request is parsed here, and a method answers from the disk ([`View`]), piece by piece where that may be much; what
-//! changes something is a command to the core. Deliberately absent: locks (apps use entity tags), scheduling by messages (there is no mail
-//! here; its properties are only there for apps that look for them), and access rules of single calendars (what
-//! people may do, their role says).
+//! changes something is a command to the core. Deliberately absent: locks (apps use entity tags), and access rules of single
+//! calendars (what people may do, their role says). Scheduling (RFC 6638) is in `schedule`, `rsvp`, `inbox` and `outbox`.
 
 mod busy;
 mod collections;
@@ -12,13 +11,17 @@ mod data;
 mod event;
 mod filter;
 mod if_header;
+mod inbox;
 mod multistatus;
 mod objects;
+mod outbox;
 mod path;
 mod principals;
 mod properties;
 mod reports;
 mod request;
+mod rsvp;
+mod schedule;
 mod sync;
 mod token;
 mod view;
@@ -31,7 +34,7 @@ use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::PersonRole;
+use fasti_core::command::{PersonRole, Resources};
 use fasti_core::{CommandError, DiskError};
 
 use self::data::Wanted;
@@ -45,11 +48,12 @@ use crate::http::body::{BATCH_BYTES_MAX, EVENT_BYTES_MAX};
 use crate::state::AppState;
 
 /// What this speaks (RFC 4918, section 10.1).
-const CAPABILITIES: HeaderValue =
-    HeaderValue::from_static("1, 3, access-control, calendar-access, extended-mkcol");
+const CAPABILITIES: HeaderValue = HeaderValue::from_static(
+    "1, 3, access-control, calendar-access, calendar-auto-schedule, extended-mkcol",
+);
 
 /// What can be asked, and which role it takes. Other methods are not allowed.
-pub(crate) const METHODS: [(&str, PersonRole); 12] = [
+pub(crate) const METHODS: [(&str, PersonRole); 13] = [
     ("OPTIONS", PersonRole::Reader),
     ("GET", PersonRole::Reader),
     ("HEAD", PersonRole::Reader),
@@ -60,12 +64,20 @@ pub(crate) const METHODS: [(&str, PersonRole); 12] = [
     ("PROPFIND", PersonRole::Reader),
     ("PROPPATCH", PersonRole::Editor),
     ("REPORT", PersonRole::Reader),
+    ("POST", PersonRole::Reader),
     ("MKCALENDAR", PersonRole::Editor),
     ("MKCOL", PersonRole::Editor),
 ];
 
 /// Whoever has the node's token, as a principal.
 const OPERATOR: &str = "operator";
+
+/// The role that a request takes: that of its method. But readers are invited too, and tidy their inboxes.
+pub(crate) fn role_for(method: &Method, path: &str) -> PersonRole {
+    let tidies = method == Method::DELETE && matches!(Target::of(path), Some(Target::Message(..)));
+    let known = METHODS.iter().find(|it| it.0 == method.as_str());
+    known.filter(|_| !tidies).map_or(PersonRole::Reader, |it| it.1)
+}
 
 /// Says in every answer what is spoken here (RFC 4918, section 10.1): also to those who have to log in first, as some apps
 /// ask before they do.
@@ -138,7 +150,9 @@ async fn answer(
         person: if caller.name.is_empty() { OPERATOR } else { &caller.name }.to_owned(),
         role: caller.role,
         hidden: Arc::new(app.people.hidden(&caller.name)),
-        people: app.people.list().into_keys().collect(),
+        dismissed: Arc::new(app.people.dismissed(&caller.name)),
+        resources: Arc::default(),
+        people: app.people.names(),
         is_minimal: prefers(&headers, "return=minimal")
             || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
         wanted: None,
@@ -147,7 +161,7 @@ async fn answer(
     let is_new = matches!(method.as_str(), "MKCALENDAR" | "MKCOL");
     // Read before anything is refused: a connection with an unread body is closed, and with it goes the client's next request.
     let bytes = match method.as_str() {
-        "PUT" => read_event(body).await?,
+        "PUT" | "POST" => read_event(body).await?,
         _ => body::read(body, BATCH_BYTES_MAX).await?,
     };
     if let Target::Calendar(id) | Target::Object(id, _) = &target
@@ -160,10 +174,20 @@ async fn answer(
         collections::hide(app, caller, id, false).await?;
         return Ok(StatusCode::CREATED.into_response());
     }
+    if let Target::Message(name, _) | Target::Outbox(name) = &target
+        && *name != asked.person
+        && method.as_str() != "PROPFIND"
+    {
+        return Err(CommandError::NotAllowed(format!("this is {name}'s: use your own")).into());
+    }
+    if method == Method::POST || matches!(target, Target::Principals | Target::Bookable(_)) {
+        asked.resources = asked.handle.ask(Resources).await?.into();
+    }
     check_if(&asked, &target, &headers).await?;
     match method.as_str() {
         "GET" | "HEAD" => return objects::get(&asked, &target, &headers).await,
         "PUT" => return objects::put(&asked, &target, &headers, bytes).await,
+        "POST" if matches!(target, Target::Outbox(_)) => return outbox::post(&asked, &bytes).await,
         "COPY" | "MOVE" => {
             let is_copy = method.as_str() == "COPY";
             return objects::relocate(&asked, &target, &headers, is_copy).await;
@@ -173,6 +197,7 @@ async fn answer(
                 Target::Object(calendar, name) => {
                     objects::delete(&asked, calendar, name, &headers).await
                 }
+                Target::Message(_, name) => dismiss(app, &asked, name.clone()).await,
                 Target::Calendar(id) if asked.has(&target).await? => {
                     collections::remove_calendar(app, &asked, caller, id).await
                 }
@@ -207,9 +232,27 @@ async fn answer(
             asked.zone = reports::zone_of(&asked, &body, &target).await?;
             let data = body.child(DAV, "prop").and_then(|it| it.child(CALDAV, "calendar-data"));
             asked.wanted = data.map(Wanted::read).transpose()?;
+            if body.is(DAV, "principal-property-search") && asked.resources.is_empty() {
+                asked.resources = asked.handle.ask(Resources).await?.into();
+            }
             report(&asked, target, body).await
         }
     }
+}
+
+/// Deletes a message from the inbox of who asks.
+async fn dismiss(app: &AppState, asked: &Asked, name: String) -> Result<Response, Refusal> {
+    let (id, all) = asked
+        .read(move |view| {
+            let person = &view.asked.person;
+            let message = view.message(person, &name)?.ok_or_else(Refusal::not_found)?;
+            let all = inbox::all(view.reader, &view.address(person))?;
+            Ok((message.id, all.into_iter().map(|it| it.id).collect()))
+        })
+        .await?;
+    let person = asked.person.clone();
+    app.people.change(move |people| people.dismiss(&person, id, &all)).await?;
+    Ok(StatusCode::NO_CONTENT.into_response())
 }
 
 /// Refuses what comes with an `If` that doesn't hold.
@@ -243,12 +286,11 @@ async fn check_if(asked: &Asked, target: &Target, headers: &HeaderMap) -> Result
 
 async fn report(asked: &Asked, target: Target, body: Element) -> Result<Response, Refusal> {
     let is_of_events = matches!(target, Target::Calendar(_) | Target::Object(..) | Target::Home);
+    let has_data = is_of_events || matches!(target, Target::Inbox(_));
     let Name { space, local } = body.name.clone();
     match (space.as_str(), local.as_str()) {
-        (CALDAV, "calendar-query") if is_of_events => reports::query(asked, target, body).await,
-        (CALDAV, "calendar-multiget") if is_of_events => {
-            reports::multiget(asked, target, body).await
-        }
+        (CALDAV, "calendar-query") if has_data => reports::query(asked, target, body).await,
+        (CALDAV, "calendar-multiget") if has_data => reports::multiget(asked, target, body).await,
         (CALDAV, "free-busy-query") if is_of_events => busy::query(asked, target, body).await,
         (DAV, "sync-collection") => match target {
             Target::Calendar(id) => sync::answer(asked, id, &body).await,

@@ -149,8 +149,7 @@ const APPS: [&str; 3] = ["/dav", "/dav/", "/dav/{*path}"];
 
 /// Lets those through whose role goes with the method of a calendar app.
 async fn require_for_apps(State(app): State<AppState>, request: Request, next: Next) -> Response {
-    let known = caldav::METHODS.iter().find(|(method, _)| *method == request.method().as_str());
-    auth::pass(&app, known.map_or(PersonRole::Reader, |it| it.1), request, next).await
+    auth::pass(&app, caldav::role_for(request.method(), request.uri().path()), request, next).await
 }
 
 pub(crate) fn router(app: AppState) -> Router {

@@ -6,6 +6,8 @@
 mod client;
 #[allow(dead_code, reason = "the other tests use all of it")]
 mod common;
+#[path = "dav/scheduling.rs"]
+mod scheduling;
 
 use std::collections::BTreeMap;
 

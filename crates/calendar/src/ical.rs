@@ -251,6 +251,12 @@ pub fn zone(definition: &Component) -> Option<Zone> {
     Zones::of(std::iter::once(definition)).find(name).map(|it| it.zone)
 }
 
+/// The recurrence id of each component of a calendar in which an event is written; none for the whole, and for zones.
+pub fn recurrence_ids(event: &Object, calendar: &Component) -> Vec<Option<String>> {
+    let (clock, zones) = (writing::clock(event), Zones::of(calendar.components.iter()));
+    calendar.components.iter().map(|it| reading::recurrence_id(it, &clock, &zones)).collect()
+}
+
 /// An event as it is read again of what is written of it.
 pub fn as_read(event: &Object) -> Object {
     let file = read(write(std::slice::from_ref(event)).as_bytes());

@@ -51,11 +51,21 @@ pub(crate) struct User {
     /// Calendars that they don't want to see, by id.
     #[serde(default)]
     hidden: BTreeSet<String>,
+    /// Messages that they have deleted from their scheduling inbox, by id.
+    #[serde(default)]
+    dismissed: BTreeSet<String>,
 }
 
 impl User {
     fn new(role: PersonRole, passwords: Vec<AppPassword>, signs_on: Option<SignsOn>) -> Self {
-        Self { role, added: now(), passwords, signs_on, hidden: BTreeSet::new() }
+        Self {
+            role,
+            added: now(),
+            passwords,
+            signs_on,
+            hidden: BTreeSet::new(),
+            dismissed: BTreeSet::new(),
+        }
     }
 }
 
@@ -163,6 +173,11 @@ impl People {
     /// All of them, by name.
     pub(crate) fn list(&self) -> BTreeMap<String, User> {
         self.users().clone()
+    }
+
+    /// Their names alone.
+    pub(crate) fn names(&self) -> Arc<[String]> {
+        self.users().keys().cloned().collect()
     }
 
     /// Adds a person; gives the password, which is kept nowhere. Blocks on the disk, as all that changes something here.
@@ -313,6 +328,26 @@ impl People {
             false => hidden.remove(calendar),
         };
         if is_new { self.keep(&mut users, changed) } else { Ok(()) }
+    }
+
+    /// The messages that somebody has deleted.
+    pub(crate) fn dismissed(&self, name: &str) -> BTreeSet<String> {
+        self.users().get(name).map(|it| it.dismissed.clone()).unwrap_or_default()
+    }
+
+    /// Somebody deletes one of all the messages that there are. Those that are no more are forgotten.
+    pub(crate) fn dismiss(
+        &self,
+        name: &str,
+        id: String,
+        all: &BTreeSet<String>,
+    ) -> Result<(), PeopleError> {
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let dismissed = &mut changed.get_mut(name).ok_or(PeopleError::Unknown)?.dismissed;
+        dismissed.retain(|it| all.contains(it));
+        dismissed.insert(id);
+        self.keep(&mut users, changed)
     }
 
     // ---- Knowing them again ----

@@ -14,7 +14,8 @@ use super::multistatus::{PREFERENCE_APPLIED, error};
 use super::path::Target;
 use super::properties::{COMPONENTS, content_type, http_date};
 use super::request::{Asked, Refusal, prefers};
-use super::view::View;
+use super::schedule::{self, Saving};
+use super::view::{Resource, View};
 use super::xml::Xml;
 use crate::http::conditions;
 use crate::listing;
@@ -25,15 +26,18 @@ pub(crate) async fn get(
     headers: &HeaderMap,
 ) -> Result<Response, Refusal> {
     match target {
-        Target::Object(id, name) => {
-            let (id, name, headers) = (id.clone(), name.clone(), headers.clone());
-            let look = move |view: &View<'_>| match view.reader.item(&id, &name)? {
-                Some(item) if conditions::is_fresh(&headers, &item.etag)? => {
-                    Ok((StatusCode::NOT_MODIFIED, conditions::etag(&item.etag)?).into_response())
-                }
-                Some(item) => shown(StatusCode::OK, &item.into()),
-                None => Err(Refusal::not_found()),
-            };
+        Target::Object(..) | Target::Message(..) => {
+            let (target, headers) = (target.clone(), headers.clone());
+            let look =
+                move |view: &View<'_>| match view.find(&target)?.as_ref().and_then(Resource::event)
+                {
+                    Some(event) if conditions::is_fresh(&headers, &event.etag)? => {
+                        Ok((StatusCode::NOT_MODIFIED, conditions::etag(&event.etag)?)
+                            .into_response())
+                    }
+                    Some(event) => shown(StatusCode::OK, event),
+                    None => Err(Refusal::not_found()),
+                };
             asked.read(look).await
         }
         Target::Calendar(_) if !asked.has(target).await? => Err(Refusal::not_found()),
@@ -56,11 +60,22 @@ fn shown(status: StatusCode, event: &Event) -> Result<Response, Refusal> {
     let etag = conditions::etag(&event.etag)?;
     let content_type = [(header::CONTENT_TYPE, content_type(event.kind()))];
     let mut response = (status, etag, content_type, event.text().to_owned()).into_response();
+    response.headers_mut().extend(schedule::tag_header(event));
     let updated = event.member("updated").and_then(|it| it.parse().ok());
     if let Some(value) = updated.and_then(|at| HeaderValue::try_from(http_date(at)).ok()) {
         response.headers_mut().insert(header::LAST_MODIFIED, value);
     }
     Ok(response)
+}
+
+/// The condition of a write. That a resource has answered meanwhile is no reason to refuse it: no app can overwrite that.
+fn condition(headers: &HeaderMap) -> Result<Condition, Refusal> {
+    Ok(match conditions::of_write(headers)? {
+        Condition::Matches(etags) => {
+            Condition::Matches(etags.iter().map(|it| Item::etag_of_event(it).to_owned()).collect())
+        }
+        other => other,
+    })
 }
 
 fn refuse<T>(status: StatusCode, name: &str, detail: &str) -> Result<T, Refusal> {
@@ -162,12 +177,12 @@ struct Found {
 fn find(
     reader: Reader<'_>,
     place: &Place,
+    here: Option<Event>,
     event: &Object,
     condition: Condition,
 ) -> Result<Found, Refusal> {
     check_kept(reader, &place.calendar, event)?;
     let uid = listing::text(event, "uid").unwrap_or_default();
-    let here = reader.item(&place.calendar, &place.name)?.map(Event::from);
     let other = reader.item_known_as(&place.calendar, uid)?.map(|it| it.place);
     let other = other.filter(|it| it != place);
     if let Some(other) =
@@ -177,7 +192,7 @@ fn find(
     }
     let holds = match (&condition, &here) {
         (Condition::Always, _) | (Condition::Exists, Some(_)) | (Condition::Absent, None) => true,
-        (Condition::Matches(etags), Some(event)) => etags.contains(&event.etag),
+        (Condition::Matches(etags), Some(event)) => etags.contains(&event.own_etag()),
         (Condition::Exists | Condition::Matches(_), None) | (Condition::Absent, Some(_)) => false,
     };
     if !holds {
@@ -220,10 +235,24 @@ pub(crate) async fn put(
         let detail = "send text/calendar";
         return refuse(StatusCode::FORBIDDEN, "c:supported-calendar-data", detail);
     }
-    let (condition, to) = (conditions::of_write(headers)?, place.clone());
+    let (mut condition, to, told) = (condition(headers)?, place.clone(), headers.clone());
+    // Most events invite nobody, and are spared all that follows from it.
+    let has = |name: &[u8]| body.windows(name.len()).any(|it| it.eq_ignore_ascii_case(name));
+    let (has_attendees, has_organizer) = (has(b"\nATTENDEE"), has(b"\nORGANIZER"));
+    let is_mailing = has_attendees && has_organizer && schedule::is_mailing(asked).await?;
     let look = move |view: &View<'_>| {
-        let event = read(&body)?;
-        let found = find(view.reader, &to, &event, condition)?;
+        let mut event = read(&body)?;
+        let here = view.reader.item(&to.calendar, &to.name)?.map(Event::from);
+        let keeps_answers = schedule::check_tag(&told, here.as_ref())?;
+        if keeps_answers && matches!(condition, Condition::Always) {
+            condition = Condition::Matches(here.iter().map(Event::own_etag).collect());
+        }
+        if has_attendees {
+            let (calendar, here) = (&to.calendar, here.as_ref());
+            event =
+                Saving { view, calendar, here, keeps_answers, is_mailing }.event(event, &body)?;
+        }
+        let found = find(view.reader, &to, here, &event, condition)?;
         Ok((event, found))
     };
     let (event, found) = asked.read(look).await?;
@@ -240,6 +269,7 @@ pub(crate) async fn put(
     let status = if found.is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
     if prefers(headers, "return=representation") {
         let status = if found.is_new { StatusCode::CREATED } else { StatusCode::OK };
+        let place = place.clone();
         let look = move |view: &View<'_>| {
             let item = view.reader.item(&place.calendar, &place.name)?;
             item.map(|it| shown(status, &it.into())).transpose()
@@ -252,7 +282,15 @@ pub(crate) async fn put(
     }
     // No ETag: lines may come out in another order than they came in, and a strong one would say that they don't
     // (RFC 4791, section 5.3.4).
-    Ok(status.into_response())
+    let mut response = status.into_response();
+    if has_organizer {
+        let look = move |view: &View<'_>| {
+            let item = view.reader.item(&place.calendar, &place.name)?;
+            Ok(item.and_then(|it| schedule::tag_header(&it.into())))
+        };
+        response.headers_mut().extend(asked.read(look).await?);
+    }
+    Ok(response)
 }
 
 pub(crate) async fn delete(
@@ -263,8 +301,10 @@ pub(crate) async fn delete(
 ) -> Result<Response, Refusal> {
     let (calendar, name) = (calendar.to_owned(), name.to_owned());
     let found = asked.read(move |view| Ok(view.reader.item(&calendar, &name)?)).await?;
-    let uid = found.ok_or_else(Refusal::not_found)?.uid;
-    let condition = conditions::of_write(headers)?;
+    let event = Event::from(found.ok_or_else(Refusal::not_found)?);
+    schedule::check_tag(headers, Some(&event))?;
+    let uid = event.uid;
+    let condition = condition(headers)?;
     match asked.handle.ask(Discard { uid, condition }).await {
         Ok(_) => Ok(StatusCode::NO_CONTENT.into_response()),
         Err(CommandError::UnknownEvent(_)) => Err(Refusal::not_found()),
@@ -290,10 +330,13 @@ pub(crate) async fn relocate(
         }
     };
     let from = Place { calendar, name };
-    let condition = conditions::of_write(headers)?;
+    let condition = condition(headers)?;
     let overwrites = headers.get("overwrite").is_none_or(|it| it != "F");
+    let headers = headers.clone();
     // All that may fail comes before what is there is discarded.
     let look = move |view: &View<'_>| {
+        let here = view.reader.item(&from.calendar, &from.name)?.map(Event::from);
+        schedule::check_tag(&headers, here.as_ref())?;
         let relocation = Relocation { from, to, is_copy, overwrites };
         relocation.check(view.reader, &condition)
     };
@@ -330,13 +373,13 @@ impl Relocation {
         }
         let holds = match of_source {
             Condition::Always | Condition::Exists => true,
-            Condition::Matches(etags) => etags.contains(&event.etag),
+            Condition::Matches(etags) => etags.contains(&event.own_etag()),
             Condition::Absent => false,
         };
         if !holds {
             return Err(CommandError::Precondition { now: Some(event.etag) }.into());
         }
-        let said = read(event.text().as_bytes())?;
+        let said = read(ical::write(std::slice::from_ref(&*event.object)).as_bytes())?;
         check_kept(reader, &to.calendar, &said)?;
         let before = reader.item(&to.calendar, &to.name)?.map(Event::from);
         let same = reader.item_known_as(&to.calendar, event.known_as())?;
@@ -354,7 +397,7 @@ impl Relocation {
         };
         let condition = match is_copy {
             true => Condition::Always,
-            false => Condition::Matches(vec![event.etag.clone()]),
+            false => Condition::Matches(vec![event.own_etag()]),
         };
         Ok((Save { uid, event: said, place: to, condition }, before.map(|it| it.uid)))
     }

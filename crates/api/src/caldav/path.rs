@@ -11,9 +11,13 @@ pub(crate) enum Target {
     Principals,
     /// A person, `/dav/principals/NAME/`.
     Principal(String),
-    /// Where invitations to a person would come in; there are none.
+    /// Something that can be booked, `/dav/principals/resource:ID/`. No person's name has a colon.
+    Bookable(String),
+    /// Invitations to a person, and answers to theirs.
     Inbox(String),
-    /// Where a person's would go out.
+    /// One of those: whose, and its name.
+    Message(String, String),
+    /// Where a person asks when others are busy.
     Outbox(String),
     /// All calendars, `/dav/calendars/`.
     Home,
@@ -44,7 +48,11 @@ impl Target {
         Some(match *segments.as_slice() {
             [] => Self::Root,
             ["principals"] => Self::Principals,
-            ["principals", name] => Self::Principal(name.into()),
+            ["principals", name] => match name.strip_prefix("resource:") {
+                Some(id) => Self::Bookable(id.into()),
+                None => Self::Principal(name.into()),
+            },
+            ["principals", person, "inbox", name] => Self::Message(person.into(), name.into()),
             ["principals", name, "inbox"] => Self::Inbox(name.into()),
             ["principals", name, "outbox"] => Self::Outbox(name.into()),
             ["calendars"] => Self::Home,
@@ -59,6 +67,8 @@ impl Target {
             Self::Root => "/dav/".into(),
             Self::Principals => "/dav/principals/".into(),
             Self::Principal(name) => format!("/dav/principals/{}/", segment(name)),
+            Self::Bookable(id) => format!("/dav/principals/resource%3A{}/", segment(id)),
+            Self::Message(person, name) => Self::Inbox(person.clone()).href() + &segment(name),
             Self::Inbox(name) => format!("/dav/principals/{}/inbox/", segment(name)),
             Self::Outbox(name) => format!("/dav/principals/{}/outbox/", segment(name)),
             Self::Home => "/dav/calendars/".into(),
@@ -85,7 +95,9 @@ mod tests {
             Target::Root,
             Target::Principals,
             Target::Principal(name()),
+            Target::Bookable(name()),
             Target::Inbox(name()),
+            Target::Message(name(), name()),
             Target::Outbox(name()),
             Target::Home,
             Target::Calendar(name()),

@@ -9,10 +9,18 @@ use super::multistatus::{Found, Multistatus, xml};
 use super::path::Target;
 use super::request::{Asked, Refusal};
 use super::view::{Resource, View};
-use super::xml::{DAV, Element, Name, Xml};
+use super::xml::{CALDAV, CALENDARSERVER, DAV, Element, Name, Xml};
 
 /// Most properties that lead to further resources, one after another.
 const EXPAND_DEPTH_MAX: usize = 4;
+
+/// By what principals can be looked for, and what that is to people.
+const SEARCHED: [(&str, &str, &str); 4] = [
+    (DAV, "displayname", "Name"),
+    (CALDAV, "calendar-user-address-set", "Address"),
+    (CALDAV, "calendar-user-type", "Kind"),
+    (CALENDARSERVER, "email-address-set", "Mail address"),
+];
 
 /// Resources that properties lead to, with properties of theirs.
 pub(crate) async fn expand_property(
@@ -67,7 +75,7 @@ fn expanded(
     Ok((found, missing))
 }
 
-/// People by their names.
+/// People and resources, by what is in [`SEARCHED`].
 pub(crate) async fn search(asked: &Asked, body: Element) -> Result<Response, Refusal> {
     let mut names = asked.names_in(&body)?;
     let any_will_do = body.attribute("test") == Some("anyof");
@@ -75,20 +83,38 @@ pub(crate) async fn search(asked: &Asked, body: Element) -> Result<Response, Ref
     for search in body.elements().filter(|it| it.is(DAV, "property-search")) {
         let text = search.child(DAV, "match").map(Element::text).unwrap_or_default();
         let of = search.child(DAV, "prop").into_iter().flat_map(Element::elements);
-        let is_known = of.into_iter().any(|it| it.is(DAV, "displayname"));
-        wanted.push((is_known, text.trim().to_lowercase()));
+        let of: Vec<&Element> = of.collect();
+        let known =
+            SEARCHED.iter().filter(|(space, local, _)| of.iter().any(|it| it.is(space, local)));
+        let known: Vec<Name> = known.map(|(space, local, _)| Name::new(space, local)).collect();
+        wanted.push((known, text.trim().to_lowercase()));
     }
     if names.is_empty() {
         // Some put them beside.
         let beside = body.elements().filter(|it| !it.is(DAV, "property-search"));
         names.extend(beside.map(|it| it.name.clone()));
     }
-    let fits = move |name: &str| {
-        let name = name.to_lowercase();
-        let fits = |(is_known, text): &(bool, String)| *is_known && name.contains(text);
+    let fits = move |view: &View<'_>, of: &Resource| {
+        let fits = |(names, text): &(Vec<Name>, String)| {
+            names
+                .iter()
+                .filter_map(|it| searched(view, of, it))
+                .any(|it| it.to_lowercase().contains(text))
+        };
         if any_will_do { wanted.iter().any(fits) } else { wanted.iter().all(fits) }
     };
     tell(asked, names, fits).await
+}
+
+/// The text of one of those properties.
+fn searched(view: &View<'_>, of: &Resource, name: &Name) -> Option<String> {
+    match (name.local.as_str(), &of.target) {
+        ("displayname", Target::Principal(name)) => Some(name.clone()),
+        ("displayname", _) => of.bookable().map(|it| it.description.name.clone()),
+        ("calendar-user-type", _) => view.value(of, name),
+        ("email-address-set", _) => view.address_of(of),
+        _ => view.address_of(of).map(|it| format!("mailto:{it}")),
+    }
 }
 
 /// Whoever asks, among what is there (RFC 3744, section 9.3). Nothing else here is a single person's.
@@ -105,22 +131,21 @@ pub(crate) async fn match_own(
         _ => false,
     };
     let is_asked = is_here && body.child(DAV, "self").is_some();
-    tell(asked, names, move |name| is_asked && name == own).await
+    let own = Target::Principal(own);
+    tell(asked, names, move |_, it| is_asked && it.target == own).await
 }
 
-/// Properties of these people.
+/// Properties of these principals.
 async fn tell(
     asked: &Asked,
     names: Vec<Name>,
-    is_wanted: impl Fn(&str) -> bool + Send + 'static,
+    is_wanted: impl Fn(&View<'_>, &Resource) -> bool + Send + 'static,
 ) -> Result<Response, Refusal> {
     asked
         .read(move |view| {
             let mut answer = Multistatus::new(view.asked.is_minimal);
             for target in view.members(&Target::Principals)? {
-                if matches!(&target, Target::Principal(name) if is_wanted(name))
-                    && let Some(found) = view.find(&target)?
-                {
+                if let Some(found) = view.find(&target)?.filter(|it| is_wanted(view, it)) {
                     view.tell(&mut answer, &found, &names);
                 }
             }
@@ -132,12 +157,14 @@ async fn tell(
 /// By what people can be looked for.
 pub(crate) fn search_properties() -> Response {
     let mut document = Xml::document("d:principal-search-property-set");
-    document.open("d:principal-search-property");
-    document.open("d:prop");
-    document.empty("d:displayname");
-    document.close("d:prop");
-    document.text.push_str("<d:description xml:lang=\"en\">Name</d:description>");
-    document.close("d:principal-search-property");
+    for (space, local, what) in SEARCHED {
+        document.open("d:principal-search-property");
+        document.open("d:prop");
+        document.with(&Name::new(space, local), "");
+        document.close("d:prop");
+        document.text.push_str(&format!("<d:description xml:lang=\"en\">{what}</d:description>"));
+        document.close("d:principal-search-property");
+    }
     document.close("d:principal-search-property-set");
     xml(StatusCode::OK, document)
 }

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::filter::COLLATIONS;
 use super::multistatus::Multistatus;
 use super::path::Target;
+use super::rsvp::user_type;
 use super::token::Token;
 use super::view::{Resource, View, What};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Name, Xml, checked, is_name};
@@ -74,9 +75,9 @@ impl View<'_> {
     /// The names of what it has; with `all`, only of what is told without being named.
     pub(crate) fn names(&self, of: &Resource, all: bool) -> Vec<Name> {
         let own: &[(&str, &str, bool)] = match &of.target {
-            Target::Principal(_) => &OF_PRINCIPAL,
+            Target::Principal(_) | Target::Bookable(_) => &OF_PRINCIPAL,
             Target::Calendar(_) => &OF_CALENDAR,
-            Target::Object(..) => &OF_OBJECT,
+            Target::Object(..) | Target::Message(..) => &OF_OBJECT,
             _ => &[],
         };
         let live = COMMON.iter().chain(own).filter(|it| !all || it.2);
@@ -106,6 +107,9 @@ impl View<'_> {
             (DAV, local) => self.of_dav(of, local, &mut xml),
             (CALDAV, local) => self.of_caldav(of, local, &mut xml),
             (CALENDARSERVER, "getctag") => self.of_dav(of, "sync-token", &mut xml),
+            (CALENDARSERVER, "email-address-set") => {
+                self.address_of(of).map(|it| xml.leaf("cs:email-address", &it))
+            }
             (APPLE, "calendar-color") => say(&mut xml, text(of.calendar()?, "color")),
             (APPLE, "calendar-order") => {
                 say(&mut xml, of.calendar()?.get(ORDER).map(Value::to_string).as_deref())
@@ -125,20 +129,25 @@ impl View<'_> {
         let target = &of.target;
         match local {
             "resourcetype" => {
-                if !matches!(target, Target::Object(..)) {
+                if !matches!(target, Target::Object(..) | Target::Message(..)) {
                     xml.empty("d:collection");
                 }
                 match target {
-                    Target::Principal(_) => xml.empty("d:principal"),
+                    Target::Principal(_) | Target::Bookable(_) => xml.empty("d:principal"),
                     Target::Calendar(_) => xml.empty("c:calendar"),
                     Target::Inbox(_) => xml.empty("c:schedule-inbox"),
                     Target::Outbox(_) => xml.empty("c:schedule-outbox"),
-                    Target::Root | Target::Principals | Target::Home | Target::Object(..) => {}
+                    Target::Root
+                    | Target::Principals
+                    | Target::Home
+                    | Target::Object(..)
+                    | Target::Message(..) => {}
                 }
             }
             "displayname" => match target {
                 Target::Principal(name) => xml.say(name),
                 Target::Calendar(id) => xml.say(title(id, of.calendar()?)),
+                Target::Bookable(_) => xml.say(&of.bookable()?.description.name),
                 Target::Home => xml.say("Calendars"),
                 Target::Object(..) => xml.say(of.event()?.member("title")?),
                 _ => return None,
@@ -161,7 +170,7 @@ impl View<'_> {
             },
             "current-user-principal" => href(xml, &self.principal()),
             "principal-URL" => match target {
-                Target::Principal(_) => href(xml, target),
+                Target::Principal(_) | Target::Bookable(_) => href(xml, target),
                 _ => return None,
             },
             "principal-collection-set" => href(xml, &Target::Principals),
@@ -208,22 +217,28 @@ impl View<'_> {
 
     fn of_caldav(&self, of: &Resource, local: &str, xml: &mut Xml) -> Option<()> {
         match (&of.target, local) {
-            (Target::Object(..), "calendar-data") => {
+            (Target::Object(..), "schedule-tag") => xml.say(&of.event()?.schedule_tag()?),
+            (Target::Object(..) | Target::Message(..), "calendar-data") => {
                 let event = of.event()?;
                 match &self.asked.wanted {
                     Some(wanted) => xml.say(&wanted.of(event, &self.asked.zone).ok()?),
                     None => xml.say(event.text()),
                 }
             }
-            (Target::Principal(_), "calendar-home-set") => href(xml, &Target::Home),
+            (Target::Principal(_) | Target::Bookable(_), "calendar-home-set") => {
+                href(xml, &Target::Home)
+            }
             (Target::Principal(name), "schedule-inbox-URL") => {
                 href(xml, &Target::Inbox(name.clone()));
             }
             (Target::Principal(name), "schedule-outbox-URL") => {
                 href(xml, &Target::Outbox(name.clone()));
             }
-            (Target::Principal(name), "calendar-user-address-set") => {
-                href(xml, &Target::Principal(name.clone()));
+            (_, "calendar-user-address-set") => {
+                xml.leaf("d:href", &format!("mailto:{}", self.address_of(of)?))
+            }
+            (Target::Bookable(_), "calendar-user-type") => {
+                xml.say(user_type(of.bookable()?.description.kind))
             }
             (Target::Principal(_), "calendar-user-type") => xml.say("INDIVIDUAL"),
             (Target::Inbox(_), "schedule-default-calendar-URL") => {
@@ -271,6 +286,14 @@ impl View<'_> {
         Some(())
     }
 
+    /// By what a principal is invited.
+    pub(crate) fn address_of(&self, of: &Resource) -> Option<String> {
+        match &of.target {
+            Target::Principal(name) => Some(self.address(name)),
+            _ => of.bookable().map(|it| it.address.clone()),
+        }
+    }
+
     fn principal(&self) -> Target {
         Target::Principal(self.asked.person.clone())
     }
@@ -288,6 +311,19 @@ impl View<'_> {
                 "d:bind",
                 "d:unbind",
             ],
+            Target::Inbox(name) | Target::Message(name, _) if *name == self.asked.person => {
+                &["d:read", "d:read-current-user-privilege-set", "d:unbind", "c:schedule-deliver"]
+            }
+            Target::Outbox(name) if *name == self.asked.person => match self.may_write {
+                true => &[
+                    "d:read",
+                    "c:schedule-send",
+                    "c:schedule-send-invite",
+                    "c:schedule-send-reply",
+                    "c:schedule-send-freebusy",
+                ],
+                false => &["d:read", "c:schedule-send-freebusy"],
+            },
             _ => &["d:read", "d:read-acl", "d:read-current-user-privilege-set", "c:read-free-busy"],
         }
     }
@@ -335,25 +371,33 @@ fn reports(target: &Target) -> &'static [&'static str] {
             "d:expand-property",
         ],
         Target::Object(..) => &["c:calendar-query", "c:calendar-multiget", "d:expand-property"],
-        Target::Home => &["c:calendar-query", "c:calendar-multiget", "d:expand-property"],
-        Target::Root | Target::Principals | Target::Principal(_) => &[
+        Target::Home | Target::Inbox(_) => {
+            &["c:calendar-query", "c:calendar-multiget", "d:expand-property"]
+        }
+        Target::Root | Target::Principals | Target::Principal(_) | Target::Bookable(_) => &[
             "d:expand-property",
             "d:principal-match",
             "d:principal-property-search",
             "d:principal-search-property-set",
         ],
-        Target::Inbox(_) | Target::Outbox(_) => &["d:expand-property"],
+        Target::Message(..) | Target::Outbox(_) => &["d:expand-property"],
     }
 }
 
 fn supported_privileges(xml: &mut Xml) {
-    let inside: [(&str, &str, &[&str]); 3] = [
+    let inside: [(&str, &str, &[&str]); 5] = [
         (
             "d:read",
             "Read",
             &["d:read-acl", "d:read-current-user-privilege-set", "c:read-free-busy"],
         ),
         ("d:write", "Write", &["d:write-properties", "d:write-content", "d:bind", "d:unbind"]),
+        ("c:schedule-deliver", "Be invited", &[]),
+        (
+            "c:schedule-send",
+            "Invite",
+            &["c:schedule-send-invite", "c:schedule-send-reply", "c:schedule-send-freebusy"],
+        ),
         ("d:unlock", "Unlock", &[]),
     ];
     let open = |xml: &mut Xml, name: &str, text: &str| {

@@ -73,12 +73,15 @@ enum Candidates {
     Listed(Listing),
     /// The uids of these, as far as they are where was asked.
     Near(VecDeque<String>),
+    /// What is in an inbox.
+    Messages(VecDeque<Target>),
 }
 
 /// One of them.
 enum Candidate {
     Listed(String, ItemHead),
     Near(String),
+    Message(Target),
 }
 
 impl Candidates {
@@ -90,6 +93,7 @@ impl Candidates {
             _ => None,
         };
         let calendars = match (target, time) {
+            (Target::Inbox(_), _) => return Ok(Self::Messages(view.members(target)?.into())),
             (Target::Object(id, name), _) => {
                 let found = reader.item(id, name)?;
                 return Ok(Self::Near(found.into_iter().map(|it| it.uid).collect()));
@@ -109,6 +113,7 @@ impl Candidates {
     fn next(&mut self, reader: Reader<'_>) -> Result<Option<Candidate>, DiskError> {
         Ok(match self {
             Self::Listed(all) => all.next(reader)?.map(|(id, head)| Candidate::Listed(id, head)),
+            Self::Messages(all) => all.pop_front().map(Candidate::Message),
             Self::Near(uids) => uids.pop_front().map(Candidate::Near),
         })
     }
@@ -129,6 +134,11 @@ fn fitting(
             None => head.uid,
         },
         Candidate::Near(uid) => uid,
+        Candidate::Message(target) => {
+            let fits =
+                |it: &Resource| it.event().is_some_and(|it| filter.fits(it, &view.asked.zone));
+            return Ok(view.find(&target)?.filter(fits));
+        }
     };
     let event = view.reader.item_of(&uid)?.map(Event::from);
     let is_shown =
@@ -188,7 +198,9 @@ pub(crate) async fn multiget(
             let is_here = |found: &Target| match (found, &target) {
                 (Target::Object(id, _), Target::Calendar(own)) => id == own,
                 (Target::Object(..), Target::Object(..)) => *found == target,
-                (Target::Object(..), _) => true,
+                (Target::Object(..), Target::Home) | (Target::Message(..), Target::Inbox(_)) => {
+                    true
+                }
                 _ => false,
             };
             let found = match Target::of(href.trim()).filter(is_here) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Zone;
-use fasti_core::command::PersonRole;
+use fasti_core::command::{PersonRole, ResourceView};
 use fasti_core::{CommandError, DiskError};
 
 use super::data::Wanted;
@@ -86,6 +86,10 @@ pub(crate) struct Asked {
     pub(crate) role: PersonRole,
     /// Calendars that they don't want to see.
     pub(crate) hidden: Arc<BTreeSet<String>>,
+    /// The ids of messages that they have deleted.
+    pub(crate) dismissed: Arc<BTreeSet<String>>,
+    /// What can be booked, if the request may be about that.
+    pub(crate) resources: Arc<[ResourceView]>,
     /// All who may.
     pub(crate) people: Arc<[String]>,
     pub(crate) is_minimal: bool,

@@ -4,13 +4,14 @@ use std::time::Instant;
 
 use axum::response::Response;
 use fasti_calendar::Kind;
-use fasti_core::command::{Object, PersonRole};
+use fasti_core::command::{Object, PersonRole, ResourceView};
 use fasti_core::reader::ItemHead;
-use fasti_core::{DiskError, Reader};
+use fasti_core::{DiskError, Reader, address};
 
 use crate::piecewise::{self, PIECE_BYTES, PIECE_TIME, Rest};
 
 use super::event::Event;
+use super::inbox::{self, Message};
 use super::multistatus::{self, Multistatus};
 use super::path::Target;
 use super::request::{Asked, Refusal};
@@ -22,6 +23,8 @@ pub(crate) struct View<'a> {
     pub(crate) asked: &'a Asked,
     /// Whether this office may write.
     pub(crate) may_write: bool,
+    /// What it is called.
+    office: String,
 }
 
 /// Something under `/dav/`, as far as it was read.
@@ -33,6 +36,7 @@ pub(crate) struct Resource {
 pub(crate) enum What {
     /// Nothing of it is on the disk.
     Plain,
+    Bookable(Box<ResourceView>),
     /// The ids of all calendars, for an inbox.
     Calendars(Vec<String>),
     /// What is said of a calendar.
@@ -95,7 +99,24 @@ impl Asked {
 impl<'a> View<'a> {
     pub(crate) fn new(reader: Reader<'a>, asked: &'a Asked) -> Result<Self, DiskError> {
         let may_write = reader.may_write()? && asked.role >= PersonRole::Editor;
-        Ok(Self { reader, asked, may_write })
+        Ok(Self { reader, asked, may_write, office: reader.office_name()? })
+    }
+
+    /// By what one of the office's people is invited.
+    pub(crate) fn address(&self, person: &str) -> String {
+        address::of_person(person, &self.office)
+    }
+
+    /// A message in somebody's inbox. Each has their own to look into.
+    pub(crate) fn message(&self, person: &str, name: &str) -> Result<Option<Message>, DiskError> {
+        let found = inbox::named(self.reader, &self.address(person), name)?;
+        Ok(found.filter(|it| self.shows(person, it)))
+    }
+
+    fn shows(&self, person: &str, message: &Message) -> bool {
+        person == self.asked.person
+            && !self.asked.dismissed.contains(&message.id)
+            && !self.asked.hidden.contains(&message.event.place.calendar)
     }
 
     /// What is at an address.
@@ -108,6 +129,14 @@ impl<'a> View<'a> {
                 None
             }
             Target::Principal(_) | Target::Outbox(_) => Some(What::Plain),
+            Target::Bookable(id) => {
+                let id = id.parse().ok();
+                let found = self.asked.resources.iter().find(|it| Some(it.id) == id);
+                found.map(|it| What::Bookable(Box::new(it.clone())))
+            }
+            Target::Message(person, name) => {
+                self.message(person, name)?.map(|it| What::Event(Box::new(it.event)))
+            }
             Target::Inbox(_) => Some(What::Calendars(self.calendars()?)),
             Target::Calendar(id) => self.reader.calendar(id)?.map(What::Calendar),
             Target::Object(id, name) => {
@@ -147,15 +176,24 @@ impl<'a> View<'a> {
             Target::Principals => {
                 let own = Some(&self.asked.person).filter(|it| !self.asked.people.contains(it));
                 let all = self.asked.people.iter().chain(own);
-                all.map(|it| Target::Principal(it.clone())).collect()
+                let resources =
+                    self.asked.resources.iter().map(|it| Target::Bookable(it.id.to_string()));
+                all.map(|it| Target::Principal(it.clone())).chain(resources).collect()
             }
             Target::Principal(name) => {
                 vec![Target::Inbox(name.clone()), Target::Outbox(name.clone())]
             }
             Target::Home => self.calendars()?.into_iter().map(Target::Calendar).collect(),
-            Target::Calendar(_) | Target::Inbox(_) | Target::Outbox(_) | Target::Object(..) => {
-                Vec::new()
+            Target::Inbox(person) => {
+                let all = inbox::all(self.reader, &self.address(person))?.into_iter();
+                let shown = all.filter(|it| self.shows(person, it));
+                shown.map(|it| Target::Message(person.clone(), it.event.place.name)).collect()
             }
+            Target::Calendar(_)
+            | Target::Bookable(_)
+            | Target::Message(..)
+            | Target::Outbox(_)
+            | Target::Object(..) => Vec::new(),
         })
     }
 }
@@ -170,6 +208,10 @@ impl Resource {
     /// What is said of a calendar.
     pub(crate) fn calendar(&self) -> Option<&Object> {
         if let What::Calendar(about) = &self.what { Some(about) } else { None }
+    }
+
+    pub(crate) fn bookable(&self) -> Option<&ResourceView> {
+        if let What::Bookable(it) = &self.what { Some(it) } else { None }
     }
 
     pub(crate) fn event(&self) -> Option<&Event> {

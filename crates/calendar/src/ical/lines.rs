@@ -81,6 +81,23 @@ impl Line {
         Self { text, name: name.to_owned(), params, value }
     }
 
+    /// Gives a parameter this value; an empty one takes it away. A line that says so already stays as it is written.
+    pub fn set(&mut self, name: &str, value: &str) {
+        if self.param(name).unwrap_or_default() == value {
+            return;
+        }
+        self.params.retain(|it| it.0 != name);
+        if !value.is_empty() {
+            self.params.push((name.to_owned(), vec![value.to_owned()]));
+        }
+        self.text.clone_from(&self.name);
+        for (name, values) in &self.params {
+            let values: Vec<String> = values.iter().map(|it| quoted(it)).collect();
+            let _ = write!(self.text, ";{name}={}", values.join(","));
+        }
+        let _ = write!(self.text, ":{}", self.value);
+    }
+
     /// The first value of a parameter.
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params_of(name).next()

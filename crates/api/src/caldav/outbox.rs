@@ -1,0 +1,115 @@
+//! A person's scheduling outbox (RFC 6638, section 5): apps ask there when those are busy whom somebody is about to invite.
+
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
+use axum::response::Response;
+use fasti_calendar::ical::{self, Component};
+use fasti_calendar::{Object, Series, Zone};
+use fasti_core::address;
+use fasti_core::command::{Free, FreeView};
+use fasti_core::resource::SPAN_MAX;
+use jiff::Timestamp;
+
+use super::busy::{self, Busy};
+use super::filter::TimeRange;
+use super::multistatus::{error, xml};
+use super::path::Target;
+use super::request::{Asked, Refusal};
+use super::view::View;
+use super::xml::Xml;
+
+/// Most attendees of one question: more than fit on a screen.
+const ATTENDEES_MAX: usize = 100;
+
+/// Who asks is known by their password. The ORGANIZER isn't held against that: nothing is sent in its name, and some apps put
+/// their mail account there.
+pub(crate) async fn post(asked: &Asked, body: &[u8]) -> Result<Response, Refusal> {
+    let (question, range) = read(body, &asked.zone).ok_or_else(|| {
+        let detail = format!(
+            "expected a VFREEBUSY with METHOD:REQUEST, for 1 to {ATTENDEES_MAX} attendees and a year at most; to invite, save the event"
+        );
+        Refusal::Answer(Box::new(error(StatusCode::BAD_REQUEST, "c:valid-scheduling-message", "", &detail)))
+    })?;
+    let addresses: Vec<String> =
+        question.lines_of("ATTENDEE").map(|it| address::in_uri(&it.value)).collect();
+    let mut busy = BTreeMap::new();
+    for it in asked.resources.iter().filter(|it| addresses.contains(&it.address)) {
+        let (from, to) = (range.start.as_second(), range.end.as_second());
+        let (_, free) = asked.handle.ask(Free { resource: it.id.to_string(), from, to }).await?;
+        busy.insert(it.address.clone(), between(&free, &range));
+    }
+    asked
+        .read(move |view| {
+            busy.extend(of_people(view, &addresses, &range)?);
+            Ok(answer(&question, &range, &busy))
+        })
+        .await
+}
+
+fn read(body: &[u8], zone: &Zone) -> Option<(Component, TimeRange)> {
+    let mut calendar = ical::components_of(body).pop()?;
+    calendar.line("METHOD").filter(|it| it.value.trim().eq_ignore_ascii_case("REQUEST"))?;
+    let question = calendar.components.iter_mut().find(|it| it.name == "VFREEBUSY")?;
+    // Its times should be in UTC. Not all are: so they are read as an event's.
+    let question = std::mem::replace(question, Component::new("VEVENT"));
+    let times = calendar.components.iter_mut().find(|it| it.name == "VEVENT")?;
+    times.lines = vec![question.line("DTSTART")?.clone(), question.line("DTEND")?.clone()];
+    let series = Series::new(ical::read(calendar.text().as_bytes()).events.pop()?.1.into()).ok()?;
+    let time = series.occurrences(Timestamp::MIN..Timestamp::MAX, zone, 1).occurrences.pop()?;
+    let is_sound = (1..=SPAN_MAX)
+        .contains(&(time.ends_at.as_second() - time.starts_at.as_second()))
+        && (1..=ATTENDEES_MAX).contains(&question.lines_of("ATTENDEE").count());
+    is_sound.then_some((question, time.starts_at..time.ends_at))
+}
+
+/// A resource is busy where no further booking fits: so its capacity and its buffers count.
+fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
+    let ends = free.iter().filter_map(|it| it.end.parse().ok());
+    let starts = free.iter().filter_map(|it| it.start.parse().ok());
+    let gaps = std::iter::once(range.start).chain(ends).zip(starts.chain([range.end]));
+    gaps.filter(|(from, to)| from < to).map(|(from, to)| (false, from, to)).collect()
+}
+
+/// This office's people are busy with what they take part in. Of others nobody here knows the private events.
+fn of_people(
+    view: &View<'_>,
+    addresses: &[String],
+    range: &TimeRange,
+) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
+    let known: Vec<String> = view.asked.people.iter().map(|it| view.address(it)).collect();
+    let people: Vec<&str> =
+        addresses.iter().filter(|it| known.contains(it)).map(String::as_str).collect();
+    if people.is_empty() {
+        return Ok(Vec::new());
+    }
+    let of_one = |(person, uids): (&&str, Vec<String>)| {
+        let takes_part = |event: &Object| {
+            address::participants(event)
+                .any(|it| it.0 == *person && it.1["participationStatus"] != "declined")
+        };
+        Ok(((*person).to_owned(), busy::taken(view, &Target::Home, uids, range, takes_part)?))
+    };
+    people.iter().zip(view.reader.near_naming(range, &people)?).map(of_one).collect()
+}
+
+fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<Busy>>) -> Response {
+    let mut document = Xml::document("c:schedule-response");
+    for attendee in question.lines_of("ATTENDEE") {
+        document.open("c:response");
+        document.open("c:recipient");
+        document.leaf("d:href", attendee.value.trim());
+        document.close("c:recipient");
+        if let Some(busy) = busy.get(&address::in_uri(&attendee.value)) {
+            let repeated = ["UID", "ORGANIZER"].into_iter().filter_map(|it| question.line(it));
+            let lines = repeated.chain([attendee]).cloned().collect();
+            document.leaf("c:request-status", "2.0;Success");
+            document.leaf("c:calendar-data", &busy::written(range, busy.clone(), Some(lines)));
+        } else {
+            document.leaf("c:request-status", "3.7;Invalid calendar user");
+        }
+        document.close("c:response");
+    }
+    document.close("c:schedule-response");
+    xml(StatusCode::OK, document)
+}

@@ -1,0 +1,81 @@
+//! The answers of resources, in the ATTENDEE lines of an event (RFC 6638, section 3.2.9). They are laid over what goes out, and
+//! taken off what comes in: so they never become an edit.
+
+use fasti_calendar::Object;
+use fasti_calendar::ical::{self, Component, Line};
+use fasti_core::address;
+use fasti_core::command::{Attendance, Rsvp};
+use fasti_core::resource::ResourceKind;
+
+/// Why somebody answered so, where Google and Evolution have it.
+pub(crate) const COMMENT: &str = "X-RESPONSE-COMMENT";
+pub(crate) const STATUS: &str = "SCHEDULE-STATUS";
+
+/// The parameters that are a resource's to say.
+const PARAMS: [&str; 6] = ["CN", "CUTYPE", "PARTSTAT", STATUS, COMMENT, "RSVP"];
+
+/// An event in iCalendar, with these answers.
+pub(crate) fn written(event: &Object, rsvps: &[Rsvp]) -> String {
+    let text = ical::write(std::slice::from_ref(event));
+    let calendar = rsvps.first().and_then(|_| ical::components_of(text.as_bytes()).pop());
+    let Some(mut calendar) = calendar else { return text };
+    let ids = ical::recurrence_ids(event, &calendar);
+    for (component, id) in calendar.components.iter_mut().zip(ids) {
+        for line in attendees(component) {
+            let address = address::in_uri(&line.value);
+            let to =
+                |id: &str| rsvps.iter().find(|it| it.address == address && it.occurrence == id);
+            if let Some(rsvp) = id.as_deref().and_then(to).or_else(|| to("")) {
+                lay_over(line, rsvp);
+            }
+        }
+    }
+    calendar.text()
+}
+
+/// Takes an answer off a resource's line.
+pub(crate) fn take_off(line: &mut Line) {
+    PARAMS.iter().for_each(|name| line.set(name, ""));
+}
+
+pub(crate) fn attendees(component: &mut Component) -> impl Iterator<Item = &mut Line> {
+    component.lines.iter_mut().filter(|it| it.name == "ATTENDEE")
+}
+
+/// Its address.
+pub(crate) fn organizer(component: &Component) -> Option<String> {
+    component.line("ORGANIZER").map(|it| address::in_uri(&it.value))
+}
+
+/// Whether the app doesn't invite an attendee by itself (RFC 6638, section 7.1).
+pub(crate) fn is_left_to_server(attendee: &Line) -> bool {
+    attendee.param("SCHEDULE-AGENT").is_none_or(|it| it.eq_ignore_ascii_case("SERVER"))
+}
+
+/// RFC 5545, section 3.2.3.
+pub(crate) fn user_type(kind: ResourceKind) -> &'static str {
+    match kind {
+        ResourceKind::Room => "ROOM",
+        ResourceKind::Person | ResourceKind::Vehicle => "RESOURCE",
+    }
+}
+
+fn lay_over(line: &mut Line, rsvp: &Rsvp) {
+    let (answer, status) = match rsvp.attendance {
+        Attendance::Accepted => ("ACCEPTED", "2.0"),
+        Attendance::Waiting => ("NEEDS-ACTION", "1.0"),
+        Attendance::Partly => ("TENTATIVE", "2.0"),
+        Attendance::Declined => ("DECLINED", if rsvp.resource.is_some() { "2.0" } else { "3.7" }),
+    };
+    let why = match &rsvp.next_free {
+        Some(at) => format!("{}, free next {at}", rsvp.reason),
+        None => rsvp.reason.clone(),
+    };
+    let (name, kind) =
+        rsvp.resource.as_ref().map_or((&rsvp.address, ""), |it| (&it.0, user_type(it.1)));
+    // Few apps show a comment, and all show a name.
+    let name = if why.is_empty() { name.clone() } else { format!("{name} ({why})") };
+    for (param, value) in PARAMS.into_iter().zip([&*name, kind, answer, status, &*why, ""]) {
+        line.set(param, value);
+    }
+}
