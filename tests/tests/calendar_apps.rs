@@ -179,6 +179,16 @@ impl App {
         self.try_to(words).unwrap_or_else(|error| panic!("{words:?}: {error}"));
     }
 
+    /// Of Evolution: until what a guest answers begins so.
+    fn wait_for_answer(&mut self, uid: &str, guest: &str, answer: &str) {
+        let mut last = Ok(String::new());
+        let waited = wait_for(answer, || {
+            last = self.try_to(&["answer", uid, guest]);
+            Ok(last.as_ref().is_ok_and(|it| it.starts_with(answer)))
+        });
+        waited.unwrap_or_else(|error| panic!("{error}: {last:?}"));
+    }
+
     fn wait_to_read(&mut self, uid: &str, lines: &[&str]) {
         wait_for("the app to see it", || {
             let text = self.try_to(&["read", uid]).unwrap_or_default();
@@ -338,13 +348,25 @@ fn edit_one_event_apart(start: fn(&Path, &Node, &str) -> App) {
 fn what_a_server_should_do_is_done() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
-    let said_of_user = fasti().prints(node.dir(), &["user", "add", "ann", "--json"]);
-    let user: serde_json::Value = serde_json::from_str(&said_of_user).unwrap();
-    let (http, _) = node.api().address();
+    let url = format!("{}/dav/", node.api().address().0);
+    // It takes two to try invitations.
+    let [ann, bob] = ["ann", "bob"].map(|name| {
+        let password = password_of(node, name);
+        serde_json::json!({"caldav_url": url, "caldav_username": name, "caldav_password": password})
+    });
+    let config = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&config, serde_json::json!({"ann": ann, "bob": bob}).to_string()).unwrap();
     let output = app("caldav-server-tester")
-        .args(["--format", "json", "--verbose", "--caldav-url", &format!("{http}/dav/")])
-        .args(["--caldav-username", "ann", "--caldav-password"])
-        .arg(user["password"].as_str().unwrap())
+        .env("CALDAV_CONFIG_FILE", config.path())
+        .args([
+            "--format",
+            "json",
+            "--verbose",
+            "--config-section",
+            "ann",
+            "--config-section",
+            "bob",
+        ])
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
@@ -359,8 +381,6 @@ fn what_a_server_should_do_is_done() {
         .collect();
     missing.sort_unstable();
     let left_out = [
-        // Invitations are not there.
-        "scheduling",
         // Questions that RFC 4791 gives no meaning.
         "search.text.comp-type-optional",
         "search.time-range.comp-type-optional",
@@ -368,6 +388,58 @@ fn what_a_server_should_do_is_done() {
         "url.encode-at.identity",
     ];
     assert_eq!(missing, left_out, "{report:#}");
+    let is_untried = |(name, it): (&String, &serde_json::Value)| {
+        name.starts_with("scheduling") && it["support"] != "full"
+    };
+    assert!(!features.iter().any(is_untried), "{report:#}");
+}
+
+#[test]
+#[ignore = "needs calendar apps: .ci/test installs them"]
+fn python_caldav_books_a_room_and_invites_a_colleague() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    fasti().prints(node.dir(), &["resource", "add", "Room 1"]);
+    let output = app("python")
+        .arg(script("scheduling.py"))
+        .arg(format!("{}/dav/", node.api().address().0))
+        .args(["ann", "bob"].map(|it| password_of(node, it)))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", said(&output));
+}
+
+#[test]
+#[ignore = "needs calendar apps: .ci/test installs them"]
+fn thunderbird_and_evolution_invite_one_room_apart_and_see_who_has_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let faulty = fasti().with_env("FASTI_FAULTS", "1");
+    let cluster = Cluster::of(&faulty, &["Denver", "Boston"]).unwrap();
+    let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
+    fasti().prints(denver.dir(), &["resource", "add", "Room 1"]);
+    cluster.wait_until_equal().unwrap();
+    let room = "room-1@fasti.invalid";
+    assert!(fasti().prints(boston.dir(), &["resource", "list"]).contains(room));
+    let mut ann = App::thunderbird(folder.path(), denver, "ann");
+    let mut bob = App::evolution(folder.path(), boston, "bob");
+
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    bob.does(&["invite", "talk", "Talk", "20360401T150000Z", "20360401T160000Z", room]);
+    bob.wait_for_answer("talk", room, "NEEDS-ACTION Room 1 (waits for its office)");
+    let guests = format!("ORGANIZER:mailto:ann@denver.fasti.invalid\nATTENDEE:mailto:{room}");
+    ann.does(&["add", &MEETING.replace("202404", "203604").replace("RRULE:FREQ=WEEKLY", &guests)]);
+    ann.wait_to_read("meeting", &["PARTSTAT=ACCEPTED"]);
+    let busy =
+        ann.try_to(&["busy", &format!("mailto:{room}"), "20360401T000000Z", "20360402T000000Z"]);
+    assert_eq!(busy.unwrap(), "20360401T150000Z");
+
+    cluster.divide(&[&[0, 1]]).unwrap();
+    bob.wait_for_answer("talk", room, "DECLINED Room 1 (taken, free next 2036-04-01 16:00");
+    bob.does(&["edit", "talk", "SUMMARY:Talk", "SUMMARY:Walk"]);
+    ann.wait_to_read("talk", &["SUMMARY:Walk"]);
+    ann.does(&["edit", "meeting", "20360401T090000", "20360401T083000"]);
+    ann.does(&["edit", "meeting", "20360401T100000", "20360401T090000"]);
+    bob.wait_for_answer("talk", room, "ACCEPTED Room 1");
 }
 
 /// What is read of a server that was asked at once, wherever a client begins.

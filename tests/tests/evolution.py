@@ -41,6 +41,21 @@ def obey(what, *words):
         text = words[0][words[0].index("BEGIN:VEVENT") : words[0].index("END:VCALENDAR")]
         event = ICalGLib.Component.new_from_string(text)
         return client.create_object_sync(event, flags, None)[1]
+    if what == "invite":
+        # A meeting with one guest, such as a room; times as 20360401T090000Z.
+        uid, title, start, end, guest = words
+        own = client.get_backend_property_sync("cal-email-address", None)[1] or f"{user}@example.org"
+        lines = [f"UID:{uid}", f"SUMMARY:{title}", f"DTSTART:{start}", f"DTEND:{end}", f"ORGANIZER:mailto:{own}"]
+        lines.append(f"ATTENDEE;CUTYPE=ROOM;PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:{guest}")
+        return obey("add", "\n".join(["BEGIN:VEVENT", *lines, "END:VEVENT", "END:VCALENDAR"]))
+    if what == "answer":
+        # What a guest has answered, and the name that is shown: "DECLINED Room 1 (taken, free next ...)".
+        uid, guest = words
+        event, kind = ICalGLib.Component.new_from_string(obey("read", uid)), ICalGLib.PropertyKind.ATTENDEE_PROPERTY
+        line = event.get_first_property(kind)
+        while line.get_attendee() != f"mailto:{guest}":
+            line = event.get_next_property(kind)
+        return " ".join(line.get_parameter_as_string(it).strip('"') for it in ["PARTSTAT", "CN"])
     if what == "read":
         # It looks at the server now and then; here it is to look at once.
         client.refresh_sync(None)

@@ -95,6 +95,15 @@ const commands = {
       });
     });
   },
+  // What "Invite Attendees" asks for each guest.
+  async busy(guest, from, to) {
+    const found = await new Promise(resolve => {
+      const [start, end] = [from, to].map(it => cal.createDateTime(it));
+      const onResult = (_, times) => resolve(times ?? []);
+      cal.freeBusyService.getFreeBusyIntervals(guest, start, end, Ci.calIFreeBusyInterval.BUSY_ALL, { onResult });
+    });
+    return found.map(it => it.interval.start.icalString).join();
+  },
   async delete(uid) {
     await find("Calendar").deleteItem(await read(uid));
   },
