@@ -27,7 +27,7 @@ export interface components {
         /** @description An event or a task in JSCalendar (RFC 8984), of whose properties some are named here. Others' properties are kept, if their names have a prefix, such as `example.org:budget`. */
         Event: {
             /** @enum {string} */
-            "@type"?: "Event" | "Task";
+            "@type"?: "Event" | "Task" | "fasti:Journal";
             uid?: string;
             title?: string;
             description?: string;
@@ -324,10 +324,10 @@ export interface components {
         Conflict: {
             id: string;
             /**
-             * @description A field edited two ways; an event that was cancelled and edited at once; an occurrence that was changed while somebody moved its series, so that there is none any more; a displaced booking; a policy edited since it was approved; approvers who decided differently at once; an office that signed two histories.
+             * @description A field edited two ways; an event that one moved while another changed its length (the values are what each meant, and the last choice is what shows); an event that was cancelled and edited at once; an occurrence that was changed while somebody moved its series, so that there is none any more; a displaced booking; a policy edited since it was approved; approvers who decided differently at once; an office that signed two histories.
              * @enum {string}
              */
-            kind: "field" | "cancelled" | "occurrence" | "booking" | "moved" | "approval" | "dispute" | "fork";
+            kind: "field" | "time" | "cancelled" | "occurrence" | "booking" | "moved" | "approval" | "dispute" | "fork";
             /** @description What is the matter, in a sentence. */
             problem: string;
             /** @description The event; a fork has none. */
@@ -369,6 +369,8 @@ export interface components {
                 /** @description Seconds that it needs after one. */
                 after: number;
             };
+            /** @description By what calendar apps invite it, such as `room-1@fasti.invalid`. */
+            address: string;
             /** @description Where a range was asked for: the times in it at which it takes another booking. */
             free?: components["schemas"]["Free"][];
             owner: components["schemas"]["Owner"];
