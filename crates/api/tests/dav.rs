@@ -6,6 +6,8 @@
 mod client;
 #[allow(dead_code, reason = "the other tests use all of it")]
 mod common;
+#[path = "dav/scheduling.rs"]
+mod scheduling;
 
 use std::collections::BTreeMap;
 
@@ -19,7 +21,11 @@ struct Office {
 
 impl Office {
     fn new() -> Self {
-        let node = TestNode::start();
+        Self::in_zone("UTC")
+    }
+
+    fn in_zone(zone: &str) -> Self {
+        let node = TestNode::start_with(|guard| guard.zone = zone.into());
         let ann = common::json(&node, "POST /v1/users", r#"{"name":"ann"}"#).json();
         let base = format!("http://{}/dav/calendars/default/", node.address);
         let dav = Dav::new(&base, "ann", ann["password"].as_str().unwrap());
@@ -121,6 +127,47 @@ fn an_event_comes_out_as_it_went_in() {
     let head = office.dav.request("HEAD", "caf%C3%A9.ics", &[], "").unwrap();
     assert_eq!((head.status, head.header("etag")), (200, &*etag));
     assert!(head.header("content-type").starts_with("text/calendar"), "{head:?}");
+}
+
+#[test]
+fn when_an_event_was_made_is_told_as_its_app_said_it() {
+    let office = Office::new();
+    let created = |name: &str| {
+        let text = office.dav.read(name).unwrap().unwrap().1;
+        text.lines().find(|it| it.starts_with("CREATED")).map(str::to_owned)
+    };
+    let line = "CREATED:20200101T000000Z";
+    for title in ["Talk", "Walk"] {
+        put(&office.dav, "a.ics", &talk("a").replace("Talk", title), &[]);
+        put(&office.dav, "b.ics", &talk("b").replace("Talk", &format!("{title}\n{line}")), &[]);
+        assert_eq!((created("a.ics"), created("b.ics")), (None, Some(line.into())));
+    }
+    common::json(&office.node, "PUT /v1/events/c", r#"{"start":"2024-04-01T09:00:00"}"#);
+    assert!(created("c.ics").is_some());
+}
+
+#[test]
+fn journals_are_kept_and_found_and_take_no_time() {
+    let office = Office::new();
+    let dav = &office.dav;
+    let journal = |uid: &str, lines: &str| event(uid, lines).replace("VEVENT", "VJOURNAL");
+    let lines = "DTSTART;VALUE=DATE:20240401\nSTATUS:FINAL\nDESCRIPTION:One\nDESCRIPTION:Two";
+    let minutes = journal("minutes", lines);
+    assert_eq!(put(dav, "minutes.ics", &minutes, &[]).status, 201);
+    assert_eq!(put(dav, "note.ics", &journal("note", "SUMMARY:Some day"), &[]).status, 201);
+    let read = dav.read("minutes.ics").unwrap().unwrap().1;
+    assert!(minutes.lines().skip(3).all(|it| read.contains(it)), "{read}");
+    assert!(!read.contains("DTEND") && !read.contains("JSPROP"), "{read}");
+    let find = |kind: &str, inner: &str| {
+        told(&query(dav, &format!("<c:comp-filter name=\"{kind}\">{inner}</c:comp-filter>")))
+    };
+    let noon = times("20240401T120000Z", "20240401T130000Z");
+    assert_eq!(find("VJOURNAL", ""), of(&[("minutes.ics", 200), ("note.ics", 200)]));
+    assert_eq!(find("VJOURNAL", &noon), of(&[("minutes.ics", 200)]));
+    assert_eq!(find("VEVENT", ""), []);
+    assert_eq!(dav.ask("REPORT", "1", "c:free-busy-query", &noon).unwrap().count("FREEBUSY:"), 0);
+    dav.delete("note.ics").unwrap();
+    assert_eq!(find("VJOURNAL", ""), of(&[("minutes.ics", 200)]));
 }
 
 #[test]
@@ -229,7 +276,7 @@ fn events_are_copied_and_moved_by_the_rules_of_where_they_go() {
 fn what_is_no_event_is_refused_by_name() {
     let office = Office::new();
     let dav = &office.dav;
-    let journal = talk("j").replace("VEVENT", "VJOURNAL");
+    let busy = talk("j").replace("VEVENT", "VFREEBUSY");
     let two = talk("a").replace(
         "END:VCALENDAR\n",
         &talk("b").split_once("BEGIN:VEVENT").map(|it| format!("BEGIN:VEVENT{}", it.1)).unwrap(),
@@ -247,7 +294,7 @@ fn what_is_no_event_is_refused_by_name() {
             &talk("a").replace("DTSTART:20240401T090000Z", "DTSTART:yesterday"),
             "valid-calendar-data",
         ),
-        (&journal, "supported-calendar-component"),
+        (&busy, "supported-calendar-component"),
         (&two, "valid-calendar-object-resource"),
         (&no_uid, "valid-calendar-object-resource"),
         (&method, "valid-calendar-object-resource"),
@@ -782,6 +829,25 @@ fn free_and_busy_times_are_joined() {
             "FREEBUSY;FBTYPE=BUSY-TENTATIVE:20240409T120000Z/20240409T130000Z"
         ]
     );
+}
+
+#[test]
+fn times_without_a_zone_are_busy_where_they_were_booked_or_their_calendar_or_the_office_is() {
+    let office = Office::in_zone("America/Denver");
+    let zone = "<d:set><d:prop><c:calendar-timezone>BEGIN:VCALENDAR\nBEGIN:VTIMEZONE\nTZID:Europe/Berlin\n\
+                END:VTIMEZONE\nEND:VCALENDAR</c:calendar-timezone></d:prop></d:set>";
+    let berlin = office.calendar("berlin");
+    berlin.ask("MKCALENDAR", "0", "c:mkcalendar", zone).unwrap();
+    let nine = "DTSTART:20240401T090000\nDURATION:PT1H";
+    put(&office.dav, "a.ics", &event("a", nine), &[]);
+    put(&berlin, "b.ics", &event("b", nine), &[]);
+    let booked = r#"{"start":"2024-04-01T09:00:00","duration":"PT1H","fasti:zone":"Asia/Tokyo"}"#;
+    common::json(&office.node, "PUT /v1/events/c", booked);
+    let (all, day) =
+        (office.dav.at("/dav/calendars/"), times("20240401T000000Z", "20240402T000000Z"));
+    let busy = all.ask("REPORT", "1", "c:free-busy-query", &day).unwrap().body;
+    let hours = busy.lines().filter_map(|it| it.strip_prefix("FREEBUSY:20240401T")?.get(..2));
+    assert_eq!(hours.collect::<Vec<_>>(), ["00", "07", "15"]);
 }
 
 /// What is asked for and isn't there must not be answered with something else.

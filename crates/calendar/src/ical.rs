@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use self::groups::Groups;
 use self::zones::Zones;
-use crate::{Object, Zone};
+use crate::{Kind, Object, Zone};
 
 /// Content lines and components: how an event is written.
 pub use self::lines::{Component, Line};
@@ -80,7 +80,7 @@ pub fn read_each(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Ve
     let mut order = Vec::new();
     for component in &inside {
         match &*component.name {
-            "VEVENT" | "VTODO" => {
+            name if Kind::of_component(name).is_some() => {
                 let uid = uid_of(component);
                 if !families.contains_key(&uid) {
                     order.push(uid.clone());
@@ -90,7 +90,7 @@ pub fn read_each(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Ve
             "VTIMEZONE" => {}
             other => problems.push(problem(
                 component.at,
-                format!("{other} is neither an event nor a task, and is not kept"),
+                format!("{other} is no event, task or journal, and is not kept"),
             )),
         }
     }
@@ -251,6 +251,12 @@ pub fn zone(definition: &Component) -> Option<Zone> {
     Zones::of(std::iter::once(definition)).find(name).map(|it| it.zone)
 }
 
+/// The recurrence id of each component of a calendar in which an event is written; none for the whole, and for zones.
+pub fn recurrence_ids(event: &Object, calendar: &Component) -> Vec<Option<String>> {
+    let (clock, zones) = (writing::clock(event), Zones::of(calendar.components.iter()));
+    calendar.components.iter().map(|it| reading::recurrence_id(it, &clock, &zones)).collect()
+}
+
 /// An event as it is read again of what is written of it.
 pub fn as_read(event: &Object) -> Object {
     let file = read(write(std::slice::from_ref(event)).as_bytes());
@@ -341,6 +347,7 @@ fn components(event: &Object) -> Vec<Component> {
         let stamps = [("DTSTAMP", "updated"), ("LAST-MODIFIED", "updated"), ("CREATED", "created")];
         for (name, member) in stamps {
             let value = match (name, stamp(member)) {
+                ("CREATED", _) if kept::knows_created(event) => continue,
                 (_, Some(value)) => value,
                 ("DTSTAMP", None) => "19700101T000000Z".to_owned(),
                 _ => continue,

@@ -5,9 +5,11 @@
 
 mod accept;
 mod conflicts;
+pub(crate) mod ends;
 pub(crate) mod erasures;
 pub(crate) mod events;
 mod finish;
+pub(crate) mod invited;
 pub(crate) mod lost;
 pub(crate) mod moved;
 mod open;

@@ -81,6 +81,23 @@ impl Line {
         Self { text, name: name.to_owned(), params, value }
     }
 
+    /// Gives a parameter this value; an empty one takes it away. A line that says so already stays as it is written.
+    pub fn set(&mut self, name: &str, value: &str) {
+        if self.param(name).unwrap_or_default() == value {
+            return;
+        }
+        self.params.retain(|it| it.0 != name);
+        if !value.is_empty() {
+            self.params.push((name.to_owned(), vec![value.to_owned()]));
+        }
+        self.text.clone_from(&self.name);
+        for (name, values) in &self.params {
+            let values: Vec<String> = values.iter().map(|it| quoted(it)).collect();
+            let _ = write!(self.text, ";{name}={}", values.join(","));
+        }
+        let _ = write!(self.text, ":{}", self.value);
+    }
+
     /// The first value of a parameter.
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params_of(name).next()
@@ -109,7 +126,8 @@ impl Component {
         self.lines.iter().filter(move |line| line.name == name)
     }
 
-    pub(crate) fn put(&mut self, name: &str, value: &str) {
+    /// Adds a line without parameters.
+    pub fn put(&mut self, name: &str, value: &str) {
         self.lines.push(Line::new(name, &[], value));
     }
 
@@ -120,6 +138,13 @@ impl Component {
         texts.extend(self.components.iter().flat_map(Self::texts));
         texts.push(format!("END:{}", self.name));
         texts
+    }
+
+    /// What [`Self::write`] writes.
+    pub fn text(&self) -> String {
+        let mut text = String::new();
+        self.write(&mut text);
+        text
     }
 
     /// As text: folded, with the line ends of the standard.

@@ -28,7 +28,11 @@ const HORIZON: i64 = 400 * 86_400;
 const FREE_SPAN_MAX: i64 = 367 * 86_400;
 
 impl Ledger {
-    fn reserve(&mut self, time: i64, said: Reservation) -> Result<EntryHash, CommandError> {
+    pub(super) fn reserve(
+        &mut self,
+        time: i64,
+        said: Reservation,
+    ) -> Result<EntryHash, CommandError> {
         self.write(&Statement::Reservation(said), time).map_err(CommandError::from)
     }
 
@@ -226,7 +230,11 @@ impl Ledger {
             }
         }
         if !is_asked {
-            claims.retain(|slot| !register.was_given_up(uid, &own, &slot.occurrence));
+            // What was given up once may have been booked again since.
+            let booked = register.occurrences(uid, |author| *author == own);
+            claims.retain(|Slot { occurrence, .. }| {
+                booked.contains(occurrence) || !register.was_given_up(uid, &own, occurrence)
+            });
         }
         releases.sort();
         releases.truncate(CLAIMS_MAX);
@@ -383,7 +391,7 @@ impl Ledger {
 }
 
 /// When an event takes place.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(super) struct Times {
     /// Sorted.
     slots: Vec<Slot>,
@@ -427,6 +435,16 @@ impl Times {
     /// Whether nothing of it is to come (milliseconds since 1970).
     pub(super) fn is_over(&self, now: i64) -> bool {
         self.slots.iter().all(|it| it.end <= now.div_euclid(1000))
+    }
+
+    /// Their recurrence ids; an empty one if the event doesn't recur.
+    pub(super) fn occurrences(&self) -> impl Iterator<Item = &String> {
+        self.slots.iter().map(|it| &it.occurrence)
+    }
+
+    /// Keeps some of them, by their recurrence ids.
+    pub(super) fn retain(&mut self, stays: impl Fn(&String) -> bool) {
+        self.slots.retain(|it| stays(&it.occurrence));
     }
 }
 
