@@ -179,7 +179,10 @@ pub(super) fn participants(event: &Object, from: &Mailbox) -> Vec<Mailbox> {
         let name = it.get("name").and_then(Value::as_str).map(str::to_owned);
         Some(Mailbox::new(name.filter(|it| !it.is_empty()), address_of(it)?.parse().ok()?))
     });
-    let mut found: Vec<Mailbox> = mailboxes.filter(|it| it.email != from.email).collect();
+    let has_mail =
+        |it: &Mailbox| !fasti_core::address::is_of_network(&it.email.to_string().to_lowercase());
+    let mut found: Vec<Mailbox> =
+        mailboxes.filter(|it| it.email != from.email && has_mail(it)).collect();
     found.sort_by(|a, b| a.email.cmp(&b.email));
     found.dedup_by(|a, b| a.email == b.email);
     found
