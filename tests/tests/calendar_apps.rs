@@ -7,7 +7,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
 
-use fasti_tests::{Cluster, Dav, MailServers, Node, fasti, wait_for};
+use fasti_tests::{Cluster, Dav, MailServers, Node, Radicale, fasti, wait_for};
 
 /// A program of the Python environment that has them.
 fn app(name: &str) -> Command {
@@ -519,4 +519,51 @@ fn evolution_and_thunderbird_take_invitations_that_came_by_mail() {
         })
         .unwrap();
     }
+}
+
+#[test]
+#[ignore = "needs Evolution and Radicale: .ci/test has them"]
+fn offices_that_are_cut_off_book_one_room_in_evolution_and_in_radicale() {
+    let folder = tempfile::tempdir().unwrap();
+    let radicale =
+        Radicale::start(&folder.path().join("radicale"), Path::new(env!("CARGO_TARGET_TMPDIR")))
+            .unwrap();
+    let cluster = Cluster::of(&fasti_tests::fasti_with_faults(), &["Denver", "Boston"]).unwrap();
+    let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
+    denver.call(&["resource", "add", "Room 1"]).unwrap();
+    denver
+        .call(&[
+            "system",
+            "add",
+            "Room",
+            &radicale.target(),
+            "--room",
+            "Room 1",
+            "--option",
+            "look_every_s=1",
+        ])
+        .unwrap();
+    cluster.wait_until_equal().unwrap();
+    let (mut bob, room) = (App::evolution(folder.path(), boston, "bob"), "room-1@fasti.invalid");
+    let room_shows = |line: &str| {
+        wait_for(line, || Ok(radicale.read("visit.ics")?.is_some_and(|it| it.1.contains(line))))
+            .unwrap();
+    };
+
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    bob.does(&["invite", "visit", "Visit", "20360401T090000Z", "20360401T100000Z", room]);
+    let budget = "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//A person//EN\nBEGIN:VEVENT\nUID:budget\nDTSTAMP:20300101T000000Z\n\
+                  DTSTART:20360401T090000Z\nDTEND:20360401T110000Z\nSUMMARY:Budget\nEND:VEVENT\nEND:VCALENDAR\n";
+    radicale.write("budget.ics", budget).unwrap();
+    wait_for("Denver's booking", || Ok(denver.call(&["booking", "list"])?.contains("settled")))
+        .unwrap();
+    bob.wait_for_answer("visit", room, "NEEDS-ACTION");
+
+    cluster.divide(&[&[0, 1]]).unwrap();
+    bob.wait_for_answer("visit", room, "DECLINED Room 1 (taken, free next 2036-04-01 11:00");
+    room_shows("SUMMARY:[Room taken: free 2036-04-01 11:00] Visit");
+
+    radicale.delete("budget.ics").unwrap();
+    bob.wait_for_answer("visit", room, "ACCEPTED");
+    room_shows("SUMMARY:Visit");
 }

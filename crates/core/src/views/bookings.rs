@@ -129,8 +129,7 @@ pub(crate) fn taken(
     };
     let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
     let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
-    let next_free = fits(register, first).first().and_then(|it| it.start.parse().ok());
-    let next_free = next_free.map(Timestamp::as_second);
+    let next_free = register.next_free(first).next().map(|it| it.start);
     Some(RoomTaken { count: lost.len(), start: register.slot(first).start, next_free })
 }
 

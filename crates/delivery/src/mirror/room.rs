@@ -2,13 +2,12 @@
 //! no part of the event, and is taken off whatever is read there.
 
 use fasti_calendar::{Object, Zone};
+use fasti_core::collection::ZONE;
 use fasti_core::outbox::RoomTaken;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 const MARK: &str = "[Room taken";
-/// The zone in which an event without one is booked.
-const ZONE: &str = "fasti:zone";
 
 /// Such as `[Room taken: free 2030-05-06 10:00] Budget`, on the event's clock.
 pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {

@@ -419,6 +419,23 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
     node.has_problem("private.ics can't be taken over: 403").await;
 }
 
+#[tokio::test]
+async fn one_that_wants_tokens_gets_a_new_one_when_it_refuses_the_last() {
+    let server = Server::start(Whims { wants_tokens: true, ..Whims::default() }).await;
+    let with_first_token = || {
+        let [url, tokens] = [("caldav", COLLECTION), ("http", "/token")]
+            .map(|it| format!("{}://{}{}", it.0, server.address, it.1));
+        let oauth = json!({"token_uri": tokens, "client_id": "fasti", "refresh_token": "r0"});
+        Node { subscription: subscription(&url, &json!({"oauth": oauth})), ..Node::new(&server) }
+    };
+    let mut node = with_first_token();
+    for version in 1..4 {
+        node.confirmed(delivery("a", version)).await;
+    }
+    let reason = with_first_token().failure(delivery("b", 1)).await;
+    assert!(reason.contains("no token from") && reason.contains("invalid_grant"), "{reason}");
+}
+
 #[test]
 fn targets_are_checked_before_anything_is_sent() {
     let refused = |url: &str, options| refused(Reach::Any, url, &options);

@@ -29,6 +29,8 @@ pub(crate) struct Whims {
     pub(crate) omits: Option<String>,
     /// It gives this to nobody.
     pub(crate) forbids: Option<String>,
+    /// It wants tokens, each good for one write, and gives another refresh token with each.
+    pub(crate) wants_tokens: bool,
     /// It answers this to everything.
     pub(crate) refuses: Option<(u16, String)>,
 }
@@ -40,6 +42,7 @@ struct Calendar {
     resources: BTreeMap<String, (u64, Option<String>)>,
     changes: u64,
     puts: usize,
+    tokens: usize,
 }
 
 impl Calendar {
@@ -137,6 +140,18 @@ async fn answer(State(calendar): State<Arc<Mutex<Calendar>>>, request: Request) 
     let mut it = calendar.lock().unwrap();
     if let Some((status, body)) = it.whims.refuses.clone() {
         return response(status, None, body);
+    }
+    if parts.uri.path() == "/token" {
+        if !body.contains(&format!("grant_type=refresh_token&refresh_token=r{}&", it.tokens)) {
+            return response(400, None, "invalid_grant".into());
+        }
+        it.tokens += 1;
+        let said =
+            format!(r#"{{"access_token": "t{}", "refresh_token": "r{}"}}"#, it.puts, it.tokens);
+        return response(200, None, said);
+    }
+    if it.whims.wants_tokens && parts.headers["authorization"] != format!("Bearer t{}", it.puts) {
+        return response(401, None, String::new());
     }
     let name = parts.uri.path().strip_prefix(COLLECTION).unwrap().to_owned();
     let header = |name: &str| parts.headers.get(name).and_then(|it| it.to_str().ok());
