@@ -274,3 +274,15 @@ fn what_is_added_to_an_event_that_others_call_private_stays_here() {
     let seen = event(&mut world, boston, "team").unwrap();
     assert_eq!((&seen["title"], &seen["start"]), (&json!("Team"), &json!("2030-01-05T10:00:00")));
 }
+
+#[test]
+fn what_another_office_writes_into_one_occurrence_stays_there() {
+    let (mut world, ids) = World::of(2);
+    put(&mut world, ids[0], "a", json!({ "privacy": "private" })).unwrap();
+    world.settle();
+    let one =
+        json!({ "recurrenceOverrides": { "2030-04-08T09:00:00": { "description": "Knee" } } });
+    patch(&mut world, ids[1], "a", one).unwrap();
+    world.settle();
+    assert!(knows(&world, ids[1], "Knee") && !knows(&world, ids[0], "Knee"));
+}

@@ -87,14 +87,16 @@ fn edited(mut flat: Flat, edits: &FieldEdits) -> Flat {
     flat
 }
 
+/// Whether others are told this field of a private event.
+fn is_told(path: &str) -> bool {
+    let keys: Vec<String> = event::keys(path).collect();
+    let is_time = says_when(path) || TOLD.contains(&path);
+    let of_one = keys.first().is_some_and(|it| it == "recurrenceOverrides");
+    is_time && (!of_one || keys.get(2).is_none_or(|it| TIMES_OF_ONE.contains(&it.as_str())))
+}
+
 /// What others are told of a private event.
 pub(crate) fn times(flat: &Flat) -> Flat {
-    let is_told = |path: &str| {
-        let keys: Vec<String> = event::keys(path).collect();
-        let is_time = says_when(path) || TOLD.contains(&path);
-        let of_one = keys.first().is_some_and(|it| it == "recurrenceOverrides");
-        is_time && (!of_one || keys.get(2).is_none_or(|it| TIMES_OF_ONE.contains(&it.as_str())))
-    };
     let told = flat.iter().filter(|(path, _)| is_told(path));
     let mut told: Flat = told.map(|(path, leaf)| (path.clone(), leaf.clone())).collect();
     told.insert("title".into(), Leaf::Text(BUSY.into()));
@@ -203,8 +205,7 @@ impl Ledger {
         let told = match privacy {
             Privacy::Public => after.clone(),
             _ if is_others => {
-                let moves =
-                    edits.iter().filter(|it| says_when(it.0) || TOLD.contains(&it.0.as_str()));
+                let moves = edits.iter().filter(|it| is_told(it.0));
                 let moves = moves.map(|(path, leaf)| (path.clone(), leaf.clone())).collect();
                 edited(shared.clone(), &moves)
             }
