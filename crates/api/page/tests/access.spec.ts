@@ -1,8 +1,9 @@
-// For everyone: axe finds nothing serious in any view, in both schemes, and pictures of them are made at three
+// For everyone: axe finds nothing serious in any view, in both schemes, nor do the rules of pa11y; pictures of them are made at three
 // widths to be looked at.
 
 import AxeBuilder from '@axe-core/playwright';
-import { expect, test } from '@playwright/test';
+import { readFileSync } from 'node:fs';
+import { expect, test, type Page } from '@playwright/test';
 import { Office, dayFromToday, nodes } from './office';
 
 const VIEWS = ['today', 'policies', 'policies/YSP-2029', 'rooms', 'report', 'systems', 'network', 'apps', 'start'];
@@ -19,6 +20,20 @@ const SHOWS: Record<string, string> = {
 const CALENDARS = ['Month', 'Week', 'Day', 'List'] as const;
 const WIDTHS = [360, 800, 1280];
 const PICTURES = process.env.FASTI_PAGE_PICTURES ?? '../../../target/page/pictures';
+
+/** What pa11y calls errors. It would bring a browser of its own: so its rules run in ours, where somebody is logged in. */
+async function errorsOfPa11y(page: Page): Promise<string[]> {
+  await page.evaluate(readFileSync('node_modules/@pa11y/html_codesniffer/build/HTMLCS.js', 'utf8'));
+  return page.evaluate(async () => {
+    const { HTMLCS } = window as any;
+    await new Promise((done, failed) => HTMLCS.process('WCAG2AA', document, done, failed, 'en'));
+    // It takes the addresses of views for anchors, and wants a button to send a form whose fields save by themselves.
+    const isMeant = ({ code, element }: any) =>
+      code.endsWith('NoSuchID') ? element.hash.startsWith('#/') : code.endsWith('H32.2') && element.closest('.panel');
+    const errors = HTMLCS.getMessages().filter((it: any) => it.type === HTMLCS.ERROR && !isMeant(it));
+    return errors.map((it: any) => `${it.code}: ${it.element.outerHTML?.slice(0, 160)}`);
+  });
+}
 
 test.beforeAll(async ({ browser }) => {
   const core = await Office.open(browser, nodes()[0]!);
@@ -67,6 +82,7 @@ for (const colorScheme of ['light', 'dark'] as const) {
           const told = serious.map((it) => `${name}: ${it.id}: ${it.nodes.map((node) => node.target.join(' ')).join('; ')}`);
           expect.soft(told).toEqual([]);
         }
+        if (width === 1280 && colorScheme === 'light') expect.soft(await errorsOfPa11y(page), name).toEqual([]);
         // Nothing is wider than the window: what is wide scrolls in itself.
         const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
         expect.soft(overflow, `${name} is wider than the window`).toBeLessThanOrEqual(0);

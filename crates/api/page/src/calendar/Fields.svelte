@@ -56,6 +56,7 @@
 </script>
 
 <fieldset class="fields" disabled={isLocked}>
+  <legend class="hidden">{t.event.event}</legend>
   <textarea {@attach focused} class="title" rows="1" aria-label={t.event.title} placeholder={t.event.title} bind:value={form.title}
     onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); event.currentTarget.blur(); } }}
     onchange={changed}></textarea>

@@ -441,6 +441,8 @@ export interface components {
             offices?: string[];
             /** @description Only policies, as they were approved. */
             approved?: boolean;
+            /** @description It is the calendar of this resource, by name or id: it has the events that book it, and what is made there books it. */
+            room?: string | null;
             /**
              * @description `now`, `beginning`, a day or a moment.
              * @default now
@@ -460,6 +462,8 @@ export interface components {
             calendars: string[];
             offices: components["schemas"]["Id"][];
             approved: boolean;
+            /** @description The id of the resource whose calendar it is. */
+            room?: string | null;
             state: components["schemas"]["SystemState"];
             /** @description What went wrong last. */
             problem: string | null;
