@@ -23,6 +23,7 @@ Assumed:
 - Delta gives masters and exceptions whole, occurrences slim, and no extended properties. An event that changes
   outside the window, or leaves it, comes as `@removed` although it exists. Pages show the state at the first.
 - The same POST again answers 201 with the event. Deleting the event frees its `transactionId`.
+- Events can be filtered by `iCalUId`.
 - A stale `If-Match` gives 412. A series and its occurrences have one `changeKey`, which a change of any renews.
 - A new time, pattern or range drops exceptions and cancellations; sending the same again doesn't. Exceptions follow
   the master in fields not set on them. A cancelled occurrence is 404, and no neighbour.
@@ -154,7 +155,9 @@ class Microsoft(Service):
 
     def list(self, request, view, calendar):
         found = [*calendar.events.values()]
-        if "$filter" in request.query:
+        if by_uid := re.fullmatch(f"iCalUId eq {QUOTED}", request.query.get("$filter", "")):
+            found = [event for event in found if event.shown("UTC", "text")["iCalUId"] == by_uid[1]]
+        elif "$filter" in request.query:
             key, value = property_filter(request.query["$filter"])
             found = [event for event in found if key in event.fields[PROPERTIES]]
             # Exchange compares text without regard to case.
@@ -326,7 +329,7 @@ def selection(text, known):
 def property_filter(text):
     found = re.fullmatch(rf"(?i){PROPERTIES}/any\((\w+): ?\1/id eq {QUOTED} and \1/value eq {QUOTED}\)", text)
     if not found:
-        raise Refusal(400, "ErrorInvalidUrlQueryFilter", "Only the filter by an extended property is built.")
+        raise Refusal(400, "ErrorInvalidUrlQueryFilter", "This filter is not built.")
     return events.property_id(found[2].replace("''", "'")), found[3].replace("''", "'")
 
 

@@ -393,3 +393,20 @@ fn our_own_write_whose_answer_was_lost_is_no_second_opinion() {
     assert_eq!(it.at(it.boston, UID)["start"], "2030-06-01T00:00:00");
     assert!(it.world.conflicts(it.boston).is_empty());
 }
+
+#[test]
+fn a_copy_of_unknown_age_takes_nothing_from_a_private_event() {
+    let mut it = Beside::new();
+    let copy = |title| json!({"@type": "Event", "title": title, "start": "2030-04-01T09:00:00"});
+    assert!(it.says("p", &copy("Away")).unwrap());
+    it.world.patch(
+        it.denver,
+        "p",
+        json!({"privacy": "private", "title": "Surgery", "description": "Knee"}),
+    );
+    it.confirm_all();
+    let before = it.at(it.denver, "p");
+    assert!(it.takes_over("p", copy("Away").as_object().cloned(), None).is_err());
+    assert!(it.takes_over("p", copy("Surgery").as_object().cloned(), None).unwrap());
+    assert_eq!(it.at(it.denver, "p"), before);
+}

@@ -123,7 +123,11 @@ impl<S: Service> Remote for Cloud<S> {
 
     fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
         Box::pin(try_join_all(hrefs.iter().map(|id| async {
-            let found = self.service.get(id).await?;
+            let found = match self.service.get(id).await {
+                // One event keeps no other from being read.
+                Err(Failure { reason, retry_after: None, .. }) => Err(reason),
+                found => found?,
+            };
             Ok((id.clone(), found.map(|it| it?.resource())))
         })))
     }

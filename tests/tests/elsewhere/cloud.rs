@@ -36,6 +36,7 @@ at_both! {
     each_side_keeps_what_the_other_has_no_place_for
     a_series_has_the_same_occurrences_whatever_is_done_to_it
     rules_mean_the_same_days_on_both_sides
+    a_calendar_that_is_added_anew_gets_nothing_twice
 }
 
 fn tell(service: Service, story: fn(&Node, &StandIn)) {
@@ -111,6 +112,18 @@ fn each_side_keeps_what_the_other_has_no_place_for(node: &Node, there: &StandIn)
         write(node, "PATCH", "round", json!({ "status": status }));
         becomes(node, || there.titles().len(), count);
     }
+}
+
+fn a_calendar_that_is_added_anew_gets_nothing_twice(node: &Node, there: &StandIn) {
+    node.add("Ours", hour(0, 9), true);
+    there.add("Theirs", hour(0, 9), true);
+    becomes(node, || (node.titles().len(), there.titles().len()), (2, 2));
+    node.call(&["system", "remove", &format!("{:?}", there.service)]).unwrap();
+    there.add_to(node, &OFTEN).unwrap();
+    assert!(node.edit(&node.find("Theirs").unwrap(), &Edit::Title("Both".into())));
+    becomes(node, || there.find("Both").is_some(), true);
+    delivers_all(node);
+    assert_eq!((node.titles().len(), there.titles().len()), (2, 2));
 }
 
 fn starts_here(node: &Node, uid: &str) -> BTreeSet<Timestamp> {

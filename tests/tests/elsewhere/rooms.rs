@@ -4,7 +4,7 @@ use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti_with_faults};
 use serde_json::json;
 
 use super::sides::{Edit, Side, text};
-use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp};
+use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, text_of, tmp};
 
 const ROOM: [&str; 4] = ["--room", "Room 1", OFTEN[0], OFTEN[1]];
 
@@ -69,4 +69,43 @@ fn two_offices_that_are_cut_off_book_one_room_in_two_systems() {
     assert!(radicale.edit("Lunch.ics", &Edit::Delete));
     becomes(denver, || event(denver, "Lunch")["status"].take(), "cancelled");
     assert_eq!((event(denver, "Visit")["status"].take(), conflicts(denver)), (json!(null), vec![]));
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_confidential_meeting_goes_from_room_to_room_whichever_is_read_first() {
+    let home = tempfile::tempdir().unwrap();
+    let radicale = Radicale::start(home.path(), tmp()).unwrap();
+    let cluster = Cluster::found(&fasti_with_faults(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let [a, b, c] = ["A", "B", "C"].map(|name| {
+        let (dav, target) = (
+            radicale.dav().at(&format!("/anna/{name}/")),
+            radicale.target().replace("office", name),
+        );
+        dav.request("MKCALENDAR", "", &[], "").unwrap();
+        node.call(&["resource", "add", name]).unwrap();
+        node.call(&["system", "add", name, &target, "--room", name, OFTEN[0], OFTEN[1]]).unwrap();
+        dav
+    });
+    let rooms = || {
+        let all = node.api().get("/v1/bookings?state=settled").unwrap();
+        let mut all: Vec<_> = all["bookings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| text(&it["resource_name"]))
+            .collect();
+        all.sort();
+        all.concat()
+    };
+    let meeting = text_of("m", "Hearing", hour(0, 9), "CLASS:CONFIDENTIAL\n");
+    for (room, is_put_in, held) in
+        [(&a, true, "A"), (&b, true, "AB"), (&a, false, "B"), (&b, false, ""), (&c, true, "C")]
+    {
+        if is_put_in { room.write("m.ics", &meeting) } else { room.delete("m.ics") }.unwrap();
+        becomes(node, rooms, held);
+        delivers_all(node);
+    }
+    assert_eq!(event(node, "m")["privacy"], "private");
 }

@@ -5,10 +5,10 @@
 use fasti_calendar::ical;
 use serde_json::json;
 
-use crate::edit::calendar::check_uid;
+use crate::edit::calendar::{check_uid, invalid};
 use crate::edit::reserve::Times;
 use crate::error::{CommandError, Condition, Object};
-use crate::events::event::{self, Flat};
+use crate::events::event::{self, FieldEdits, Flat};
 use crate::ids::{EntryHash, Incarnation, LogId, ResourceId};
 use crate::ledger::Ledger;
 use crate::ledger::lost::mark_added;
@@ -29,17 +29,28 @@ impl Ledger {
         self.bookings.refresh(&self.graph);
         self.register(&room)?;
         let was_booked = self.bookings.of_event(uid).any(|it| it == room);
+        let by = self.event(uid).and_then(|it| it.office);
+        let is_ours = by.is_some_and(|it| self.roster().keys(&self.origin()).contains(&it));
         if said.event.as_ref().is_none_or(event::takes_no_place) {
-            // Who clears a room's calendar has no say in others' events, nor in those that have gone to another room.
-            let by = self.event(uid).and_then(|it| it.office);
-            let is_ours = by.is_some_and(|it| self.roster().keys(&self.origin()).contains(&it));
-            if is_ours && (!was_booked || self.bookings.is_booked(&room, uid)) {
+            // Who clears a room's calendar has no say in others' events, nor in those that have another room.
+            let rooms: Vec<_> =
+                self.bookings.of_event(uid).filter(|it| self.bookings.is_booked(it, uid)).collect();
+            if is_ours && (rooms == [room] || rooms.is_empty() && !was_booked) {
                 return self.take_over(time, aside, said);
             }
             self.release_of(time, uid, vec![room])?;
             return Ok(said.before.as_ref().map(|it| it.1.clone()).unwrap_or_default());
         }
         let heads = self.take_over(time, aside, said)?;
+        // It was moved here from another room's calendar, which was read first.
+        if is_ours
+            && !was_booked
+            && said.before.is_none()
+            && event::takes_no_place(&self.event_of(uid)?)
+        {
+            let back = Object::from_iter([("status".to_owned(), json!("confirmed"))]);
+            self.patch(time, uid, back, &Condition::Always)?;
+        }
         // What was given up here, and is still there as it has not been told, asks for nothing.
         let is_put_in = said.before.as_ref().is_none_or(|it| event::takes_no_place(&it.0));
         if (is_put_in || !was_booked)
@@ -90,7 +101,7 @@ impl Ledger {
                 (&known, Vec::new())
             }
         };
-        let wanted = match event {
+        let mut wanted = match event {
             Some(event) => {
                 let mut changed = ical::changed(before, event);
                 // How it is written is no edit where nobody knows who wrote it first.
@@ -107,6 +118,9 @@ impl Ledger {
                 )?
             }
         };
+        if said.before.is_none() && self.is_kept_back(uid, &present.flat, &FieldEdits::new()) {
+            self.meet_private(uid, &present.flat, &mut wanted)?;
+        }
         let latest = self.latest_of(uid);
         let hashes: Vec<EntryHash> = heads.iter().map(|at| self.graph.node(*at).hash).collect();
         if !hashes.is_empty() && self.is_erased(&self.events.about(uid), &heads) {
@@ -151,6 +165,30 @@ impl Ledger {
             self.move_bookings(time, uid, before, &view.event)?;
         }
         Ok(vec![entry])
+    }
+
+    /// A private event is on both sides, and nobody knows which is newer. Its text has no history, and can't have two values: so
+    /// none of it is taken away or written over.
+    fn meet_private(
+        &self,
+        uid: &str,
+        here: &Flat,
+        there: &mut FieldEdits,
+    ) -> Result<(), CommandError> {
+        there.retain(|path, leaf| leaf.is_some() && path != "privacy");
+        if self.own(uid).is_none() {
+            return Ok(());
+        }
+        if let Some(path) = ["title", "description"]
+            .into_iter()
+            .find(|it| there.contains_key(*it) && here.contains_key(*it))
+        {
+            let problem =
+                "this private event has another one here: write the same there, or delete it there";
+            return Err(invalid(path, problem.into()));
+        }
+        there.retain(|path, _| !here.contains_key(path));
+        Ok(())
     }
 
     /// The log that was written aside last, if what stands in it knows of no more changes of the event than these.

@@ -29,7 +29,7 @@ impl CalDav {
         let all = self.calendars(&self.link(&principal, "c:calendar-home-set").await?).await?;
         let is_wanted = |it: &&Found| match &self.name {
             Some(name) => it.name == *name || it.path.ends_with(&format!("/{name}/")),
-            None => all.len() == 1 || before == Some(&it.path),
+            None => before.map_or(all.len() == 1, |before| before == it.path),
         };
         let names: Vec<&String> = all.iter().map(|it| &it.name).collect();
         match all.iter().filter(is_wanted).collect::<Vec<_>>()[..] {

@@ -3,6 +3,7 @@
 //! extended properties out: so it only says what to fetch, and once a day all events are listed.
 
 use fasti_calendar::{Object, Zone};
+use fasti_core::event::UID_BYTES_MAX;
 use jiff::civil::{Date, DateTime};
 use jiff::{Timestamp, ToSpan as _};
 use percent_encoding::percent_decode_str;
@@ -20,6 +21,8 @@ pub(crate) const EXAMPLE: &str = "microsoft://room1@example.org";
 
 /// Ours. It stands in people's calendars, and can never be another.
 const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
+/// Events that people made there are called by their `iCalUId`, and this: writing ours into them would change their meetings.
+const MADE_THERE: &str = "@outlook";
 const PROPERTIES: &str = "singleValueExtendedProperties";
 /// Times come in UTC, as no zone is asked for.
 const PREFER: &str =
@@ -81,15 +84,15 @@ impl Service for Microsoft {
 
     async fn find(&self, uid: &str) -> Result<Vec<String>, Failure> {
         let uid = uid.replace('\'', "''");
-        let filter = format!("{PROPERTIES}/Any(ep: ep/id eq '{UID}' and ep/value eq '{uid}')");
-        let page = self
-            .api
-            .get(self.api.url("/events", &[("$filter", &filter), ("$select", "id")]))
-            .await?;
-        Ok(list(&page.ok_or_else(no_calendar)?["value"])
-            .iter()
-            .map(|it| text(&it["id"]).to_owned())
-            .collect())
+        let ours = format!("{PROPERTIES}/Any(ep: ep/id eq '{UID}' and ep/value eq '{uid}')");
+        let theirs = uid.strip_suffix(MADE_THERE).map(|it| format!("iCalUId eq '{it}'"));
+        let mut ids = Vec::new();
+        for filter in [ours].into_iter().chain(theirs) {
+            let url = self.api.url("/events", &[("$filter", &filter), ("$select", "id")]);
+            let page = self.api.get(url).await?.ok_or_else(no_calendar)?;
+            ids.extend(list(&page["value"]).iter().map(|it| text(&it["id"]).to_owned()));
+        }
+        Ok(ids)
     }
 
     async fn occurrence(&self, series: &Stored, id: DateTime) -> Result<Option<Value>, Failure> {
@@ -228,9 +231,9 @@ impl Microsoft {
 
     fn stored(&self, said: &Value) -> Result<Stored, String> {
         let ours = list(&said[PROPERTIES]).first().and_then(|it| it["value"].as_str());
-        // That of Exchange may be longer than ours can be.
-        let theirs =
-            format!("{}@outlook", hashed(said["iCalUId"].as_str().unwrap_or(text(&said["id"]))));
+        let theirs = said["iCalUId"].as_str().unwrap_or(text(&said["id"]));
+        let fits = theirs.len() + MADE_THERE.len() <= UID_BYTES_MAX;
+        let theirs = if fits { theirs.to_owned() } else { hashed(theirs) } + MADE_THERE;
         let mut stored = Stored::new(self.item(said, None)?, ours.unwrap_or(&theirs));
         stored.has_guests = !list(&said["attendees"]).is_empty();
         if let Some(event) = &mut stored.event {

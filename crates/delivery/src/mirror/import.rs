@@ -40,6 +40,10 @@ pub(crate) struct Importer {
     refused: BTreeMap<String, (Option<String>, String)>,
     /// What was lost there, and not put back.
     lost: BTreeSet<String>,
+    /// What went with it, and had to wait: alone it would look deleted.
+    losing: BTreeSet<String>,
+    /// What the server didn't give, which it may the next time.
+    unread: Vec<String>,
 }
 
 impl Importer {
@@ -58,6 +62,8 @@ impl Importer {
             pending,
             refused,
             lost,
+            losing: BTreeSet::new(),
+            unread: Vec::new(),
         }
     }
 
@@ -152,6 +158,7 @@ impl Importer {
         let Changes { changed, mut deleted, token, whole } = changes;
         let known = self.mirror.known();
         let etag_of = |href: &String| known.get(href).and_then(|it| it.etag.as_ref());
+        self.pending.extend(self.unread.drain(..).map(|href| (href, Some(String::new()))));
         if whole {
             let live = known.iter().filter(|it| it.1.etag.is_some()).map(|it| it.0);
             let all = live.chain(self.pending.keys()).chain(self.refused.keys());
@@ -190,7 +197,10 @@ impl Importer {
                 (Ok(None), None) => Ok(None),
                 (Ok(Some(it)), Some(known)) if known.etag.as_ref() == Some(&it.etag) => Ok(None),
                 (Ok(Some(it)), _) => self.event_in(&it.text).map(|event| Some((it, event))),
-                (Err(reason), _) => Err(reason),
+                (Err(reason), _) => {
+                    self.unread.push(href.clone());
+                    Err(reason)
+                }
             };
             match event {
                 // A second one with the same UID stays pending, until the first is known.
@@ -217,8 +227,12 @@ impl Importer {
             gone.retain(|(href, it)| known.get(href) == Some(it));
             known.values().filter(|it| it.etag.is_some()).count()
         };
-        let is_lost = gone.len() >= LOSS_MIN && gone.len() * 2 > live;
+        self.losing.retain(|href| self.pending.contains_key(href));
+        if gone.len() >= LOSS_MIN && gone.len() * 2 > live {
+            self.losing.extend(gone.iter().map(|it| it.0.clone()));
+        }
         for (href, KnownResource { uid, .. }) in gone {
+            let is_lost = self.losing.contains(&href);
             let outcome = self.remove(&href, &uid, is_lost).await;
             if is_lost && matches!(outcome, Ok(true)) {
                 self.lost.insert(href.clone());

@@ -32,6 +32,10 @@ pub(super) fn read(event: &mut Object, zone: &Zone) {
     unmark(event);
     let overrides = event.get_mut("recurrenceOverrides").and_then(Value::as_object_mut);
     overrides.into_iter().flatten().filter_map(|it| it.1.as_object_mut()).for_each(unmark);
+    // All offices see when a room is booked.
+    if let Some(privacy) = event.get_mut("privacy").filter(|it| *it == "secret") {
+        *privacy = json!("private");
+    }
     if !event.contains_key("timeZone") {
         event.insert(ZONE.into(), json!(zone.name()));
     }

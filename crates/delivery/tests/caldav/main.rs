@@ -353,6 +353,9 @@ async fn a_loss_is_kept_in_mind_until_it_is_put_back() {
     for uid in &uids[..4] {
         server.delete(&format!("{uid}.ics"));
     }
+    // One has to wait, as if a delivery were under way.
+    let Report::Read(_, answer) = node.report().await else { panic!("nothing is delivered") };
+    answer.send(Ok(Answer::TakenOver(false))).unwrap();
     for _ in 0..4 {
         let said = node.read().await;
         assert_eq!(title(&said), Some("Version 1"), "it is not cancelled");
@@ -403,7 +406,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
     for uid in ["a", "b", "z"] {
         node.confirmed(delivery(uid, 1)).await;
     }
-    server.put("private.ics", "");
+    server.put("private.ics", "BEGIN:VCALENDAR\r\nEND:VCALENDAR\r\n");
     let many = format!("SUMMARY:{}", "x".repeat(300_000));
     server.put(
         "large.ics",
@@ -417,6 +420,8 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
     assert_eq!((title(&edited), gone.event), (Some("Theirs"), None));
     server.delete("large.ics");
     node.has_problem("private.ics can't be taken over: 403").await;
+    server.behave();
+    node.has_problem("private.ics can't be taken over: expected one event").await;
 }
 
 #[tokio::test]

@@ -101,6 +101,10 @@ impl Server {
         self.calendar().resources[name].1.clone().unwrap()
     }
 
+    pub(crate) fn behave(&self) {
+        self.calendar().whims = Whims::default();
+    }
+
     pub(crate) fn puts(&self) -> usize {
         self.calendar().puts
     }
