@@ -480,7 +480,7 @@ fn what_changed_is_told_once() {
 /// RFC 8144, 2.2: many apps know the calendar itself from the list of all.
 #[test]
 fn a_calendar_is_listed_without_itself() {
-    let dav = Office::new().dav;
+    let Office { node: _running, dav } = Office::new();
     put(&dav, "a.ics", &talk("a"), &[]);
     let list = |prefer: &str| {
         let headers = [("depth", "1"), ("prefer", prefer)];
