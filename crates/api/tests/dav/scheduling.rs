@@ -1,6 +1,7 @@
 //! RFC 6638: rooms and people that are invited.
 
 use fasti_core::command::Status;
+use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 
 use super::{Dav, DavAnswer, Office, common, event, of, put, query, sync, token, told};
 
@@ -97,8 +98,10 @@ fn the_organizer_is_told_whom_no_invitation_reaches() {
     }
     for (name, options, status) in [("b", r#"{"to":"x@example.org"}"#, "=5.2"), ("c", "{}", "=1.0")]
     {
-        let mail = format!(r#"{{"name":"{name}","url":"smtp://example.org","options":{options}}}"#);
-        assert_eq!(common::json(&office.node, "POST /v1/subscriptions", &mail).status, 201);
+        let target = Target { url: "smtp://example.org".into(), options: options.into() };
+        let (filter, secret) = (Filter::default(), Secret(vec![7; 32]));
+        let mail = NewSubscription { name: name.into(), target, filter, start: Start::Now, secret };
+        office.node.ask(mail).unwrap();
         put(&office.dav, name, &invitation(name, &[outside]), &[]);
         assert_attendee(&office.dav, name, outside, &[status]);
     }
