@@ -87,8 +87,10 @@ fn answer(mut stream: TcpStream, shelf: &Mutex<Shelf>) -> std::io::Result<()> {
         tag(&text)
     );
     stream.write_all(head.as_bytes())?;
-    while is_endless {
-        stream.write_all(&[b'x'; 65_536])?;
+    if is_endless {
+        loop {
+            stream.write_all(&[b'x'; 65_536])?;
+        }
     }
     stream.write_all(text.as_bytes())
 }

@@ -226,7 +226,7 @@ impl View<'_> {
                 }
             }
             (Target::Principal(_) | Target::Bookable(_), "calendar-home-set") => {
-                href(xml, &Target::Home)
+                href(xml, &Target::Home);
             }
             (Target::Principal(name), "schedule-inbox-URL") => {
                 href(xml, &Target::Inbox(name.clone()));
@@ -235,10 +235,10 @@ impl View<'_> {
                 href(xml, &Target::Outbox(name.clone()));
             }
             (_, "calendar-user-address-set") => {
-                xml.leaf("d:href", &format!("mailto:{}", self.address_of(of)?))
+                xml.leaf("d:href", &format!("mailto:{}", self.address_of(of)?));
             }
             (Target::Bookable(_), "calendar-user-type") => {
-                xml.say(user_type(of.bookable()?.description.kind))
+                xml.say(user_type(of.bookable()?.description.kind));
             }
             (Target::Principal(_), "calendar-user-type") => xml.say("INDIVIDUAL"),
             (Target::Inbox(_), "schedule-default-calendar-URL") => {
