@@ -132,6 +132,10 @@ impl Ledger {
             keys.retain(|key| *key != own && self.roster().member(key).is_some());
             keys.insert(office);
         }
+        let may_remove = |key: &OfficeId| *key == own || self.roster().succeeds(&own, key);
+        if !is_admin(&own) && !keys.iter().all(may_remove) {
+            return Err(only(Who::Admins, "remove an office that has another key beside this one"));
+        }
         for office in keys {
             self.write(&Statement::Remove(Remove { office }), time)?;
         }
