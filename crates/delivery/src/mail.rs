@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_calendar::Kind;
 use fasti_core::Disk;
 use fasti_core::outbox::{self, Attempt, DeliveryState, Outcome, SubscriptionId, Target};
 use jiff::Timestamp;
@@ -235,7 +236,7 @@ impl Mail {
         let receipt = self.receipt(attempt.subscription.id, &delivery.uid)?.0;
         let is_cancelled = delivery.state == DeliveryState::Cancelled;
         // It comes again once that is known: nobody shall be invited to a room that is another's.
-        if delivery.awaits_booking {
+        if delivery.awaits_booking || Kind::of(&delivery.event) == Kind::Journal {
             return Ok(receipt);
         }
         let now = Timestamp::now();
