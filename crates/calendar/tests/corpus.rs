@@ -187,7 +187,15 @@ fn another_title_rewrites_the_title_alone() {
             let mut edited = event.clone();
             edited.insert("title".into(), json!("Quite another title"));
             let texts = [event, edited].map(|it| ical::write(&[it]));
-            let [before, after] = texts.each_ref().map(|it| unfolded(it.as_bytes()));
+            let [mut before, after] = texts.each_ref().map(|it| unfolded(it.as_bytes()));
+            // A zone that nothing names but the stamp goes with that.
+            let zoned: Vec<_> = before.iter().filter(|it| it.contains(";TZID=")).collect();
+            let at = |line| before.iter().position(|it| it == line);
+            if matches!(zoned[..], [only] if only.starts_with("DTSTAMP"))
+                && let (Some(begin), Some(end)) = (at("BEGIN:VTIMEZONE"), at("END:VTIMEZONE"))
+            {
+                before.drain(begin..=end);
+            }
             let (before, after): (BTreeSet<_>, BTreeSet<_>) =
                 (before.into_iter().collect(), after.into_iter().collect());
             let is_expected = |line: &&String| {
