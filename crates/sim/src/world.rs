@@ -222,6 +222,8 @@ pub(crate) struct World {
     pub(crate) meter: Option<Meter>,
     /// Frames from honest offices to honest ones.
     pub(crate) honest_frames: u64,
+    /// The greetings that `Mutation::Chatter` keeps going.
+    pub(crate) echoed: Vec<Rc<Frame>>,
     /// How many entries all had at the start.
     pub(crate) base: usize,
     /// Counts what liars write, each with a mark of its own.
@@ -251,6 +253,7 @@ impl World {
             systems: Systems::default(),
             meter: None,
             honest_frames: 0,
+            echoed: Vec::new(),
             base: 0,
             forged: 0,
         }

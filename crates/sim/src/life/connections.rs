@@ -31,7 +31,14 @@ impl Life {
             meter.pushed(to, &frame.pushed);
         }
         if self.world.mutation == Mutation::Chatter && frame.tag() == Some(TAG_HELLO) {
-            self.world.send(to, from, Lane::Push, frame);
+            // The first few alone go to and fro. A greeting may be answered by another: all of them would multiply without end.
+            let echoed = &mut self.world.echoed;
+            if echoed.len() < 16 {
+                echoed.push(Rc::clone(frame));
+            }
+            if echoed.iter().any(|it| Rc::ptr_eq(it, frame)) {
+                self.world.send(to, from, Lane::Push, frame);
+            }
         }
         self.deliver(from, to, frame.bytes.clone())
     }
