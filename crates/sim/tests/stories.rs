@@ -158,9 +158,9 @@ fn in_the_scenarios_of_bookings_most_that_is_settled_is_looked_for() {
     let counted = format!("{decided} decided, {settled} settled, {kept} kept, {excused} excused");
     assert!(decided > 20 && settled > 300, "{counted}");
     assert!(kept > 20 * settled && 2 * excused < settled, "{counted}");
-    let [decided, settled, kept, excused] = of("all_faults.toml", 16);
+    let [decided, settled, kept, excused] = of("all_faults.toml", 40);
     let counted = format!("{decided} decided, {settled} settled, {kept} kept, {excused} excused");
-    assert!(decided > 10 && settled > 100, "{counted}");
+    assert!(decided > 25 && settled > 250, "{counted}");
     assert!(kept > 2 * settled && 4 * excused < 3 * settled, "{counted}");
 }
 

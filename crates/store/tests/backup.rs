@@ -186,7 +186,7 @@ fn what_is_no_backup_or_another_version_s_is_told_apart() {
     assert!(told(b"fasti backup\0\0\0\x03\0\0\0\x04").contains("another version"));
     assert!(told(b"fasti backup\0\0\0\x02\0\0\0\x03").contains("another version"));
     // What says that it is large takes no more memory than the largest block.
-    let huge = [&b"fasti backup\0\0\0\x02\0\0\0\x06"[..], &[0xff; 36]].concat();
+    let huge = [&b"fasti backup\0\0\0\x02\0\0\0\x07"[..], &[0xff; 36]].concat();
     assert!(matches!(check(&huge[..]), Err(BackupError::Damaged { at: 20 })));
 }
 
