@@ -106,6 +106,8 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
 });
 
 test('with Canaille', async ({ page }) => {
+  // Setting it up starts it six times, and Python compiles it at the first: that takes a minute on a busy machine.
+  test.setTimeout(240_000);
   const [port, there] = [await freePort(), await freePort()];
   const dir = mkdtempSync(join(tmpdir(), 'fasti-canaille-'));
   const program = process.env.FASTI_CANAILLE!;
