@@ -23,16 +23,10 @@ pub fn environment(home: &Path, requirements: &Path) -> PathBuf {
     }
     run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&environment));
     run(Command::new(environment.join("bin/python"))
-        .args([
-            "-m",
-            "pip",
-            "install",
-            "--quiet",
-            "--no-compile",
-            "--disable-pip-version-check",
-            "-r",
-        ])
-        .arg(requirements));
+        .args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"])
+        .arg(requirements)
+        // The file may ask for that, which pip itself doesn't read there.
+        .args(wanted.contains("# --no-compile").then_some("--no-compile")));
     // Last: what was installed halfway is begun anew.
     fs::write(&mark, wanted).expect("the target directory can be written");
     environment

@@ -106,7 +106,7 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
 });
 
 test('with Canaille', async ({ page }) => {
-  // Setting it up starts it six times, and Python compiles it at the first: that takes a minute on a busy machine.
+  // Setting it up starts it six times: that may take a minute on a busy machine.
   test.setTimeout(240_000);
   const [port, there] = [await freePort(), await freePort()];
   const dir = mkdtempSync(join(tmpdir(), 'fasti-canaille-'));
