@@ -255,6 +255,11 @@ impl Approvals {
 }
 
 impl Policy {
+    /// The approvals that nothing was said over.
+    pub(crate) fn approvals(&self) -> impl Iterator<Item = Index> {
+        self.decisions.iter().copied().filter(|at| matches!(self.said[at].what, What::Approved(_)))
+    }
+
     pub(crate) fn add(&mut self, graph: &Graph, said: Said, at: Index) {
         let Self { said: all, proposals, decisions, .. } = self;
         let node = graph.node(at);

@@ -282,6 +282,8 @@ requests! {
             after: String,
             /// Only those that somebody wants to be approved.
             proposed: bool,
+            /// Only those of which a version is approved.
+            approved: bool,
         } for Anyone;
     }
 

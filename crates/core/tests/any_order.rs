@@ -226,7 +226,8 @@ fn all_shown(world: &mut World, id: OfficeId, history: &History) -> Value {
     let facts: Vec<_> = members.iter().map(|it| (&it.office, &it.name, &it.roles)).collect();
     shown["members"] = json!(facts);
     shown["former"] = json!(world.ask(id, FormerMembers).unwrap());
-    let policies = world.ask(id, Policies { after: String::new(), proposed: false }).unwrap();
+    let policies =
+        world.ask(id, Policies { after: String::new(), proposed: false, approved: false }).unwrap();
     shown["policies"] = json!(policies);
     let middle = history.entries[history.entries.len() / 2].hash;
     for (name, as_of) in [("report", AsOf::Now), ("as of", AsOf::Entries(vec![middle]))] {

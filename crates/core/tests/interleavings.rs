@@ -113,7 +113,7 @@ fn shown(world: &mut World, at: OfficeId) -> Vec<String> {
     let all = [
         Command::Events(EventsQuery { limit, ..EventsQuery::default() }),
         Command::Conflicts(ConflictsQuery::default()),
-        Command::Policies(Policies { after: String::new(), proposed: false }),
+        Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         Command::Resources(Resources),
         Command::Bookings(BookingsQuery { limit, ..BookingsQuery::default() }),
     ];

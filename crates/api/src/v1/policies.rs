@@ -28,6 +28,8 @@ struct ListQuery {
     zone: Option<String>,
     #[serde(default)]
     proposed: bool,
+    #[serde(default)]
+    approved: bool,
 }
 
 #[derive(Serialize)]
@@ -45,10 +47,11 @@ pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Respon
         (Some(from), Some(to)) => return in_range(&app, &from, &to, asked.zone).await,
         _ => return Err(Problem::malformed("from and to go together, and zone with them")),
     }
+    let ListQuery { proposed, approved, .. } = asked;
     let mut policies: Vec<PolicyView> = Vec::new();
     loop {
         let after = policies.last().map(|last| last.uid.clone()).unwrap_or_default();
-        let some = app.handle.ask(Policies { after, proposed: asked.proposed }).await?;
+        let some = app.handle.ask(Policies { after, proposed, approved }).await?;
         let is_last = some.len() < POLICIES_AT_ONCE;
         policies.extend(some);
         if is_last {

@@ -149,8 +149,7 @@ impl Ledger {
         let Some(person) = &self.person else { return Ok(()) };
         let nothing = Policy::default();
         let policy = self.approvals.policies.get(uid).unwrap_or(&nothing);
-        let is_approval = |at: &Index| matches!(policy.said[at].what, What::Approved(_));
-        let approved: Vec<Index> = policy.decisions.iter().copied().filter(is_approval).collect();
+        let approved: Vec<Index> = policy.approvals().collect();
         let keys = self.roster().keys(&self.origin());
         let is_theirs = |at: &Index| {
             !self.graph.is_ancestor(*at, &approved)
@@ -222,13 +221,17 @@ impl Ledger {
     }
 
     /// Some of the events that anything was said of, and of the policies that were published.
-    pub(crate) fn policies(&self, Policies { after, proposed }: &Policies) -> Vec<PolicyView> {
+    pub(crate) fn policies(
+        &self,
+        Policies { after, proposed, approved }: &Policies,
+    ) -> Vec<PolicyView> {
         let uids = self.policy_uids(&|_| true);
-        let is_proposed = |uid: &String| {
-            self.approvals.policies.get(uid).is_some_and(|it| !it.proposals.is_empty())
-        };
+        let said = |uid: &String| self.approvals.policies.get(uid);
+        let is_proposed = |uid| said(uid).is_some_and(|it| !it.proposals.is_empty());
+        let is_approved = |uid| said(uid).is_some_and(|it| it.approvals().next().is_some());
         let uids = uids.iter().skip_while(|uid| *uid <= after);
-        let uids = uids.filter(|uid| !proposed || is_proposed(uid));
+        let uids =
+            uids.filter(|uid| (!proposed || is_proposed(*uid)) && (!approved || is_approved(*uid)));
         let events = uids.filter_map(|uid| self.event(uid)).take(POLICIES_AT_ONCE);
         events.map(|event| self.policy_for(&event)).collect()
     }

@@ -103,7 +103,8 @@ async fn waiting(handle: &Handle) -> Result<Vec<Waiting>, CommandError> {
     let mut all: Vec<Waiting> = conflicts.iter().map(of_conflict).collect();
     let status = handle.ask(Status {}).await?;
     if status.members.iter().any(|it| it.this && it.roles.contains(&Role::Approver)) {
-        let policies = handle.ask(Policies { after: String::new(), proposed: true }).await?;
+        let policies =
+            handle.ask(Policies { after: String::new(), proposed: true, approved: false }).await?;
         all.extend(policies.iter().map(of_policy));
     }
     Ok(all)

@@ -62,7 +62,7 @@ impl Life {
         self.ask(
             at,
             Asked::Calendar(Part::Policies),
-            Command::Policies(Policies { after: String::new(), proposed: false }),
+            Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         );
         // A page of all of them may end before one that makes a difference.
         for state in [Some(BookingState::Displaced), Some(BookingState::Tentative), None] {

@@ -29,7 +29,10 @@ pub(crate) fn questions() -> [(Part, Command); 8] {
         (Part::Events, Command::Events(events)),
         (Part::Conflicts, Command::Conflicts(ConflictsQuery::default())),
         (Part::FormerMembers, Command::FormerMembers(FormerMembers)),
-        (Part::Policies, Command::Policies(Policies { after: String::new(), proposed: false })),
+        (
+            Part::Policies,
+            Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
+        ),
         (Part::Resources, Command::Resources(Resources)),
         (Part::Bookings, Command::Bookings(all_bookings(None))),
         (Part::StatusAfter, Command::Status(Status)),
