@@ -7,6 +7,7 @@ mod acts;
 mod menu;
 mod show;
 mod systems;
+mod week;
 
 use std::io::IsTerminal as _;
 
@@ -36,6 +37,7 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     let equal = acts::compare(&mut show, &cluster)?;
     let complete = systems.compare(&mut show, &cluster)?;
     if args.keep {
+        week::fill(&cluster)?;
         menu::show_pages(&mut show, &cluster)?;
         if !json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
             menu::run(&mut show, &cluster)?;
