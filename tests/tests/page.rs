@@ -92,6 +92,14 @@ fn people_use_the_page_in_firefox() {
 }
 
 #[test]
+#[ignore = "needs Node.js, Chromium and Firefox: .ci/test installs them"]
+fn mishaps_lose_nothing() {
+    for browser in ["chromium", "firefox"] {
+        tell(browser, "mishaps", &["Core"]);
+    }
+}
+
+#[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn everyone_can_use_it() {
     tell("chromium", "access", &["Core"]);
@@ -104,9 +112,9 @@ fn it_can_be_used_soon_with_many_events() {
 }
 
 #[test]
-#[ignore = "makes the pictures for the documentation: tests/page/pictures"]
-fn pictures() {
-    tell("chromium", "picture", &["Core", "Denver"]);
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn the_demo_has_a_week_to_look_at() {
+    run(&mut tests("picture"));
 }
 
 #[test]

@@ -38,7 +38,11 @@ macro_rules! file {
 
 const INDEX: File = file!("index.html", "text/html; charset=utf-8");
 
-const ASSETS: [File; 4] = [
+/// The service worker, by which browsers open the page without a connection.
+const WORKER: File = file!("assets/worker.js", "text/javascript; charset=utf-8");
+
+const ASSETS: [File; 5] = [
+    WORKER,
     file!("assets/page.js", "text/javascript; charset=utf-8"),
     file!("assets/page.css", "text/css; charset=utf-8"),
     file!("assets/icon.svg", "image/svg+xml"),
@@ -100,6 +104,10 @@ fn sent(name: &str, version: Option<&str>, asked: &HeaderMap) -> Result<Response
     let kept = if is_for_good { "max-age=31536000, immutable" } else { "no-cache" };
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(kept));
     headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+    if name == WORKER.name {
+        // Else it would answer only for what is in its own folder.
+        headers.insert("service-worker-allowed", HeaderValue::from_static("/"));
+    }
     if conditions::is_fresh(asked, etag)? {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
     }
@@ -142,6 +150,6 @@ mod tests {
     fn the_page_is_small() {
         let page = PAGE.as_ref().unwrap();
         let bytes: usize = page.iter().map(|sent| sent.packed.len()).sum();
-        assert!(bytes < 300_000, "{bytes} bytes, compressed");
+        assert!(bytes < 150_000, "{bytes} bytes, compressed");
     }
 }

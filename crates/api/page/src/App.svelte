@@ -1,18 +1,23 @@
 <!-- The page's frame: who is logged in, where one can go, and what has just happened. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
+  import { flushSync, onMount, tick, untrack } from 'svelte';
   import CalendarView from './calendar/CalendarView.svelte';
+  import { drafts } from './calendar/drafts.svelte';
+  import { edits } from './calendar/edits.svelte';
   import RoomsView from './calendar/RoomsView.svelte';
-  import { explain, get } from './lib/api';
+  import Unsent from './calendar/Unsent.svelte';
+  import { explain } from './lib/api';
   import Dialog from './lib/Dialog.svelte';
-  import { isTyping } from './lib/keys';
+  import { directory } from './lib/directory.svelte';
+  import { isShortcut, isUndo } from './lib/keys';
   import { live } from './lib/live.svelte';
   import { notices } from './lib/notices.svelte';
+  import NoticeList from './lib/NoticeList.svelte';
   import { href, route } from './lib/route.svelte';
   import Search from './lib/Search.svelte';
   import { login } from './lib/session.svelte';
-  import { t } from './lib/texts';
-  import type { Status } from './lib/types';
+  import { sendsByItself, shortcuts } from './lib/settings';
+  import { LANGUAGES, speak, t } from './lib/texts';
   import Policies from './policies/Policies.svelte';
   import PolicyPage from './policies/PolicyPage.svelte';
   import Today from './today/Today.svelte';
@@ -25,11 +30,12 @@
   import Systems from './views/Systems.svelte';
 
   const MAIN = ['today', 'calendar', 'policies', 'rooms'] as const;
-  const OFFICE = ['report', 'systems', 'network', 'apps'] as const;
+  const OFFICE = ['report', 'systems', 'network'] as const;
   const isNamed = (view: string): view is keyof typeof t.menu & string => view in t.menu;
 
+  directory.read();
   const waiting = new Waiting();
-  const status = $derived(waiting.status.value);
+  const status = $derived(directory.status.value);
   const office = $derived(status?.name ?? '');
   let problem = $state<string | null>(null);
   let main = $state<HTMLElement>();
@@ -44,9 +50,14 @@
   });
   $effect(() => {
     if (!login.isKnown) return live.stop();
+    untrack(() => live.start(wasIn));
     wasIn = true;
-    live.start();
   });
+  // A page that was opened without a connection has yet to learn who is in; and somebody may log in in another tab.
+  $effect(() => {
+    if (live.state === 'live' && !login.isConfirmed) look();
+  });
+  const look = () => void login.look().catch(() => {});
   // Whoever comes for the first time, to a network of one office, is shown around.
   $effect(() => {
     const isNew = status !== undefined && status.members.length <= 1 && localStorage.getItem('fasti-started') === null;
@@ -54,13 +65,11 @@
   });
 
   // How far a new office is with the calendar, until all of it is there; and whether the clock has been set.
-  let late = $state<Status | null>(null);
-  const now = $derived(late ?? status);
-  const clock = $derived(now?.clock?.stops ? now.clock : null);
-  const isComing = $derived(now !== undefined && now.awaited + now.unverified > 0);
+  const clock = $derived(status?.clock?.stops ? status.clock : null);
+  const isComing = $derived(status !== undefined && status.awaited + status.unverified > 0);
   $effect(() => {
     if (!isComing && !clock) return;
-    const timer = setInterval(() => void get<Status>('/v1/status').then((it) => (late = it)).catch(() => {}), 2000);
+    const timer = setInterval(() => directory.status.soon(), 2000);
     return () => clearInterval(timer);
   });
 
@@ -73,17 +82,18 @@
   // After going elsewhere the keyboard is there too.
   let shown = '';
   $effect(() => {
-    const now = route.view;
-    if (shown !== '' && shown !== now) main?.focus();
+    const now = route.view === 'policies' ? route.parts.join() : route.view;
+    if (shown !== '' && shown !== now && !main?.contains(document.activeElement)) main?.focus();
     shown = now;
   });
 
   function keys(event: KeyboardEvent) {
-    if ((event.ctrlKey || event.metaKey) && event.key === 'z' && !isTyping({ ...event, ctrlKey: false, metaKey: false, target: event.target } as KeyboardEvent)) {
+    if (event.key === 'Escape' && !(event.target as Element).closest('.panel, dialog') && !event.defaultPrevented) notices.clear();
+    if (isUndo(event)) {
       event.preventDefault();
-      return notices.undoLast();
+      return notices.takeBack();
     }
-    if (isTyping(event) || !login.isKnown) return;
+    if (!isShortcut(event) || !login.isKnown) return;
     const place = Number(event.key) - 1;
     if (place in MAIN) route.go(MAIN[place]!);
     else if (event.key === '?') showsKeys = true;
@@ -93,22 +103,24 @@
     } else if (event.key === 'n') {
       event.preventDefault();
       if (route.view !== 'calendar') route.go('calendar');
-      focusOn('[data-key=n]');
+      flushSync();
+      document.querySelector<HTMLElement>('[aria-keyshortcuts=n]')?.focus();
     }
   }
 
-  /** Once it is there. */
-  function focusOn(selector: string, frames = 60) {
-    const found = document.querySelector<HTMLElement>(selector);
-    if (found) found.focus();
-    else if (frames > 0) requestAnimationFrame(() => focusOn(selector, frames - 1));
+  async function logOut() {
+    if (edits.unsent.length + drafts.unsent.length > 0 && !confirm(t.frame.leaveUnsent)) return;
+    notices.releaseAll();
+    await tick();
+    await login.end().catch(notices.fail);
   }
 
   const current = (view: string) => (route.view === view ? ('page' as const) : undefined);
-  let menu = $state<HTMLElement>();
+  const closeMenu = () => document.querySelector<HTMLElement>('.menu:popover-open')?.hidePopover();
+  const person = $derived(login.now?.name ?? t.menu.operator);
 </script>
 
-<svelte:window onkeydown={keys} />
+<svelte:window onkeydown={keys} onfocus={() => wasIn && look()} />
 
 {#if problem && !login.now}
   <main class="alone"><h1>Fasti</h1><p class="problem" role="alert">{problem}</p></main>
@@ -117,7 +129,7 @@
 {:else if login.now}
   <a class="skip" href={href(...route.parts)} onclick={(event) => (event.preventDefault(), main?.focus())}>{t.menu.skip}</a>
   <header class="top">
-    <a class="home" href={href('today')}><img src="/assets/icon.svg" alt="" width="22" height="22" /> {office || 'Fasti'}</a>
+    <a class="home" href={href('today')}><img src="/assets/icon.svg" alt="" width="22" height="22" /> <span>{office || 'Fasti'}</span></a>
     <nav aria-label={t.menu.views}>
       {#each MAIN as view (view)}
         <a href={href(view)} aria-current={current(view)}>
@@ -128,30 +140,34 @@
         </a>
       {/each}
     </nav>
-    {#if live.state === 'lost'}<span class="lost" role="status">{t.frame.offlineShort}</span>{/if}
-    <button type="button" class="plain" onclick={() => (isSearching = true)} aria-keyshortcuts="/">{t.search.label}</button>
-    <button type="button" class="plain" popovertarget="menu">{login.now.name ?? t.menu.operator} ▾</button>
-    <div id="menu" popover bind:this={menu} class="menu">
+    <button type="button" class="plain" onclick={() => (isSearching = true)} aria-keyshortcuts="/">{t.search.label} <kbd aria-hidden="true">/</kbd></button>
+    <button type="button" class="plain" popovertarget="office-menu">{t.network.office} <span aria-hidden="true">▾</span></button>
+    <div id="office-menu" popover class="menu">
       {#each [...OFFICE, ...(login.isOperator ? (['start'] as const) : [])] as view (view)}
-        <a href={href(view)} aria-current={current(view)} onclick={() => menu?.hidePopover()}>{t.menu[view]}</a>
+        <a href={href(view)} aria-current={current(view)} onclick={closeMenu}>{t.menu[view]}</a>
       {/each}
-      <button type="button" class="plain" onclick={() => (menu?.hidePopover(), (showsKeys = true))}>{t.menu.keys} <kbd>?</kbd></button>
-      {#if login.now.by !== 'proxy'}
-        <button type="button" class="plain" onclick={() => (wasIn = false, login.end().catch(notices.fail.bind(notices)))}>{t.menu.logOut}</button>
-      {/if}
+    </div>
+    <button type="button" class="person" popovertarget="person-menu" aria-label={person} title={person}>{[...person][0]}</button>
+    <div id="person-menu" popover class="menu">
+      <strong>{person}</strong>
+      <a href={href('apps')} aria-current={current('apps')} onclick={closeMenu}>{t.menu.apps}</a>
+      <button type="button" class="plain" onclick={() => (closeMenu(), (showsKeys = true))}>{t.menu.keys} <kbd>?</kbd></button>
+      <p>{#each Object.entries(LANGUAGES) as [lang, name] (lang)}<button type="button" class="plain" {lang} aria-pressed={lang === document.documentElement.lang} onclick={() => speak(lang)}>{name}</button>{/each}</p>
+      {#if login.now.by !== 'proxy'}<button type="button" class="plain" onclick={logOut}>{t.menu.logOut}</button>{/if}
     </div>
   </header>
+  <Unsent />
   {#if live.state === 'lost'}<p class="banner" role="status">{t.frame.offline}</p>{/if}
-  {#if isComing && now}
+  {#if isComing && status}
     <p class="banner" role="status">
-      {t.frame.isNew(now.entries.toLocaleString(), (now.entries + now.awaited).toLocaleString())}
-      {#if now.unverified > 0}{t.frame.unverified}{/if}
+      {t.frame.isNew(status.entries.toLocaleString(), (status.entries + status.awaited).toLocaleString())}
+      {#if status.unverified > 0}{t.frame.unverified}{/if}
     </p>
   {/if}
   {#if clock}
     <p class="banner" role="status">{t.frame.clock(Math.round(Math.abs(clock.ahead) / 60_000).toLocaleString(), clock.ahead < 0, clock.offices)}</p>
   {/if}
-  <main bind:this={main} tabindex="-1">
+  <main bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
     {#if route.view === 'calendar'}<CalendarView />
     {:else if route.view === 'rooms'}<RoomsView />
     {:else if route.view === 'policies' && route.parts[1]}
@@ -172,16 +188,10 @@
   {#if showsKeys}
     <Dialog title={t.keys.title} close={() => (showsKeys = false)}>
       <dl class="keys">{#each t.keys.all as [key, does] (key)}<div><dt><kbd>{key}</kbd></dt><dd>{does}</dd></div>{/each}</dl>
+      <p><label><input type="checkbox" bind:checked={shortcuts.isOn} /> {t.keys.areOn}</label></p>
+      <p><label><input type="checkbox" bind:checked={sendsByItself.isOn} /> {t.keys.sends}</label></p>
     </Dialog>
   {/if}
 {/if}
 
-<div class="notices" role="status" aria-live="polite">
-  {#each notices.all as notice (notice.id)}
-    <p class="notice" class:error={notice.isError}>
-      {notice.text}
-      {#if notice.undo}<button type="button" class="small" onclick={notice.undo}>{t.frame.undo}</button>{/if}
-      <button type="button" class="plain" aria-label={t.frame.dismiss} onclick={() => notices.dismiss(notice.id)}>✕</button>
-    </p>
-  {/each}
-</div>
+<NoticeList />

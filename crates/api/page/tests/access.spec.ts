@@ -1,24 +1,38 @@
-// For everyone: axe finds nothing serious in any view, in both schemes, nor do the rules of pa11y; pictures of them are made at three
-// widths to be looked at.
+// For everyone: axe finds nothing against WCAG 2.2 AA in any view, in both schemes, nor do the rules of pa11y. Pictures of every view are
+// made to be looked at: at three widths, and with empty, full and failing data.
 
 import AxeBuilder from '@axe-core/playwright';
 import { readFileSync } from 'node:fs';
-import { expect, test, type Page } from '@playwright/test';
+import { expect, test, type Browser, type Page } from '@playwright/test';
 import { Office, dayFromToday, nodes } from './office';
 
-const VIEWS = ['today', 'policies', 'policies/YSP-2029', 'rooms', 'report', 'systems', 'network', 'apps', 'start'];
+/** Still to come, at whatever hour this runs. */
+const DAY = dayFromToday(1);
+const VIEWS = ['today', 'policies', 'policies/YSP-2029', `rooms/${DAY}`, 'report', 'systems', 'network', 'apps', 'start'];
 /** What tells that a view has what it shows. */
 const SHOWS: Record<string, string> = {
   today: 'Chess',
   policies: 'YSP-2029',
   'policies/YSP-2029': 'of 1 offices',
-  rooms: 'Hall',
+  [`rooms/${DAY}`]: 'Hall',
   systems: 'CRM',
   network: 'this office',
   report: 'YSP-2029',
 };
+/** And what it says without. */
+const EMPTY = {
+  today: 'Nothing waits for you',
+  'calendar/list': 'Nothing takes place',
+  'calendar/week': '9 AM',
+  'calendar/month': '15',
+  policies: 'no policies yet',
+  rooms: 'Nothing can be booked yet',
+  report: 'No policy',
+  systems: 'No other program',
+};
 const CALENDARS = ['Month', 'Week', 'Day', 'List'] as const;
-const WIDTHS = [360, 800, 1280];
+const WIDTHS = [320, 800, 1280];
+const WCAG = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
 const PICTURES = process.env.FASTI_PAGE_PICTURES ?? '../../../target/page/pictures';
 
 /** What pa11y calls errors. It would bring a browser of its own: so its rules run in ours, where somebody is logged in. */
@@ -27,16 +41,67 @@ async function errorsOfPa11y(page: Page): Promise<string[]> {
   return page.evaluate(async () => {
     const { HTMLCS } = window as any;
     await new Promise((done, failed) => HTMLCS.process('WCAG2AA', document, done, failed, 'en'));
-    // It takes the addresses of views for anchors, and wants a button to send a form whose fields save by themselves.
-    const isMeant = ({ code, element }: any) =>
-      code.endsWith('NoSuchID') ? element.hash.startsWith('#/') : code.endsWith('H32.2') && element.closest('.panel');
+    // It takes the addresses of views for anchors.
+    const isMeant = ({ code, element }: any) => code.endsWith('NoSuchID') && element.hash.startsWith('#/');
     const errors = HTMLCS.getMessages().filter((it: any) => it.type === HTMLCS.ERROR && !isMeant(it));
     return errors.map((it: any) => `${it.code}: ${it.element.outerHTML?.slice(0, 160)}`);
   });
 }
 
-test.beforeAll(async ({ browser }) => {
-  const core = await Office.open(browser, nodes()[0]!);
+/** Looks at what is shown, at each width and in both schemes. */
+async function look(page: Page, name: string, asksRules = false) {
+  for (const width of WIDTHS) {
+    await page.setViewportSize({ width, height: 760 });
+    for (const colorScheme of ['dark', 'light'] as const) {
+      await page.emulateMedia({ colorScheme });
+      await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png` });
+      // Colours don't depend on the width, and what is there at all differs between the narrowest and the widest.
+      if (!asksRules || !(width === 1280 || (width === 320 && colorScheme === 'light'))) continue;
+      const { violations } = await new AxeBuilder({ page }).setLegacyMode().options({ rules: { 'target-size': { enabled: true } } }).analyze();
+      // An event's size is its time; the list has each in full size.
+      for (const it of violations) if (it.id === 'target-size') it.nodes = it.nodes.filter(({ html }) => !html.includes('class="block'));
+      const faults = violations.filter((it) => it.nodes.length > 0).filter((it) => it.tags.some((tag) => WCAG.includes(tag)) || it.impact === 'serious' || it.impact === 'critical');
+      expect.soft(faults.map((it) => `${name} ${width} ${colorScheme}: ${it.id}: ${it.nodes.map((node) => node.target.join(' ')).join('; ')}`)).toEqual([]);
+    }
+    // What is wide scrolls in itself.
+    const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    expect.soft(overflow, `${name} is wider than ${width} pixels`).toBeLessThanOrEqual(0);
+  }
+  if (asksRules) expect.soft(await errorsOfPa11y(page), name).toEqual([]);
+}
+
+// It looks at every element of every view; how fast the page is, speed.spec.ts says.
+test.setTimeout(400_000);
+test.use({ trace: 'off' });
+
+const open = (browser: Browser) => Office.open(browser, nodes()[0]!);
+
+test('every view of a new office says that there is nothing yet', async ({ browser }) => {
+  const core = await open(browser);
+  await core.logIn();
+  for (const [view, says] of Object.entries(EMPTY)) {
+    await core.go(view);
+    await expect(core.page.locator('main')).toContainText(says);
+    await look(core.page, `empty-${view}`);
+  }
+  await core.close();
+});
+
+test('every view says so when its node fails, and not that there is nothing', async ({ browser }) => {
+  const core = await open(browser);
+  const json = { type: 'urn:fasti:problem:storage', detail: '' };
+  await core.page.route(/\/v1\/(?!session|stream)/, (route) => route.fulfill({ status: 500, json }));
+  await core.logIn();
+  for (const view of [...Object.keys(EMPTY), 'policies/YSP-2029', 'network']) {
+    await core.go(view);
+    await expect(core.page.getByRole('alert').first()).toContainText('disk');
+    await expect(core.page.locator('.empty')).toHaveCount(0);
+    await look(core.page, `failing-${view}`, view === 'today');
+  }
+  await core.close();
+});
+
+async function fill(core: Office) {
   await core.post('/v1/publish', {
     type: 'policy_start',
     payload: { policy_id: 'YSP-2028', title: 'Swimming lessons', start_date: dayFromToday(-1), end_date: dayFromToday(1) },
@@ -44,7 +109,7 @@ test.beforeAll(async ({ browser }) => {
   await core.approve('YSP-2028');
   const at = (hour: string, title: string, calendar: string, more = {}) =>
     core.post('/v1/events', {
-      '@type': 'Event', title, start: `${dayFromToday(0)}T${hour}:00:00`, timeZone: 'America/Denver', duration: 'PT1H30M', 'fasti:calendar': calendar, ...more,
+      '@type': 'Event', title, start: `${DAY}T${hour}:00:00`, timeZone: 'America/Denver', duration: 'PT1H30M', 'fasti:calendar': calendar, ...more,
     });
   // Something for each view to show: what needs a person, and a system that is down.
   await core.post('/v1/publish', {
@@ -55,67 +120,95 @@ test.beforeAll(async ({ browser }) => {
   await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'YSP-2029', title: 'Summer camps for all' } });
   await core.api.post('/v1/resources', { data: { name: 'Hall', capacity: 1 } });
   for (const title of ['Choir', 'Chess']) {
-    const event = { '@type': 'Event', title, start: `${dayFromToday(0)}T13:00:00`, timeZone: 'America/Denver', duration: 'PT1H', 'fasti:calendar': 'hall' };
+    const event = { '@type': 'Event', title, start: `${DAY}T13:00:00`, timeZone: 'America/Denver', duration: 'PT1H', 'fasti:calendar': 'hall' };
     await core.api.post('/v1/bookings', { data: { resource: 'Hall', event } });
   }
   await core.api.post('/v1/subscriptions', { data: { name: 'CRM', callback_url: 'http://127.0.0.1:9/', start: 'beginning' } });
   await at('08', 'Gym opens', 'sports');
   await at('11', 'Budget talk', 'finance', { status: 'tentative' });
   await at('15', 'Called off', 'sports', { status: 'cancelled' });
+  // People may choose any colour.
+  await core.api.patch('/v1/calendars/sports', { data: { color: '#000000' } });
+  await core.api.patch('/v1/calendars/finance', { data: { color: '#ffffff' } });
+}
+
+test('every view of a busy office meets the rules', async ({ browser }) => {
+  const core = await open(browser);
+  const { page } = core;
+  await fill(core);
+  const check = (name: string) => look(page, `full-${name}`, true);
+  await page.goto('/');
+  await page.getByLabel('App password').waitFor();
+  await check('login');
+  await core.logIn();
+  // Whoever runs a network of one office is shown around first.
+  await expect(page.getByRole('heading', { name: 'Welcome to Core' })).toBeVisible();
+  for (const view of VIEWS) {
+    await core.go(view);
+    await expect(page.locator('main')).toContainText(SHOWS[view] ?? '');
+    await check(view);
+  }
+  for (const view of CALENDARS) {
+    await core.calendar(view, DAY);
+    await expect(core.event('Gym opens')).toBeAttached();
+    await check(`calendar-${view.toLowerCase()}`);
+  }
+  // What its colour and its mark say is said in words as well.
+  await expect(core.event('Chess')).toContainText('Hall is taken · hall');
+  await core.event('Chess').click();
+  await expect(core.panel).toContainText('taken');
+  await check('event');
+  await page.getByRole('button', { name: 'Close' }).click();
+  await page.getByRole('button', { name: 'New event' }).click();
+  await core.panel.getByLabel('Title').fill('Something new');
+  await check('new-event');
+  await core.panel.getByRole('button', { name: 'Find a time' }).click();
+  await expect(page.getByRole('dialog')).toContainText('Hall');
+  await check('find-a-time');
   await core.close();
 });
 
-for (const colorScheme of ['light', 'dark'] as const) {
-  for (const width of WIDTHS) {
-    test(`every view at ${width} pixels, ${colorScheme}`, async ({ browser }) => {
-      const size = { width, height: width < 500 ? 740 : 800 };
-      const core = await Office.open(browser, nodes()[0]!, { colorScheme, viewport: size });
-      const { page } = core;
-      // Colors don't depend on the width, and what is there at all differs between the narrowest and the widest.
-      const asksAxe = width === 1280 || (width === 360 && colorScheme === 'light');
-      // It looks at every element of every view; how fast the page is, speed.spec.ts says.
-      if (asksAxe) test.setTimeout(240_000);
-      const look = async (name: string) => {
-        if (asksAxe) {
-          const found = await new AxeBuilder({ page }).analyze();
-          const serious = found.violations.filter((it) => it.impact === 'serious' || it.impact === 'critical');
-          const told = serious.map((it) => `${name}: ${it.id}: ${it.nodes.map((node) => node.target.join(' ')).join('; ')}`);
-          expect.soft(told).toEqual([]);
-        }
-        if (width === 1280 && colorScheme === 'light') expect.soft(await errorsOfPa11y(page), name).toEqual([]);
-        // Nothing is wider than the window: what is wide scrolls in itself.
-        const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-        expect.soft(overflow, `${name} is wider than the window`).toBeLessThanOrEqual(0);
-        await page.screenshot({ path: `${PICTURES}/${name.replace('/', '-')}-${colorScheme}-${width}.png` });
-      };
-      await page.goto('/');
-      await page.getByLabel('App password').waitFor();
-      await look('login');
-      await core.logIn();
-      // Whoever runs a network of one office is shown around first.
-      await expect(page.getByRole('heading', { name: 'Welcome to Core' })).toBeVisible();
-      for (const view of VIEWS) {
-        await core.go(view);
-        await expect(page.locator('main')).toContainText(SHOWS[view] ?? '');
-        await look(view);
+test('on a phone nothing covers what has the focus', async ({ browser }) => {
+  const core = await Office.open(browser, nodes()[0]!, { viewport: { width: 320, height: 600 } });
+  const { page } = core;
+  await core.logIn();
+  const walk = async () => {
+    for (let stop = 0; stop < 45; stop++) {
+      await page.keyboard.press('Tab');
+      const covered = await page.evaluate(() => {
+        const it = document.activeElement!;
+        const { x, y, width, height } = it.getClientRects()[0]!;
+        const isSeen = [0.1, 0.5, 0.9].some((part) => it.contains(document.elementFromPoint(x + width * part, y + height * part)));
+        return isSeen || it === document.body ? null : it.outerHTML.slice(0, 120);
+      });
+      expect(covered).toBeNull();
+    }
+  };
+  await core.go('start');
+  await walk();
+  await core.calendar('List', DAY);
+  await core.event('Chess').click();
+  await walk();
+  await core.close();
+});
+
+test('edges can be seen, on all grounds', async ({ browser }) => {
+  const core = await open(browser);
+  await core.logIn();
+  const luminance = (name: string) =>
+    core.page.evaluate((name) => {
+      document.head.style.color = `var(--${name})`;
+      const parts = getComputedStyle(document.head).color.match(/\d+/g)!.map((it) => ((Number(it) / 255 + 0.055) / 1.055) ** 2.4);
+      return 0.2126 * parts[0]! + 0.7152 * parts[1]! + 0.0722 * parts[2]! + 0.05;
+    }, name);
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await core.page.emulateMedia({ colorScheme });
+    for (const edge of ['edge', 'accent']) {
+      for (const ground of ['bg', 'panel', 'note-bg']) {
+        const ratio = (await luminance(edge)) / (await luminance(ground));
+        expect(Math.max(ratio, 1 / ratio), `${edge} on ${ground}, ${colorScheme}`).toBeGreaterThanOrEqual(3);
       }
-      for (const view of CALENDARS) {
-        await core.calendar(view);
-        await expect(page.locator('[data-entry]').first()).toBeAttached();
-        await look(`calendar-${view.toLowerCase()}`);
-      }
-      await core.event('Chess').first().click();
-      await expect(core.panel).toContainText('taken');
-      await look('event');
-      await page.getByRole('button', { name: 'Close' }).click();
-      await page.getByRole('button', { name: 'More…' }).click();
-      await core.panel.getByLabel('Title').fill('Something new');
-      await look('new-event');
-      await core.panel.getByRole('button', { name: 'Find a time' }).click();
-      await expect(page.getByRole('dialog')).toContainText('Hall');
-      await look('find-a-time');
-      await page.keyboard.press('Escape');
-      await core.close();
-    });
+    }
   }
-}
+  await core.close();
+});

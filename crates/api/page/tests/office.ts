@@ -56,6 +56,8 @@ export class Office {
     const complain = (text: string) => {
       if (!/^(Failed to load resource|Firefox can’t establish a connection)/.test(text)) office.complaints.push(text);
     };
+    // Whoever is asked whether to leave the page does.
+    page.on('dialog', (dialog) => void dialog.accept().catch(() => {}));
     page.on('pageerror', (error) => complain(String(error)));
     page.on('console', (message) => {
       if (message.type() === 'error') complain(message.text());
@@ -71,6 +73,14 @@ export class Office {
     expect(new URL(this.page.url()).hash).not.toContain('login');
   }
 
+  /** As somebody new, in the form that is shown. */
+  async logInAs(name: string, role: string) {
+    const { password } = await this.post('/v1/users', { name, role });
+    await this.page.getByLabel('App password').fill(password);
+    await this.page.getByLabel('Name').fill(name);
+    await this.page.getByRole('button', { name: 'Log in', exact: true }).click();
+  }
+
   async go(view: string) {
     await this.page.goto(`/#/${view}`);
     await this.page.getByRole('heading', { level: 1 }).waitFor();
@@ -78,11 +88,16 @@ export class Office {
 
   async calendar(view: 'Month' | 'Week' | 'Day' | 'List', day = dayFromToday(0)) {
     await this.go(`calendar/${view.toLowerCase()}/${day}`);
-    await expect(this.page.locator('[data-loaded=true]')).toBeVisible();
+    await expect(this.shown).toHaveAttribute('aria-busy', 'false');
+  }
+
+  /** The days in sight, and not those that are drawn ahead. */
+  get shown() {
+    return this.page.locator('.period:not(.ahead)');
   }
 
   event(title: string) {
-    return this.page.locator('[data-entry]', { hasText: title });
+    return this.shown.locator('[data-entry]', { hasText: title });
   }
 
   /** What is open beside the calendar. */
@@ -96,6 +111,28 @@ export class Office {
     await input.fill(line);
     await input.press('Enter');
     await expect(input).toHaveValue('');
+    await expect(this.page.getByText(/” was added/).filter({ hasText: line.split(' ')[0]! })).toBeVisible();
+    await expect(this.shown.locator('.draft')).toHaveCount(0);
+  }
+
+  /** Changes a field of the open event. */
+  async enter(label: string, value: string) {
+    await this.panel.getByLabel(label, { exact: true }).fill(value);
+    await this.panel.getByLabel(label, { exact: true }).press('Enter');
+  }
+
+  async undo(notice: string) {
+    await this.page.getByText(notice).getByRole('button', { name: 'Undo' }).click();
+  }
+
+  /** Doesn't wait for what is held. */
+  async doItNow() {
+    await this.page.getByRole('button', { name: 'Do it now' }).click();
+  }
+
+  async patch(uid: string, data: object) {
+    const response = await this.api.patch(`/v1/events/${uid}`, { data });
+    expect(response.ok(), await response.text()).toBe(true);
   }
 
   async get(path: string): Promise<any> {
@@ -137,3 +174,17 @@ export const dayFromToday = (days: number): string => {
   const at = new Date(Date.now() + days * 86_400_000);
   return new Intl.DateTimeFormat('en-CA', { timeZone: 'America/Denver' }).format(at);
 };
+
+export const at = (day: number, hour: string) => `${dayFromToday(day)}T${hour}:00`;
+export const event = (title: string, day: number, hour: string, more = {}) => ({
+  '@type': 'Event', title, start: at(day, hour), timeZone: 'America/Denver', duration: 'PT1H', ...more,
+});
+
+/** From now on each answer takes 300 ms longer. */
+export async function slow(office: Office) {
+  await office.page.route('**/v1/**', async (route) => {
+    await new Promise((done) => setTimeout(done, 300));
+    // What the page has given up meanwhile can't go on.
+    await route.continue().catch(() => {});
+  });
+}

@@ -1,48 +1,42 @@
-// The pictures of the page and of the terminal in the README: tests/page/pictures makes them anew. No test of anything.
+// What `fasti demo --keep` shows. These are the pictures of the documentation: tests/page/pictures makes them anew.
 
 import { execFileSync } from 'node:child_process';
+import { readFileSync, readdirSync, rmSync } from 'node:fs';
 import { test } from '@playwright/test';
-import { Office, dayFromToday, nodes } from './office';
+import { Office, dayFromToday } from './office';
 
-test('a week at two offices', async ({ browser }) => {
-  const folder = process.env.FASTI_README_PICTURES;
-  test.skip(folder === undefined, 'only when asked for');
-  const [first, second] = nodes();
-  const core = await Office.open(browser, first!, { viewport: { width: 1100, height: 640 } });
-  const denver = await Office.open(browser, second!);
-  const monday = 1 - new Date().getDay();
-  const add = (office: Office, day: number, hour: string, title: string, calendar: string, duration = 'PT1H30M') => ({
-    '@type': 'Event', title, start: `${dayFromToday(monday + day)}T${hour}:00`, timeZone: 'America/Denver', duration, 'fasti:calendar': calendar,
-  });
-  const room = await core.post('/v1/resources', { name: 'Room 1' });
-  await core.post('/v1/publish', {
-    type: 'policy_start',
-    payload: { policy_id: 'YSP-2027', title: 'Youth sports grants', start_date: dayFromToday(monday), end_date: dayFromToday(monday + 3) },
-  });
-  await core.approve('YSP-2027');
-  await core.post('/v1/bookings', { resource: room.id, event: add(core, 1, '09:00', 'Board meeting', 'board') });
-  await core.post('/v1/bookings', { resource: room.id, event: add(core, 1, '10:00', 'Budget talk', 'finance', 'PT1H') });
-  await core.post('/v1/events', add(core, 0, '10:00', 'Coaches’ round', 'sports'));
-  await core.post('/v1/events', { ...add(core, 2, '08:30', 'Grant interviews', 'grants', 'PT3H'), status: 'tentative' });
-  await core.post('/v1/events', add(core, 4, '09:00', 'Audit prep', 'board'));
-  await denver.post('/v1/events', add(denver, 3, '10:00', 'Gym inspection', 'sports', 'PT2H'));
+const env = { ...process.env, TZ: 'America/Denver' };
+let kept: string;
+const nodeIn = (name: string) => ({ dir: `${kept}/${name}`, ...JSON.parse(readFileSync(`${kept}/${name}/node.json`, 'utf8')) });
+
+test.beforeAll(() => {
+  ({ kept } = JSON.parse(execFileSync(process.env.FASTI_PROGRAM!, ['demo', '--keep', '--json'], { env, encoding: 'utf8' })));
+});
+
+test.afterAll(() => {
+  for (const name of readdirSync(kept)) if (!name.endsWith('.log')) process.kill(nodeIn(name).pid, 'SIGKILL');
+  rmSync(kept, { recursive: true });
+});
+
+test('the demo’s week', async ({ browser }) => {
+  const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
+  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
   await core.logIn();
-  await core.calendar('Week');
-  await core.event('Gym inspection').waitFor();
-  await core.event('Board meeting').first().waitFor();
+  await core.page.locator('.need').nth(2).waitFor();
+  await core.page.getByText('Hearing on park hours').waitFor();
+  await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 600 } });
+  await core.calendar('Week', dayFromToday(1));
+  await core.event('is taken').waitFor();
+  await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();
   await core.page.screenshot({ path: `${folder}/week.png` });
-  await core.go('today');
-  await core.page.locator('.need').first().waitFor();
-  await core.page.screenshot({ path: `${folder}/today.png` });
 
   const fasti = (...args: string[]) => {
-    const env = { ...process.env, CLICOLOR_FORCE: '1', TZ: 'America/Denver' };
-    const said = execFileSync(process.env.FASTI_PROGRAM!, ['--dir', first!.dir, ...args], { env, encoding: 'utf8' });
+    const said = execFileSync(process.env.FASTI_PROGRAM!, ['--dir', core.node.dir, ...args], { env: { ...env, CLICOLOR_FORCE: '1' }, encoding: 'utf8' });
     return `<b>$ fasti ${args.join(' ')}</b>\n${html(said)}`;
   };
   const calls = [
-    fasti('agenda', '--from', dayFromToday(monday), '--to', dayFromToday(monday + 4)),
-    fasti('policy', 'list'),
+    fasti('agenda', '--from', dayFromToday(0), '--to', dayFromToday(1)),
+    fasti('policy', 'show', 'PARK'),
     fasti('member', 'list'),
   ];
   const terminal = await browser.newPage({ viewport: { width: 1100, height: 640 } });
@@ -50,7 +44,6 @@ test('a week at two offices', async ({ browser }) => {
   await terminal.locator('pre').screenshot({ path: `${folder}/terminal.png` });
   await terminal.close();
   await core.close();
-  await denver.close();
 });
 
 const TERMINAL = `pre { display: inline-block; margin: 0; padding: 1.2em 1.4em; background: #1c1b20; color: #e6e1e5; font: 14px/1.45 monospace }

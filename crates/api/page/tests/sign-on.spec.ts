@@ -59,6 +59,7 @@ async function isIn(page: Page, name: string) {
   const asPhone = () => fetch(`${origin}/dav/`, { method: 'PROPFIND', headers });
   expect((await asPhone()).status).toBe(207);
   await page.getByRole('button', { name: 'Take back' }).click();
+  await page.getByRole('button', { name: 'Do it now' }).click();
   await expect(page.getByRole('row', { name: 'My phone' })).toBeHidden();
   expect((await asPhone()).status).toBe(401);
 }

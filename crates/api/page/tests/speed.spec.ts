@@ -10,6 +10,37 @@ const EVENTS = 50_000;
 const LATENCY_MS = 400;
 const SLOWED = 4;
 
+/** In milliseconds. */
+const BARS = { 'first visit': 3000, 'second visit': 1500, 'next week': 100, 'an edit': 100 };
+
+const median = (all: number[]) => [...all].sort((a, b) => a - b)[all.length >> 1]!;
+
+/** Runs in the page, so that the driver's own work isn't measured: `drawn` gives the moment after the first frame that shows something. */
+function stopwatch() {
+  const drawn = (isThere: () => unknown) =>
+    new Promise<number>((done) => {
+      const watcher = new MutationObserver(() => {
+        if (!isThere()) return;
+        watcher.disconnect();
+        const { port1, port2 } = new MessageChannel();
+        port1.onmessage = () => done(performance.now());
+        requestAnimationFrame(() => port2.postMessage(null));
+      });
+      watcher.observe(document, { subtree: true, childList: true, attributeFilter: ['class', 'title'] });
+    });
+  const first = () => document.querySelector('.period:not(.ahead) [data-entry]')?.ariaLabel;
+  /** How long until the first event in sight is another. */
+  const timed = async (act: () => void) => {
+    const [before, begun] = [first(), performance.now()];
+    const end = drawn(() => first() && first() !== before);
+    act();
+    return (await end) - begun;
+  };
+  Object.assign(window, { timed, usable: drawn(first) });
+}
+declare const usable: Promise<number>;
+declare const timed: (act: () => void) => Promise<number>;
+
 test('the page can be used soon with 50,000 events, 400 ms away, on a phone', async ({ browser }) => {
   test.setTimeout(600_000);
   const core = await Office.open(browser, nodes()[0]!);
@@ -25,40 +56,39 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
   await core.logIn();
   const { page } = core;
   const devtools = await page.context().newCDPSession(page);
+  await page.addInitScript(stopwatch);
+  await devtools.send('Network.enable');
   await devtools.send('Network.emulateNetworkConditions', { offline: false, latency: LATENCY_MS, downloadThroughput: -1, uploadThroughput: -1 });
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: SLOWED });
-  const usable = async () => {
-    await page.locator('[data-entry]').first().waitFor();
-    return Math.round(await page.evaluate(() => performance.now()));
+  const measure = async (name: keyof typeof BARS, runs: number, run: () => Promise<number>) => {
+    const all: number[] = [];
+    while (all.length < runs) {
+      all.push(Math.round(await run()));
+      // As long as somebody looks at it.
+      await page.waitForTimeout(3000);
+    }
+    console.log(`${name}: ${median(all)} ms (bar ${BARS[name]}; ${all.join(', ')})`);
+    // This measures; it fails only at what no busy machine explains.
+    expect.soft(median(all), name).toBeLessThan(Math.max(2 * BARS[name], LATENCY_MS));
   };
-  await page.evaluate(() => indexedDB.deleteDatabase('fasti'));
-  const visit = async () => {
-    await page.goto('about:blank');
+  const visit = async (isFirst: boolean) => {
+    await page.goto('/healthz');
+    if (isFirst) {
+      await devtools.send('Network.clearBrowserCache');
+      await devtools.send('Storage.clearDataForOrigin', { origin: core.node.http, storageTypes: 'local_storage,indexeddb,service_workers,cache_storage' });
+    }
     await page.goto('/#/calendar/week', { waitUntil: 'commit' });
-    return usable();
+    return page.evaluate(() => usable);
   };
-  const first = await visit();
-  const again = [await visit(), await visit(), await visit()].sort((a, b) => a - b)[1]!;
-  // What comes next was fetched ahead.
-  await page.waitForTimeout(6000);
-  const leaf = () => page.evaluate(async () => {
-    const title = () => [...document.querySelectorAll('[data-entry]')].map((it) => it.getAttribute('data-entry')).join();
-    const before = title();
-    const begun = performance.now();
-    document.querySelector<HTMLElement>('[aria-label=After]')!.click();
-    while (title() === before || title() === '') await new Promise(requestAnimationFrame);
-    return Math.round(performance.now() - begun);
-  });
-  const leafed: number[] = [];
-  for (let week = 0; week < 5; week++) {
-    leafed.push(await leaf());
-    await page.waitForTimeout(4000);
-  }
-  const next = leafed.sort((a, b) => a - b)[2]!;
-  console.log(`first visit ${first} ms, again ${again} ms, next week ${next} ms`);
-  // The bars are 3 s, 1.5 s and 0.1 s; a busy machine gets some more.
-  expect(first).toBeLessThan(6000);
-  expect(again).toBeLessThan(4000);
-  expect(next).toBeLessThan(1000);
+  await measure('first visit', 3, () => visit(true));
+  await measure('second visit', 5, () => visit(false));
+  await measure('next week', 7, () => page.evaluate(() => timed(() => document.querySelector<HTMLElement>('[aria-label=Next]')!.click())));
+  await core.event('Event').first().click();
+  await expect(core.panel).toContainText('Last changed');
+  await measure('an edit', 3, () => page.evaluate(() => timed(() => {
+    const title = document.querySelector<HTMLTextAreaElement>('.panel .title')!;
+    title.value += '!';
+    for (const kind of ['input', 'change']) title.dispatchEvent(new Event(kind, { bubbles: true }));
+  })));
   await core.close();
 });

@@ -3,7 +3,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from '@playwright/test';
-import { Office, dayFromToday, nodes } from './office';
+import { Office, at, dayFromToday, event, nodes, slow } from './office';
 
 let core: Office;
 let denver: Office;
@@ -24,19 +24,14 @@ test.afterEach(async () => {
   await denver.close();
 });
 
-/** From now on each answer takes 300 ms longer. */
-async function slow(office: Office) {
-  await office.page.route('**/v1/**', async (route) => {
-    await new Promise((done) => setTimeout(done, 300));
-    // What the page has given up meanwhile can't go on.
-    await route.continue().catch(() => {});
-  });
+/** Each office changes an event while they are cut off from each other. */
+async function apart(uid: string, atCore: object, atDenver: object) {
+  await expect.poll(async () => (await denver.api.get(`/v1/events/${uid}`)).status(), { timeout: 40_000 }).toBe(200);
+  await core.cut(denver);
+  await core.patch(uid, atCore);
+  await denver.patch(uid, atDenver);
+  await core.cut();
 }
-
-const at = (day: number, hour: string) => `${dayFromToday(day)}T${hour}:00`;
-const event = (title: string, day: number, hour: string, more = {}) => ({
-  '@type': 'Event', title, start: at(day, hour), timeZone: 'America/Denver', duration: 'PT1H', ...more,
-});
 
 test('an event is added in one line, dragged and resized at one office, seen at the other, and taken back', async () => {
   await core.calendar('Week');
@@ -48,7 +43,7 @@ test('an event is added in one line, dragged and resized at one office, seen at 
   const colour = (office: Office) => office.event('Standup').evaluate((it) => getComputedStyle(it).backgroundColor);
   expect(await colour(core)).toBe(await colour(denver));
   // Days stand below their heads, though beside them is a scrollbar.
-  const left = (part: string) => core.page.locator(part).last().evaluate((it) => it.getBoundingClientRect().left);
+  const left = (part: string) => core.shown.locator(part).last().evaluate((it) => it.getBoundingClientRect().left);
   expect(await left('.column')).toBeCloseTo(await left('.head'), 0);
 
   const box = (await core.event('Standup').boundingBox())!;
@@ -60,10 +55,18 @@ test('an event is added in one line, dragged and resized at one office, seen at 
   await mouse.up();
   await expect(core.event('Standup')).toContainText('11:00');
   await expect(denver.event('Standup')).toContainText('11:00');
-  await core.page.getByText('“Standup” was moved.').getByRole('button', { name: 'Undo' }).click();
+  const moved = (await core.event('Standup').boundingBox())!;
+  await mouse.move(moved.x + 20, moved.y + moved.height - 3);
+  await mouse.down();
+  await mouse.move(moved.x + 20, moved.y + moved.height + 29, { steps: 4 });
+  await mouse.up();
+  await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:30/);
+  await core.undo('“Standup” was changed.');
+  await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:00/);
+  await core.page.keyboard.press('Control+z');
   await expect(core.event('Standup')).toContainText('9:00');
   await expect(denver.event('Standup')).toContainText('9:00');
-  // And once more, with the keyboard: the event itself goes.
+  // And once more: the event itself goes.
   await core.page.keyboard.press('Control+z');
   await expect(core.event('Standup')).toBeHidden();
   await expect(denver.event('Standup')).toBeHidden();
@@ -79,6 +82,7 @@ test('all of it can be done with the keyboard', async () => {
   await core.calendar('Day', dayFromToday(1));
   await core.event('Keys').focus();
   await page.keyboard.press('Enter');
+  await expect(core.panel).toBeFocused();
   await expect(core.panel.getByLabel('Ends at')).toHaveValue('16:00');
   await core.panel.getByLabel('Begins at').fill('15:00');
   await core.panel.getByLabel('Begins at').press('Enter');
@@ -86,14 +90,24 @@ test('all of it can be done with the keyboard', async () => {
   await expect(core.panel.getByLabel('Ends at')).toHaveValue('17:00');
   await expect(core.event('Keys')).toContainText('3:00');
   await page.keyboard.press('Escape');
-  await core.event('Keys').focus();
-  await page.keyboard.press('Escape');
   await expect(core.panel).toBeHidden();
+  await expect(core.event('Keys')).toBeFocused();
+  await page.keyboard.press('Enter');
+  await page.keyboard.press('Delete');
+  await expect(core.event('Keys')).toBeHidden();
+  await page.keyboard.press('Control+z');
+  await expect(core.event('Keys')).toContainText('3:00');
   await page.keyboard.press('?');
   await expect(page.getByRole('dialog', { name: 'Shortcuts' })).toBeVisible();
   await page.keyboard.press('Escape');
   await page.keyboard.press('m');
   await expect(page).toHaveURL(/calendar\/month/);
+  // Who dictates turns them off.
+  await page.keyboard.press('?');
+  await page.getByLabel('Use shortcuts').press('Space');
+  await page.keyboard.press('Escape');
+  await page.keyboard.press('w');
+  expect(await page.evaluate(() => location.hash)).toContain('month');
 });
 
 test('an address leads to what it shows: reloading and going back as well', async () => {
@@ -105,7 +119,7 @@ test('an address leads to what it shows: reloading and going back as well', asyn
   await page.reload();
   await expect(core.panel.getByLabel('Title')).toHaveValue('Far away');
   await page.getByRole('button', { name: 'Close' }).click();
-  await page.getByRole('button', { name: 'After' }).click();
+  await page.getByRole('button', { name: 'Next' }).click();
   await expect(core.event('Far away')).toBeHidden();
   await page.goBack();
   await expect(core.event('Far away')).toBeVisible();
@@ -139,7 +153,7 @@ test('one of a series is changed, then this and all that follow, then one is del
 
 test('a series on some weekdays, every other week', async () => {
   await core.calendar('Week');
-  await core.page.getByRole('button', { name: 'More…' }).click();
+  await core.page.getByRole('button', { name: 'New event' }).click();
   const { panel } = core;
   await panel.getByLabel('Title').fill('Patrol');
   await panel.getByLabel('Repeats', { exact: true }).selectOption('weekly');
@@ -164,7 +178,7 @@ test('an event is deleted at one office and gone at the other, and can be brough
   await core.panel.getByRole('button', { name: 'Delete' }).click();
   await expect(core.event('off</b>')).toBeHidden();
   await expect(denver.event('off</b>')).toBeHidden();
-  await denver.page.getByLabel('Cancelled').check();
+  await denver.page.getByLabel('Deleted events').check();
   await denver.event('off</b>').click();
   await denver.panel.getByRole('button', { name: 'Bring it back' }).click();
   await expect(core.event('off</b>')).toBeVisible();
@@ -208,20 +222,18 @@ test('what is typed outlives a session, a lost connection and a reload', async (
   await expect.poll(async () => (await core.get('/v1/events/kept')).description, { timeout: 20_000 }).toBe('Typed without a connection');
 
   // A draft, and a session that ends.
-  await page.getByRole('button', { name: 'More…' }).click();
+  await page.getByRole('button', { name: 'New event' }).click();
   await panel.getByLabel('Title').fill('Half of an idea');
+  await page.reload();
+  await expect(panel.getByLabel('Title')).toHaveValue('Half of an idea');
   await context.clearCookies();
   const again = page.getByRole('dialog', { name: /session has ended/ });
-  await panel.getByRole('button', { name: 'Add', exact: true }).click({ force: true });
+  await panel.getByRole('button', { name: 'Add', exact: true }).dispatchEvent('click');
   await expect(again).toBeVisible();
-  await again.getByText('I run this node').click();
+  await again.getByText('I run Fasti here').click();
   await again.getByLabel('Token').fill(core.node.token);
   await again.getByRole('button', { name: 'Log in as operator' }).click();
   await expect(again).toBeHidden();
-  await expect(panel.getByLabel('Title')).toHaveValue('Half of an idea');
-  await page.reload();
-  await expect(panel.getByLabel('Title')).toHaveValue('Half of an idea');
-  await panel.getByRole('button', { name: 'Add', exact: true }).click();
   await expect(page.getByText('“Half of an idea” was added.')).toBeVisible();
 });
 
@@ -245,7 +257,12 @@ test('a field that is edited two ways while offices are cut off is decided by on
   }
   const need = denver.page.getByRole('article', { name: /Retreat/ });
   await expect(need).toContainText('has two titles');
+  // A slip of the mouse brings the question back.
+  await need.getByRole('button', { name: /Rome/ }).click();
+  await expect(need).toBeHidden();
+  await denver.undo('You chose');
   await need.getByRole('button', { name: /Paris/ }).click();
+  await denver.doItNow();
   for (const office of [core, denver]) await expect(office.page.getByText('Nothing waits for you.')).toBeVisible();
   await core.calendar('Week');
   await expect(core.event('Retreat in Paris')).toBeVisible();
@@ -268,23 +285,18 @@ test('whoever wants it is told by the browser what needs them while they look el
   await denver.go('today');
   await denver.page.getByLabel('Tell me in this browser').check();
   await denver.page.evaluate(() => Object.defineProperty(document, 'visibilityState', { get: () => 'hidden' }));
-  await expect.poll(async () => (await denver.api.get('/v1/events/outing')).status()).toBe(200);
-  await core.cut(denver);
-  await core.api.patch('/v1/events/outing', { data: { title: 'Outing by bus' } });
-  await denver.api.patch('/v1/events/outing', { data: { title: 'Outing by train' } });
-  await core.cut();
+  await expect(denver.page.getByText('Nothing waits for you.')).toBeVisible();
+  await apart('outing', { title: 'Outing by bus' }, { title: 'Outing by train' });
   await expect.poll(() => denver.page.evaluate(() => (window as any).told), { timeout: 40_000 }).toEqual([expect.stringContaining('has two titles')]);
   await denver.page.getByRole('article', { name: /Outing/ }).getByRole('button', { name: /train/ }).click();
+  await denver.doItNow();
+  await expect(denver.page.getByText('Decided')).toBeVisible();
 });
 
 test('a series is moved at one office and one of it at another: it takes place once, where somebody says', async () => {
   const weekly = [{ '@type': 'RecurrenceRule', frequency: 'weekly' }];
   await core.post('/v1/events', event('Choir', 1, '09:00', { uid: 'choir', recurrenceRules: weekly }));
-  await expect.poll(async () => (await denver.api.get('/v1/events/choir')).status()).toBe(200);
-  await core.cut(denver);
-  await core.api.patch('/v1/events/choir', { data: { start: at(1, '10:00') } });
-  await denver.api.patch('/v1/events/choir', { data: { recurrenceOverrides: { [at(8, '09:00')]: { start: at(8, '14:00') } } } });
-  await core.cut();
+  await apart('choir', { start: at(1, '10:00') }, { recurrenceOverrides: { [at(8, '09:00')]: { start: at(8, '14:00') } } });
   await denver.go('today');
   const need = denver.page.getByRole('article', { name: /Choir/ });
   await expect(need).toContainText('while Core moved the series', { timeout: 40_000 });
@@ -293,10 +305,23 @@ test('a series is moved at one office and one of it at another: it takes place o
   await expect(denver.event('Choir')).toContainText('10');
   await denver.go('today');
   await need.getByRole('button', { name: /2:00/ }).click();
+  await denver.doItNow();
   await expect(denver.page.getByText('Nothing waits for you.')).toBeVisible();
   await core.calendar('Day', dayFromToday(8));
   await expect(core.event('Choir')).toHaveCount(1);
   await expect(core.event('Choir')).toContainText('2');
+});
+
+test('an event that one office moves while another makes it longer asks with both whole times', async () => {
+  await core.post('/v1/events', event('Review', 2, '09:00', { uid: 'review' }));
+  await apart('review', { start: at(2, '14:00') }, { duration: 'PT2H' });
+  await core.go('today');
+  const need = core.page.getByRole('article', { name: 'Review' });
+  await expect(need.getByRole('button', { name: /2:00.PM – 3:00.PM \(Core/ })).toBeVisible({ timeout: 40_000 });
+  await need.getByRole('button', { name: /9:00.AM – 11:00.AM \(Denver/ }).click();
+  await core.doItNow();
+  await denver.calendar('Day', dayFromToday(2));
+  await expect(denver.event('Review')).toHaveAccessibleName(/9:00.AM – 11:00.AM/);
 });
 
 test('a room says whether it is free before one saves; a time is found, and the room changed', async () => {
@@ -306,12 +331,13 @@ test('a room says whether it is free before one saves; a time is found, and the 
   await page.getByRole('button', { name: 'New room…' }).click();
   await page.getByLabel('Name').fill('Room 1');
   await page.getByRole('dialog').getByRole('button', { name: 'Add' }).click();
+  await core.doItNow();
   await expect(page.getByRole('group', { name: 'Room 1' })).toBeVisible();
   await core.post('/v1/resources', { name: 'Attic' });
   await core.post('/v1/bookings', { resource: 'Room 1', event: event('Board', 1, '13:00') });
 
   await denver.calendar('Day', dayFromToday(1));
-  await denver.page.getByRole('button', { name: 'More…' }).click();
+  await denver.page.getByRole('button', { name: 'New event' }).click();
   await denver.panel.getByLabel('Title').fill('Interview');
   await denver.panel.getByLabel('Begins', { exact: true }).fill(dayFromToday(1));
   await denver.panel.getByLabel('Begins at').fill('13:00');
@@ -326,7 +352,7 @@ test('a room says whether it is free before one saves; a time is found, and the 
   await denver.page.getByRole('button', { name: /^Book Room 1, free 2:00/ }).click();
   await expect(denver.panel.getByLabel('Begins at')).toHaveValue('14:00');
   await denver.panel.getByRole('button', { name: 'Add', exact: true }).click();
-  await expect(denver.event('Interview')).toBeVisible();
+  await expect(denver.event('Interview')).toContainText('Room 1');
 
   await denver.event('Interview').click();
   await room.selectOption({ label: 'Attic — free' });
@@ -355,6 +381,7 @@ test('a room that two offices book while they are cut off: who lost it is told, 
   await core.go('today');
   await expect(core.page.getByText('1 thing waits for others')).toBeVisible();
   await need.getByRole('button', { name: /11:00/ }).click();
+  await denver.doItNow();
   await expect(need).toBeHidden();
   await denver.calendar('Day', dayFromToday(1));
   await expect(denver.event('Chess')).toContainText('11:00');
@@ -369,10 +396,10 @@ test('events stay in sight however many policies run, and a day says how many mo
   for (let hour = 0; hour < count; hour++) await core.post('/v1/events', event(`Visit ${hour}`, day, `${String(7 + hour).padStart(2, '0')}:00`));
   await core.calendar('Month', dayFromToday(day));
   await expect(core.event('Visit 0')).toBeVisible();
-  await expect(core.page.getByText('In force')).toBeVisible();
-  const more = core.page.getByRole('button', { name: /^\+\d+ more$/ });
+  await expect(core.shown.getByText('In force')).toBeVisible();
+  const more = core.shown.getByRole('button', { name: /^\+\d+ more/ });
   const named = new Date(`${dayFromToday(day)}T12:00:00Z`).toLocaleDateString('en-US', { month: 'short', day: 'numeric' });
-  const shown = await core.page.locator(`[data-entry][aria-label*="${named}"]`).count();
+  const shown = await core.shown.locator(`[data-entry][aria-label*="${named}"]`).count();
   const { occurrences } = await core.get(`/v1/events?expand=true&from=${dayFromToday(day)}&to=${dayFromToday(day)}&zone=America/Denver`);
   const all = occurrences.filter((it: any) => !it.uid.startsWith('policy-')).length;
   expect(all).toBeGreaterThanOrEqual(count);
@@ -391,33 +418,36 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByLabel('Last day').fill(dayFromToday(3));
   await page.getByLabel('Text').fill('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Publish' }).click();
+  await denver.doItNow();
   await expect(page.locator('article')).toContainText('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Ask for approval' }).click();
+  await denver.doItNow();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
   await expect(page.getByText('Waits for Core')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Approve and sign' })).toBeHidden();
 
-  const { password } = await core.post('/v1/users', { name: 'Kim', role: 'approver' });
   const kim = await Office.open(browser, core.node);
   await kim.page.goto('/');
-  await kim.page.getByLabel('Name').fill('Kim');
-  await kim.page.getByLabel('App password').fill(password);
-  await kim.page.getByRole('button', { name: 'Log in', exact: true }).click();
+  await kim.logInAs('Kim', 'approver');
   const need = kim.page.getByRole('article', { name: 'Youth sports' });
   await expect(need).toContainText('Denver asks you to approve');
   await need.getByRole('link', { name: 'Read' }).click();
   await expect(kim.page.locator('article')).toContainText('Half of the equipment is paid.');
   await kim.page.getByRole('button', { name: 'Approve and sign' }).click();
+  await kim.doItNow();
   await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
   await expect(page.getByText('2 of 2 offices')).toBeVisible();
 
   await page.getByRole('button', { name: 'Propose a change' }).click();
   await page.getByLabel('Text').fill('Two thirds of the equipment is paid.');
   await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await denver.doItNow();
   const changes = kim.page.getByRole('region', { name: 'Changed since it was approved' });
   await expect(changes.locator('del')).toContainText(['Half']);
   await expect(changes.locator('ins')).toContainText(['Two']);
+  await kim.page.getByRole('button', { name: 'I have read it again' }).click();
   await kim.page.getByRole('button', { name: 'Approve and sign' }).click();
+  await kim.doItNow();
   await expect(changes).toBeHidden();
   await kim.close();
 
@@ -445,6 +475,8 @@ test('the page speaks the reader’s language', async ({ browser }) => {
     const { path } = await core.post('/v1/session/link', {});
     await office.page.goto(path as string);
     await expect(office.page.getByRole('heading', { name: words })).toBeVisible();
+    await office.calendar('Week', '2027-01-06');
+    await expect(office.shown.locator('.head').first()).toHaveText(/^(Mo|lun)\.? 4$/);
     await office.go('start');
     await expect(office.page.getByRole('heading', { name: invite })).toBeVisible();
     await office.close();
@@ -545,7 +577,7 @@ test('the network shows who is away and behind', async () => {
   await core.cut(denver);
   await expect(row).toContainText('away');
   await core.post('/v1/events', { '@type': 'Event', title: 'Unheard', start: `${dayFromToday(0)}T20:00:00`, duration: 'PT1H' });
-  await expect(row).toContainText(/\d+ (entry|entries) behind/);
+  await expect(row).toContainText(/\d+ changes? behind/);
   await core.cut();
   await expect(row).toContainText('has everything', { timeout: 40_000 });
 });
@@ -555,7 +587,7 @@ test('on a slow line, however fast one leafs through the calendar, every week ha
   await core.calendar('Week');
   await expect(core.event('Market 0')).toBeVisible();
   await slow(core);
-  const after = core.page.getByRole('button', { name: 'After' });
+  const after = core.page.getByRole('button', { name: 'Next' });
   for (let click = 0; click < 3; click++) await after.click();
   await expect(core.event('Market 21')).toBeVisible();
   for (const day of [28, 35]) {

@@ -1,8 +1,9 @@
 <!-- What takes place, day by day. -->
 <script lang="ts">
+  import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { atHour, readersLocale, wall } from '../lib/time';
-  import { dayAfterLast, type Entry } from './entries';
+  import { atHour, format, wall } from '../lib/time';
+  import { dayAfterLast, whereOf, type Entry } from './entries';
   import type { Flag } from './flags';
 
   interface Props {
@@ -16,14 +17,18 @@
   }
   let { days, entries, flags = [], open, call = () => undefined }: Props = $props();
 
-  const dayName = new Intl.DateTimeFormat(readersLocale, { weekday: 'long', day: 'numeric', month: 'long', timeZone: 'UTC' });
+  const dayName = format({ weekday: 'long', day: 'numeric', month: 'long' });
+  const ends = $derived(new Map(entries.map((it) => [it, dayAfterLast(it)])));
+  const about = (it: Entry) =>
+    [whereOf(it), it.mark === 'tentative' && t.event.tentative, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
+      .filter(Boolean).join(' · ');
   const filled = $derived(
     days
       .map((day) => ({
         day,
         flags: flags.filter((it) => it.day === day),
         entries: entries
-          .filter((it) => it.start.slice(0, 10) <= day && dayAfterLast(it) > day)
+          .filter((it) => it.start.slice(0, 10) <= day && ends.get(it)! > day)
           .sort((a, b) => Number(b.isWholeDays) - Number(a.isWholeDays) || a.start.localeCompare(b.start)),
       }))
       .filter((it) => it.entries.length + it.flags.length > 0),
@@ -31,17 +36,16 @@
 </script>
 
 {#each filled as { day, entries, flags } (day)}
-  <section class="agenda" aria-label={dayName.format(wall(day))}>
+  <section class="agenda">
     <h2>{call(day) ?? dayName.format(wall(day))}</h2>
     <ul>
-      {#each flags as flag (flag.text)}<li><a class="flag" href={flag.href}>{flag.text}</a></li>{/each}
+      {#each flags as flag (flag)}<li><a class="flag" href={flag.href}>{flag.text}</a></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
           <button type="button" class="row" class:cancelled={entry.isCancelled} data-mark={entry.mark} data-entry={entry.id} onclick={() => open(entry)}>
             <time>{entry.isWholeDays || entry.start.slice(0, 10) < day ? t.today.wholeDay : `${atHour(entry.start)} – ${atHour(entry.end)}`}</time>
-            <span class="dot" style:background-color={entry.background}></span>
-            <span class="what">{entry.title}</span>
-            {#if entry.bookings.length > 0}<span class="quiet">{entry.bookings.map((it) => it.resource_name).join(', ')}</span>{/if}
+            <span class="dot" style:background-color={directory.colourOf(entry.calendar)}></span>
+            <span><span class="what">{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>
           </button>
         </li>
       {/each}

@@ -1,15 +1,17 @@
 <!-- One day, and those around it. -->
 <script lang="ts">
   import { t } from '../lib/texts';
-  import { dayAfter, localNow, readersLocale, wall } from '../lib/time';
+  import { dayAfter, format, localNow, wall } from '../lib/time';
 
   let { day, go }: { day: string; go: (day: string) => void } = $props();
-  const name = new Intl.DateTimeFormat(readersLocale, { weekday: 'long', day: 'numeric', month: 'long', timeZone: 'UTC' });
+  const name = format({ weekday: 'long', day: 'numeric', month: 'long' });
 </script>
 
 <div class="steps-bar">
-  <button type="button" class="small" onclick={() => go(localNow().slice(0, 10))}>{t.calendar.today}</button>
-  <button type="button" class="small" aria-label={t.calendar.before} onclick={() => go(dayAfter(day, -1))}>‹</button>
-  <button type="button" class="small" aria-label={t.calendar.after} onclick={() => go(dayAfter(day))}>›</button>
+  <div class="group">
+    <button type="button" class="arrow" aria-label={t.calendar.before} onclick={() => go(dayAfter(day, -1))}>‹</button>
+    <button type="button" onclick={() => go(localNow().slice(0, 10))}>{t.calendar.today}</button>
+    <button type="button" class="arrow" aria-label={t.calendar.after} onclick={() => go(dayAfter(day))}>›</button>
+  </div>
   <strong aria-live="polite">{name.format(wall(day))}</strong>
 </div>

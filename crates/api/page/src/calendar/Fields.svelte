@@ -1,20 +1,16 @@
 <!-- What an event is made of. Each field calls `changed` once its reader is done with it. -->
 <script lang="ts">
+  import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { DAY, atWall, readersLocale, readersZone, unwall, wall } from '../lib/time';
-  import type { CalendarInfo, Resource } from '../lib/types';
-  import { DEFAULT_CALENDAR } from './entries';
-  import { withStart, spanOf, type Form } from './form';
+  import { DAY, atWall, firstDayOfWeek, format, isDay, readersZone, unwall, wall } from '../lib/time';
+  import { hasTimes, spanOf, withStart, type Form } from './form';
   import { DAYS } from './recurrence';
   import RoomChoice from './RoomChoice.svelte';
 
   interface Props {
     form: Form;
-    room: string;
     /** The event that has it already. */
     uid?: string | undefined;
-    resources: Resource[];
-    calendars: CalendarInfo[];
     /** Where it was made, if that isn't the reader's zone. */
     madeIn?: { zone: string; start: string } | null;
     /** Whether it is about one of a series: calendar, rules and privacy are the series' own. */
@@ -24,16 +20,16 @@
     isNew?: boolean;
     changed?: () => void;
   }
-  let { form = $bindable(), room = $bindable(), uid, resources, calendars, madeIn = null, isOne = false, isLocked = false, isNew = false, changed = () => {} }: Props = $props();
+  let { form = $bindable(), uid, madeIn = null, isOne = false, isLocked = false, isNew = false, changed = () => {} }: Props = $props();
   const id = $props.id();
 
-  const weekday = new Intl.DateTimeFormat(readersLocale, { weekday: 'short', timeZone: 'UTC' });
-  const weekdays = DAYS.map((day, at) => ({ day, name: weekday.format(Date.UTC(2023, 0, 1) + at * DAY) }));
-  const own = $derived(DAYS[new Date(wall(form.startDay)).getUTCDay()]);
+  const weekdays = DAYS.map((_, at) => (at + firstDayOfWeek) % 7).map((at) => ({ day: DAYS[at]!, name: format({ weekday: 'short' }).format(Date.UTC(2023, 0, 1) + at * DAY) }));
+  const { calendars } = $derived(directory);
+  const onDays = $derived(form.repeat.days.length > 0 ? form.repeat.days : [DAYS[new Date(wall(madeIn?.start ?? form.startDay)).getUTCDay()]!]);
   const known = $derived(calendars.some((it) => it.id === form.calendar) || form.calendar === '' ? calendars : [...calendars, { id: form.calendar, title: form.calendar }]);
 
   const start = (day: string, time: string) => {
-    if (day === '' || time === '') return;
+    if (!isDay(day) || time === '') return;
     form = withStart(form, day, time);
   };
   function toggleWhole() {
@@ -44,34 +40,38 @@
     changed();
   }
   function toggleDay(day: string) {
-    form.repeat.days = form.repeat.days.includes(day) ? form.repeat.days.filter((it) => it !== day) : [...form.repeat.days, day];
+    form.repeat.days = DAYS.filter((it) => onDays.includes(it) !== (it === day));
     changed();
   }
   /** After the click that opened it has had its say about the focus. */
   const focused = (title: HTMLElement) => {
     if (isNew) setTimeout(() => title.focus());
   };
-  const span = $derived(spanOf(form));
-  const isTimed = $derived(!Number.isNaN(wall(span.start)) && !Number.isNaN(wall(span.end)) && span.end > span.start);
+  const span = $derived(hasTimes(form) && spanOf(form).end > spanOf(form).start ? spanOf(form) : null);
 </script>
 
 <fieldset class="fields" disabled={isLocked}>
   <legend class="hidden">{t.event.event}</legend>
   <textarea {@attach focused} class="title" rows="1" aria-label={t.event.title} placeholder={t.event.title} bind:value={form.title}
-    onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); event.currentTarget.blur(); } }}
+    onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); } }}
     onchange={changed}></textarea>
 
   <!-- Browsers call a time changed while it is still being typed: it counts once it is left. -->
-  <div class="when">
-    <input type="date" aria-label={t.event.begins} value={form.startDay} onchange={(it) => start(it.currentTarget.value, form.startTime)} onblur={changed} required />
-    {#if !form.isWholeDays}
-      <input type="time" aria-label={t.event.beginsAt} value={form.startTime} onchange={(it) => start(form.startDay, it.currentTarget.value)} onblur={changed} required />
-    {/if}
-    <span aria-hidden="true">–</span>
-    {#if !form.isWholeDays}<input type="time" aria-label={t.event.endsAt} bind:value={form.endTime} onblur={changed} required />{/if}
-    {#if form.isWholeDays || form.endDay !== form.startDay}
-      <input type="date" aria-label={form.isWholeDays ? t.event.lastDay : t.event.ends} bind:value={form.endDay} onblur={changed} required />
-    {/if}
+  <div class="pair">
+    <label for="{id}-start">{t.event.begins}</label>
+    <div class="when">
+      <input id="{id}-start" type="date" value={form.startDay} onchange={(it) => start(it.currentTarget.value, form.startTime)} onblur={changed} required />
+      {#if !form.isWholeDays}
+        <input type="time" aria-label={t.event.beginsAt} value={form.startTime} onchange={(it) => start(form.startDay, it.currentTarget.value)} onblur={changed} required />
+      {/if}
+    </div>
+  </div>
+  <div class="pair">
+    <label for="{id}-end">{form.isWholeDays ? t.event.lastDay : t.event.ends}</label>
+    <div class="when">
+      <input id="{id}-end" type="date" bind:value={form.endDay} onblur={changed} required />
+      {#if !form.isWholeDays}<input type="time" aria-label={t.event.endsAt} bind:value={form.endTime} onblur={changed} required />{/if}
+    </div>
   </div>
   <label class="check"><input type="checkbox" checked={form.isWholeDays} onchange={toggleWhole} /> {t.event.wholeDays}</label>
   {#if madeIn}<p class="quiet">{t.event.zone(readersZone)} {t.event.otherZone(madeIn.zone, atWall(madeIn.start))}</p>{/if}
@@ -79,10 +79,7 @@
   {#if !isOne}
     <div class="pair">
       <label for="{id}-repeat">{t.event.repeats}</label>
-      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={() => {
-        if (form.repeat.frequency === 'weekly' && form.repeat.days.length === 0) form.repeat.days = [own!];
-        changed();
-      }}>
+      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={changed}>
         {#each ['never', 'daily', 'weekly', 'monthly', 'yearly'] as const as frequency (frequency)}<option value={frequency}>{t.event[frequency]}</option>{/each}
         {#if form.repeat.frequency === 'other'}<option value="other">{t.event.own}</option>{/if}
       </select>
@@ -93,7 +90,7 @@
         {#if form.repeat.frequency === 'weekly'}
           <div class="weekdays" role="group" aria-label={t.event.on}>
             {#each weekdays as { day, name } (day)}
-              <button type="button" aria-pressed={day === own || form.repeat.days.includes(day)} disabled={day === own} onclick={() => toggleDay(day)}>{name}</button>
+              <button type="button" aria-pressed={onDays.includes(day)} disabled={onDays.join() === day} onclick={() => toggleDay(day)}>{name}</button>
             {/each}
           </div>
         {/if}
@@ -102,16 +99,15 @@
     {/if}
   {/if}
 
-  {#if resources.length > 0}
-    <RoomChoice bind:room {uid} span={isTimed ? span : null} {resources} {changed} pick={(day, time) => (start(day, time), changed())} />
+  {#if directory.rooms.length > 0}
+    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {changed} pick={(day, time) => (start(day, time), changed())} />
   {/if}
 
   {#if !isOne}
     <div class="pair">
       <label for="{id}-calendar">{t.event.calendar}</label>
       <select id="{id}-calendar" bind:value={form.calendar} onchange={changed}>
-        {#if !known.some((it) => it.id === DEFAULT_CALENDAR)}<option value="">{DEFAULT_CALENDAR}</option>{/if}
-        {#each known as it (it.id)}{#if it.id !== 'policies'}<option value={it.id === DEFAULT_CALENDAR ? '' : it.id}>{it.title}</option>{/if}{/each}
+        {#each known as it (it.id)}<option value={it.id === DEFAULT_CALENDAR ? '' : it.id}>{it.title}</option>{/each}
       </select>
     </div>
   {/if}

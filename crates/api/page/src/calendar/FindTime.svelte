@@ -15,5 +15,4 @@
 <Dialog title={t.event.findTime} {close} isWide>
   <DayBar {day} go={(to) => (day = to)} />
   <RoomGrid {day} length={span.isWholeDays ? 3_600_000 : wall(span.end) - wall(span.start)} withOffices {room} {pick} />
-  <p class="quiet">{t.rooms.choose}</p>
 </Dialog>

@@ -1,26 +1,30 @@
 <!-- A week or a day by its hours. What is dragged, resized and marked ends in `move` and `add`. -->
-<script lang="ts">
-  import { onMount } from 'svelte';
-  import { t } from '../lib/texts';
-  import { DAY, MINUTE, atDay, atHour, dayAfter, localNow, readersLocale, unwall, wall } from '../lib/time';
-  import type { Entry } from './entries';
-  import { lanes } from './lanes';
-  import type { Span } from './moving';
-  import { Slots } from './slots';
-
-  interface Props {
-    days: string[];
-    entries: Entry[];
-    mayEdit: boolean;
-    open: (entry: Entry) => void;
-    add: (span: Span) => void;
-    move: (entry: Entry, span: Span) => Promise<boolean>;
-    showDay: (day: string) => void;
-  }
-  let { days, entries, mayEdit, open, add, move, showDay }: Props = $props();
-
+<script module lang="ts">
   /** Pixels of an hour: what takes a quarter of one can be read. */
   const HOUR = 64;
+  /** All weeks show the same hours: at first the morning, with all of its first hour's name. */
+  let scrolled = 7 * HOUR - 10;
+</script>
+
+<script lang="ts">
+  import { onMount } from 'svelte';
+  import { directory } from '../lib/directory.svelte';
+  import { login } from '../lib/session.svelte';
+  import { t } from '../lib/texts';
+  import { DAY, MINUTE, atDay, atHour, format, hourName, localNow, unwall, wall } from '../lib/time';
+  import { drafts } from './drafts.svelte';
+  import { edits } from './edits.svelte';
+  import { isDraggable, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
+  import type { Flag } from './flags';
+  import { lanes } from './lanes';
+  import type { Span } from './moving';
+
+  let { days, entries, flags, isShown, actions }: { days: string[]; entries: Entry[]; flags: Flag[]; isShown: boolean; actions: Actions } = $props();
+  const { open, add, move, showDay } = $derived(actions);
+
+  /** The lower edge of an event, by which it is made longer. */
+  const EDGE = 6;
+  const FLAGS_MAX = 2;
   const STEP = 15 * MINUTE;
   const SHORT = 45 * MINUTE;
   /** As far as a hand trembles. */
@@ -29,10 +33,18 @@
   const px = (milliseconds: number) => (milliseconds / (60 * MINUTE)) * HOUR;
 
   let now = $state(localNow());
-  let body = $state<HTMLElement>();
+  let body: HTMLElement;
+  let top = 0;
+  $effect(() => {
+    if ((isShown || top === 0) && top !== scrolled) body.scrollTop = top = scrolled;
+  });
+  // What is opened or typed comes into sight.
+  const form = $derived(isShown ? (drafts.understood ?? edits.open?.before ?? drafts.open) : null);
+  const wanted = $derived(form && !form.isWholeDays ? px(wall(`1970-01-01T${form.startTime}`)) : null);
+  $effect(() => {
+    if (wanted !== null && (wanted < top - HOUR / 2 || wanted > top + body.clientHeight - HOUR / 4)) body.scrollTop = wanted - 2 * HOUR;
+  });
   onMount(() => {
-    // With all of the first hour's name.
-    body?.scrollTo({ top: 7 * HOUR - 10 });
     const timer = setInterval(() => (now = localNow()), MINUTE);
     return () => clearInterval(timer);
   });
@@ -47,11 +59,11 @@
   };
 
   const isLong = (it: Entry) => it.isWholeDays || wall(it.end) - wall(it.start) >= DAY;
-  const long = $derived(lanes(days, entries.filter(isLong)));
+  const flagged = $derived(days.map((day) => flags.filter((it) => it.day === day).slice(0, FLAGS_MAX)));
+  const long = $derived(lanes(days, entries.filter(isLong), flagged.map((it) => it.map(() => true))));
 
   interface Piece {
     entry: Entry;
-    slot: number;
     top: number;
     height: number;
     column: number;
@@ -66,15 +78,13 @@
     to: number;
   }
 
-  const slots = Array.from({ length: 7 }, () => new Slots());
   /** Those that meet share the width. */
-  function laidOut(day: string, place: number, all: Timed[]): Piece[] {
+  function laidOut(day: string, all: Timed[]): Piece[] {
     const [first, last] = [wall(day), wall(day) + DAY];
     const here = all
       .filter((it) => it.from < last && it.to > first)
       .map((it) => ({ ...it, from: Math.max(it.from, first), to: Math.min(it.to, last) }))
       .sort((a, b) => a.from - b.from || b.to - a.to);
-    const slotOf = slots[place]!.of(day, here.map((it) => it.entry.id));
     const pieces: Piece[] = [];
     let together: (Piece & { to: number })[] = [];
     let until = 0;
@@ -87,7 +97,7 @@
       if (from >= until) close();
       let column = 0;
       while (together.some((it) => it.column === column && it.to > from)) column++;
-      together.push({ entry, slot: slotOf.get(entry.id)!, to, column, columns: 1, top: px(from - first), height: px(to - from), ends: wall(entry.end) <= last });
+      together.push({ entry, to, column, columns: 1, top: px(from - first), height: px(to - from), ends: wall(entry.end) <= last });
       until = Math.max(until, to);
     }
     close();
@@ -102,14 +112,17 @@
 
   // ---- Dragging ----
 
-  const isDraggable = (entry: Entry) => mayEdit && !entry.isCancelled && entry.occurrence?.event['@type'] !== 'Task';
   function begin(event: PointerEvent, entry: Entry | null, from: Span, isEnd = false) {
     if (event.button !== 0 || event.pointerType === 'touch' || (entry && !isDraggable(entry))) return;
     event.stopPropagation();
     dragged = { entry, isEnd, x: event.clientX, y: event.clientY, from, to: from, isMoving: false };
   }
+  function grab(event: PointerEvent & { currentTarget: HTMLElement }, entry: Entry, ends: boolean) {
+    const isEnd = ends && event.currentTarget.getBoundingClientRect().bottom - event.clientY <= EDGE;
+    begin(event, entry, { start: entry.start, end: entry.end, isWholeDays: false }, isEnd);
+  }
   function beginNew(event: PointerEvent, day: string) {
-    if (!mayEdit || event.target !== event.currentTarget) return;
+    if (!login.mayEdit || event.target !== event.currentTarget) return;
     const y = event.clientY - (event.currentTarget as HTMLElement).getBoundingClientRect().top;
     const start = wall(day) + Math.floor(y / (HOUR / 2)) * 30 * MINUTE;
     const from = { start: unwall(start), end: unwall(start + 60 * MINUTE), isWholeDays: false };
@@ -130,7 +143,7 @@
       dragged.to = { ...dragged.from, end: unwall(to) };
       return;
     }
-    const width = (body?.querySelector('.column')?.clientWidth ?? 1) + 1;
+    const width = (body.querySelector('.column')?.clientWidth ?? 1) + 1;
     const shift = by + Math.round(dx / width) * DAY;
     dragged.to = { ...dragged.from, start: unwall(wall(start) + shift), end: unwall(wall(end) + shift) };
   }
@@ -149,12 +162,11 @@
     dropped = null;
   }
 
-  const weekday = new Intl.DateTimeFormat(readersLocale, { weekday: 'short', timeZone: 'UTC' });
+  const weekday = format({ weekday: 'short' });
   const today = $derived(now.slice(0, 10));
-  const told = (it: Entry) => [it.title, atDay(it.start), it.isWholeDays ? '' : `${atHour(it.start)} – ${atHour(it.end)}`].filter((part) => part !== '').join(', ');
 </script>
 
-<svelte:window onpointermove={drag} onpointerup={() => void drop()} />
+<svelte:window onpointermove={drag} onpointerup={() => void drop()} onpointercancel={() => (dragged = tapped = null)} />
 
 <div class="hours" style:--days={days.length} style:--hour="{HOUR}px">
   <div class="heads">
@@ -163,21 +175,22 @@
       <button type="button" class="head" class:today={day === today} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
     {/each}
   </div>
-  <div class="long" style:--lines={Math.max(1, ...long.map((it) => it.line + 1))}>
+  <div class="long" style:--lines={Math.max(1, ...flagged.map((it) => it.length), ...long.map((it) => it.line + 1))}>
     {#each days as day, column (column)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <div class="cell" style:grid-column={column + 2} onclick={() => mayEdit && add({ start: `${day}T00:00:00`, end: `${dayAfter(day)}T00:00:00`, isWholeDays: true })}></div>
+      <div class="cell" style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
+      {#each flagged[column]! as flag, line (flag)}<a class="flag" href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
     {/each}
     {#each long as { entry, column, span, line } (entry.id)}
-      <button type="button" class="entry bar" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} aria-label={told(entry)}
-        style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={entry.background} style:--on={entry.text} onclick={() => open(entry)}>
-        <span class="what">{entry.title || t.calendar.draft}</span>
+      <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} aria-label={told(entry)} title={told(entry)}
+        style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onclick={() => open(entry)}>
+        <span class="what">{entry.title || t.event.new}</span>
       </button>
     {/each}
   </div>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <div class="body" bind:this={body} role="group" aria-label={t.calendar.title} tabindex="0">
-    <div class="scale" aria-hidden="true">{#each hours as hour (hour)}<span>{hour === 0 ? '' : atHour(`2000-01-01T${String(hour).padStart(2, '0')}:00`)}</span>{/each}</div>
+  <div class="body" bind:this={body} role="group" aria-label={t.calendar.title} tabindex="0" onscroll={() => isShown && (scrolled = top = body.scrollTop)}>
+    <div class="scale" aria-hidden="true">{#each hours as hour (hour)}<span>{hour === 0 ? '' : hourName(hour)}</span>{/each}</div>
     {#each days as day, place (place)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
       <div class="column" class:today={day === today} data-day={day} onpointerdown={(event) => beginNew(event, day)} onclick={() => { if (tapped) add(tapped); tapped = null; }}>
@@ -185,15 +198,13 @@
         {#if dragged && !dragged.entry && dragged.from.start.slice(0, 10) === day}
           <div class="block draft" style:top="{px(wall(dragged.to.start) - wall(day))}px" style:height="{px(wall(dragged.to.end) - wall(dragged.to.start))}px"></div>
         {/if}
-        {#each laidOut(day, place, timed) as { entry, slot, top, height, column, columns, ends } (slot)}
-          <button type="button" class="block" class:short={height < px(SHORT)} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} aria-label={told(entry)}
-            style:top="{top}px" style:height="{height - 1}px" style:left="{(100 * column) / columns}%" style:width="{100 / columns}%" style:background={entry.background} style:color={entry.text}
-            onpointerdown={(event) => begin(event, entry, { start: entry.start, end: entry.end, isWholeDays: false })} onclick={() => !hasMoved && open(entry)}>
-            <span class="what">{entry.title || t.calendar.draft}</span> <time>{atHour(entry.start)}</time>
-            {#if ends && isDraggable(entry)}
-              <!-- svelte-ignore a11y_no_static_element_interactions -->
-              <span class="end" onpointerdown={(event) => begin(event, entry, { start: entry.start, end: entry.end, isWholeDays: false }, true)}></span>
-            {/if}
+        {#each laidOut(day, timed) as { entry, top, height, column, columns, ends } (entry.id)}
+          {@const label = told(entry)}
+          <button type="button" class={['block', { short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
+            data-entry={entry.id} data-mark={entry.mark} aria-label={label} title={label}
+            style="top:{top}px;height:{height - 1}px;left:{(100 * column) / columns}%;width:calc({100 / columns}% - 2px);--colour:{directory.colourOf(entry.calendar)}"
+            onpointerdown={(event) => grab(event, entry, ends)} onclick={() => !hasMoved && open(entry)}>
+            <span class="what">{entry.title || t.event.new}</span> <time>{atHour(entry.start)}{entry.bookings.length > 0 ? ` · ${whereOf(entry)}` : ''}</time>
           </button>
         {/each}
       </div>

@@ -1,32 +1,28 @@
 <!-- A month: of each day as much as there is room for, and how much more there is. -->
 <script lang="ts">
+  import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { atDay, atHour, dayAfter, localNow, readersLocale, wall } from '../lib/time';
-  import { days, type Entry } from './entries';
+  import { atDay, atHour, format, localNow, unwall, wall } from '../lib/time';
+  import { isDraggable, told, wholeDay, type Actions, type Entry } from './entries';
   import type { Flag } from './flags';
   import { lanes, type Lane } from './lanes';
-  import type { Span } from './moving';
 
   interface Props {
-    from: string;
-    to: string;
-    /** Any day of the month. */
-    date: string;
+    /** Whole weeks. */
+    days: string[];
+    /** Such as `2026-12`. */
+    month: string;
     entries: Entry[];
     flags: Flag[];
-    open: (entry: Entry) => void;
-    add: (span: Span) => void;
-    /** Moves an entry by so many days. */
-    move: (entry: Entry, days: number) => void;
-    showDay: (day: string) => void;
+    actions: Actions;
   }
-  let { from, to, date, entries, flags, open, add, move, showDay }: Props = $props();
+  let { days, month, entries, flags, actions }: Props = $props();
+  const { open, add, move, showDay } = $derived(actions);
 
   const ROW = 24;
   const HEAD = 28;
   let height = $state(600);
-  const all = $derived(days(from, to));
-  const weeks = $derived(Array.from({ length: all.length / 7 }, (_, week) => all.slice(7 * week, 7 * week + 7)));
+  const weeks = $derived(Array.from({ length: days.length / 7 }, (_, week) => days.slice(7 * week, 7 * week + 7)));
   /** How many lines a day has. */
   const lines = $derived(Math.max(3, Math.floor((height / weeks.length - HEAD) / ROW)));
 
@@ -53,20 +49,16 @@
     return { pieces: shown, more };
   }
 
-  const weekday = new Intl.DateTimeFormat(readersLocale, { weekday: 'short', timeZone: 'UTC' });
+  const weekday = format({ weekday: 'short' });
   const today = localNow().slice(0, 10);
-  const isOther = (day: string) => day.slice(0, 7) !== date.slice(0, 7);
-  const whole = (day: string): Span => ({ start: `${day}T00:00:00`, end: `${dayAfter(day)}T00:00:00`, isWholeDays: true });
-
-  const told = (entry: Entry) =>
-    [entry.title, atDay(entry.start), entry.isWholeDays ? '' : atHour(entry.start), entry.mark === 'lost' ? t.rooms.title : ''].filter((it) => it !== '').join(', ');
+  const isOther = (day: string) => day.slice(0, 7) !== month;
 
   // Dragging to another day.
   let dragged = $state<{ entry: Entry; from: string; over: string } | null>(null);
   const dayAt = (event: PointerEvent) =>
     document.elementsFromPoint(event.clientX, event.clientY).map((it) => (it as HTMLElement).dataset.day).find((it) => it !== undefined);
   function begin(event: PointerEvent, entry: Entry) {
-    if (event.button !== 0 || event.pointerType === 'touch' || !entry.occurrence || entry.isCancelled) return;
+    if (event.button !== 0 || event.pointerType === 'touch' || !isDraggable(entry)) return;
     const day = dayAt(event);
     if (day !== undefined) dragged = { entry, from: day, over: day };
   }
@@ -75,8 +67,8 @@
   }
   function drop() {
     if (dragged && dragged.over !== dragged.from) {
-      const by = Math.round((wall(dragged.over) - wall(dragged.from)) / 86_400_000);
-      move(dragged.entry, by);
+      const [{ entry }, by] = [dragged, wall(dragged.over) - wall(dragged.from)];
+      void move(entry, { start: unwall(wall(entry.start) + by), end: unwall(wall(entry.end) + by), isWholeDays: entry.isWholeDays });
       justMoved = true;
       setTimeout(() => (justMoved = false));
     }
@@ -99,30 +91,30 @@
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
           <div
             class="day" class:other={isOther(day)} class:today={day === today} class:over={dragged?.over === day && dragged.from !== day}
-            style:grid-column={column + 1} data-day={day} onclick={() => add(whole(day))}
+            style:grid-column={column + 1} data-day={day} onclick={() => add(wholeDay(day))}
           ></div>
           <button type="button" class="number" class:today={day === today} class:other={isOther(day)} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
             {Number(day.slice(8))}
           </button>
-          {#each flagsOf(day) as flag, line (flag.text)}
-            <a class="flag" href={flag.href} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
+          {#each flagsOf(day) as flag, line (flag)}
+            <a class="flag" href={flag.href} title={flag.text} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
+          {/each}
+          {#each pieces.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
+            <button
+              type="button" class="entry" class:filled={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
+              class:goes-on={goesOn} data-mark={entry.mark} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
+              style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={directory.colourOf(entry.calendar)}
+              onpointerdown={(event) => begin(event, entry)} onclick={() => !justMoved && open(entry)}
+            >
+              <span class="what">{entry.title || t.event.new}</span>
+              {#if !entry.isWholeDays}<time>{atHour(entry.start)}</time>{/if}
+            </button>
           {/each}
           {#if more[column]! > 0}
-            <button type="button" class="more" style:grid-column={column + 1} style:grid-row={lines + 1} onclick={() => showDay(day)}>
+            <button type="button" class="more" aria-label="{t.calendar.more(more[column]!)}, {atDay(day)}" style:grid-column={column + 1} style:grid-row={lines + 1} onclick={() => showDay(day)}>
               {t.calendar.more(more[column]!)}
             </button>
           {/if}
-        {/each}
-        {#each pieces as { entry, column, span, line, goesOn } (entry.id)}
-          <button
-            type="button" class="entry" class:bar={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
-            class:goes-on={goesOn} data-mark={entry.mark} data-entry={entry.id} aria-label={told(entry)}
-            style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={entry.background} style:--on={entry.text}
-            onpointerdown={(event) => begin(event, entry)} onclick={() => !justMoved && open(entry)}
-          >
-            <span class="what">{entry.title}</span>
-            {#if !entry.isWholeDays}<time>{atHour(entry.start)}</time>{/if}
-          </button>
         {/each}
       </div>
     {/each}

@@ -1,33 +1,35 @@
 <!-- A new event beside the calendar. Until it is added it is a draft, which outlives a reload and a new log-in. -->
 <script lang="ts">
-  import type { CalendarInfo, Resource } from '../lib/types';
   import { t } from '../lib/texts';
-  import type { Draft } from './drafts.svelte';
+  import { drafts } from './drafts.svelte';
   import Fields from './Fields.svelte';
   import { wrongWith } from './form';
 
-  interface Props {
-    draft: Draft;
-    resources: Resource[];
-    calendars: CalendarInfo[];
-    add: () => Promise<void>;
-  }
-  let { draft = $bindable(), resources, calendars, add }: Props = $props();
+  let { close, show }: { close: () => void; show: (day: string) => void } = $props();
   let problem = $state<string | null>(null);
-  let isBusy = $state(false);
 
-  async function submit(event: SubmitEvent) {
+  function submit(event: SubmitEvent) {
     event.preventDefault();
-    problem = wrongWith(draft.form);
+    const form = drafts.open!;
+    problem = wrongWith(form);
     if (problem !== null) return;
-    isBusy = true;
-    await add();
-    isBusy = false;
+    drafts.add(form);
+    drafts.open = null;
+    show(form.startDay);
+    close();
   }
 </script>
 
-<form onsubmit={submit}>
-  <Fields bind:form={draft.form} bind:room={draft.room} {resources} {calendars} isNew />
-  {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
-  <div class="buttons"><button class="primary" disabled={isBusy}>{t.event.add}</button></div>
-</form>
+<aside class="panel" aria-label={t.event.new}>
+  <header>
+    <h2>{t.event.new}</h2>
+    <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>
+  </header>
+  <form onsubmit={submit}>
+    {#if drafts.open}<Fields bind:form={drafts.open} isNew />{/if}
+    <footer>
+      {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+      <button class="primary">{t.event.add}</button>
+    </footer>
+  </form>
+</aside>

@@ -2,37 +2,31 @@
 <script lang="ts">
   import { tick } from 'svelte';
   import { withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
   import { atDay, atHour, localNow } from '../lib/time';
-  import type { Booking, CalendarInfo, Resource } from '../lib/types';
+  import type { Booking, Resource } from '../lib/types';
   import { drafts, nextHour } from './drafts.svelte';
-  import { formOf, spanOf, type Form } from './form';
+  import { formOf, spanOf } from './form';
   import { around, truthOf } from './free';
   import { filled, understand } from './quick';
 
   interface Props {
-    resources: Resource[];
-    calendars: CalendarInfo[];
     /** The day that is looked at. */
     day: string;
-    added: (form: Form) => Promise<void>;
-    ghost: (form: Form | null) => void;
-    details: () => void;
+    /** Brings a day into sight, with nothing open beside it but the draft. */
+    show: (day: string) => void;
+    /** Opens an empty one. */
+    begin: () => void;
   }
-  let { resources, calendars, day, added, ghost, details }: Props = $props();
+  let { day, show, begin }: Props = $props();
   const id = $props.id();
-  let text = $state('');
-  let isBusy = $state(false);
+  const { line } = drafts;
 
-  const today = localNow().slice(0, 10);
-  const said = $derived(text.trim() === '' ? null : understand(text, day > today ? day : today, resources, calendars));
-  const form = $derived.by(() => {
-    if (!said) return null;
-    const base = formOf(nextHour(), {});
-    return filled(day > today && said.day === undefined ? { ...base, startDay: day, endDay: day } : base, said);
-  });
-  $effect(() => ghost(form));
+  const today = () => localNow().slice(0, 10);
+  const said = $derived(line.now.trim() === '' ? null : understand(line.now, today(), directory.rooms, directory.calendars));
+  const form = $derived(said && filled(formOf(nextHour(day > today() ? day : today()), {}), said));
 
   /** Whether the room is free, as long as one is named. */
   const range = $derived(form && (said?.room !== undefined || said?.anyRoom) ? around(spanOf(form)) : null);
@@ -42,8 +36,14 @@
   const room = $derived(
     said?.anyRoom
       ? (rooms.value ?? []).find((it) => it.kind === 'room' && truth(it)?.isFree)
-      : (rooms.value ?? resources).find((it) => it.id === said?.room),
+      : (rooms.value ?? directory.rooms).find((it) => it.id === said?.room),
   );
+
+  const whole = $derived(form && { ...form, room: room?.id ?? '' });
+  $effect(() => {
+    drafts.understood = whole;
+    return () => (drafts.understood = null);
+  });
 
   const chips = $derived.by(() => {
     if (!form || !said) return [];
@@ -54,40 +54,35 @@
       : repeat.interval > 1 ? `${t.event.every} ${repeat.interval} ${t.event.units[repeat.frequency]}` : t.event[repeat.frequency];
     const free = room && truth(room);
     const where = room ? `${room.name}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
-    return [when, often, where, form.calendar && `#${form.calendar}`].filter((it) => it !== '');
+    return [when, often, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');
   });
 
   async function add(event: SubmitEvent) {
     event.preventDefault();
-    if (!form || !said || isBusy) return;
-    if (form.title === '') return more();
-    isBusy = true;
-    const wanted = form;
-    if (said.anyRoom && !rooms.value) {
+    if (said?.anyRoom) {
       await tick();
-      await rooms.again();
+      await rooms.fresh();
     }
-    if (await drafts.add({ form: wanted, room: room?.id ?? '' }, resources)) {
-      text = '';
-      await added(wanted);
-    }
-    isBusy = false;
+    const wanted = whole;
+    if (!wanted || wanted.title === '' || (said?.anyRoom && !room)) return more();
+    drafts.add(wanted);
+    line.now = '';
+    show(wanted.startDay);
   }
 
   /** The same with all its fields. */
   function more() {
-    if (form) drafts.now = { form, room: room?.id ?? '' };
-    else drafts.begin(nextHour());
-    text = '';
-    details();
+    if (!form) return begin();
+    show(form.startDay);
+    drafts.expand();
   }
 </script>
 
 <form class="quick" onsubmit={add}>
-  <label class="hidden" for={id}>{t.add.label}</label>
-  <input {id} data-key="n" bind:value={text} placeholder={t.add.example} autocomplete="off" aria-describedby="{id}-said"
-    onkeydown={(event) => { if (event.key === 'Escape') { text = ''; event.currentTarget.blur(); } }} />
-  <button class="primary" disabled={!form || isBusy}>{t.rooms.add}</button>
-  <button type="button" onclick={more}>{t.add.details}</button>
-  <p id="{id}-said" class="chips" role="status">{#each chips as chip (chip)}<span>{chip}</span>{/each}</p>
+  <input aria-label={t.add.label} aria-keyshortcuts="n" bind:value={line.now} placeholder={t.add.example} autocomplete="off" aria-describedby={id}
+    onkeydown={(event) => { if (event.key === 'Escape') { event.preventDefault(); event.currentTarget.blur(); } }} />
+  <button class="primary">{form ? t.event.add : t.event.new}</button>
+  <p {id} class="chips" role="status">
+    {#each form ? [...chips, t.add.details] : [] as chip, place (place)}<button type="button" onclick={more}>{chip}</button>{/each}
+  </p>
 </form>

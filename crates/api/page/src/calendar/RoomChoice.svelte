@@ -1,9 +1,10 @@
 <!-- Which room: each says whether it is free before anybody saves, and the free ones come first. -->
 <script lang="ts">
   import { withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
-  import { atHour } from '../lib/time';
+  import { atDay, atHour } from '../lib/time';
   import type { Booking, Resource } from '../lib/types';
   import FindTime from './FindTime.svelte';
   import { around, truthOf } from './free';
@@ -14,11 +15,12 @@
     uid?: string | undefined;
     /** Null while it has no times. */
     span: Span | null;
-    resources: Resource[];
+    /** Whether one of a series is open: a room is the whole series'. */
+    isOne: boolean;
     changed: () => void;
     pick: (day: string, time: string) => void;
   }
-  let { room = $bindable(), uid, span, resources, changed, pick }: Props = $props();
+  let { room = $bindable(), uid, span, isOne, changed, pick }: Props = $props();
   const id = $props.id();
   let isFinding = $state(false);
 
@@ -26,7 +28,7 @@
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
   const bookings = reading(() => range && withQuery('/v1/bookings', range), (it: { bookings: Booking[] }) => it.bookings);
   const choices = $derived(
-    (rooms.value ?? resources)
+    (rooms.value ?? directory.rooms)
       .map((it) => ({ it, truth: span && rooms.value ? truthOf(it, bookings.value ?? [], span, uid) : null }))
       .sort((a, b) => Number(b.truth?.isFree ?? 0) - Number(a.truth?.isFree ?? 0) || a.it.name.localeCompare(b.it.name)),
   );
@@ -37,17 +39,20 @@
   <label for="{id}-room">{t.event.room}</label>
   <select id="{id}-room" bind:value={room} onchange={changed}>
     <option value="">{t.event.noRoom}</option>
-    {#each choices as { it, truth } (it.id)}<option value={it.id}>{it.name}{truth ? ` — ${truth.text}` : ''}</option>{/each}
+    {#each choices as { it, truth } (it.id)}<option value={it.id}>{it.name}{truth && it.id !== room ? ` — ${truth.text}` : ''}</option>{/each}
   </select>
 </div>
 {#if chosen?.truth && !chosen.truth.isFree}
   {@const next = chosen.truth.next}
   <p class="note warn" role="status">
     {chosen.it.name}: {chosen.truth.taken}
-    {#if next}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(atHour(next))}</button>{/if}
+    {#if next}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}
   </p>
 {/if}
-<button type="button" class="plain link" onclick={() => (isFinding = true)}>{t.event.findTime}</button>
+<p class="below">
+  <span class="quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfAll].filter(Boolean).join(' · ')}</span>
+  <button type="button" class="plain link" onclick={() => (isFinding = true)}>{t.event.findTime}</button>
+</p>
 {#if isFinding && span}
   <FindTime
     {span}

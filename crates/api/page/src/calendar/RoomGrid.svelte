@@ -1,11 +1,12 @@
 <!-- A day of all rooms, and of offices if they are asked for: who has them, and free times as buttons. -->
 <script lang="ts">
   import { withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { atHour, dayAfter, hourName, localAt, localNow, readersZone, unwall, wall } from '../lib/time';
-  import type { Agenda, Booking, Resource, Status } from '../lib/types';
+  import type { Agenda, Booking, Resource } from '../lib/types';
   import { both, gapsOf, rangeOf, takenBy, type Gap, type Taken } from './free';
 
   interface Props {
@@ -32,7 +33,7 @@
     () => (withOffices ? withQuery('/v1/events', { expand: 'true', from, to, zone: readersZone, limit: 1000 }) : null),
     (it: Agenda) => it,
   );
-  const status = reading(() => (withOffices ? '/v1/status' : null), (it: Status) => it);
+  const problem = $derived(rooms.problem ?? bookings.problem ?? agenda.problem);
 
   interface Lane {
     id: string | null;
@@ -54,7 +55,7 @@
   );
   const wanted = $derived((rooms.value ?? []).find((it) => it.id === room));
   const ofOffices = $derived(
-    (agenda.value ? (status.value?.members ?? []) : []).map((office): Lane => {
+    (agenda.value ? directory.offices : []).map((office): Lane => {
       const taken = takenBy(office.office, agenda.value!);
       // What is between: it ends where the next thing begins, and begins where all before it is over.
       const starts = [from, ...taken.map((it) => it.end)].map((_, at, ends) => ends.slice(0, at + 1).sort().at(-1)!);
@@ -90,7 +91,7 @@
       <span class="name">{lane.name}</span>
       <div class="track">
         {#each free(lane) as { at, until, to } (at)}
-          <button type="button" class="free" style={place(at, until)} aria-label={(lane.id === null ? t.rooms.freeOffice : t.rooms.free)(lane.name, atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}></button>
+          <button type="button" class="free" style={place(at, until)} aria-label={(lane.id === null ? t.rooms.freeOffice : t.rooms.free)(lane.name, atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}>+</button>
         {/each}
         {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, ...it }, at (at)}
           <button type="button" class="taken" class:waits={booking?.state === 'tentative'} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} onclick={() => booking && open?.(booking)}>{title}</button>
@@ -100,8 +101,9 @@
   {/each}
 {/snippet}
 
-{#if rooms.problem}<p class="problem" role="alert">{rooms.problem}</p>{/if}
-<div class="rooms" {@attach scrolls}>
+{#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+{#if rooms.value?.length === 0}<p class="empty">{t.rooms.none}</p>{/if}
+<div class="rooms" hidden={ofRooms.length + ofOffices.length === 0} {@attach scrolls}>
   <div class="line head" aria-hidden="true"><span></span><div class="track">{#each hours as hour (hour)}<span style={place(wall(day) + hour * HOUR, wall(day) + (hour + 1) * HOUR)}>{hourName(hour)}</span>{/each}</div></div>
   {@render lines(ofRooms)}
   {#if ofOffices.length > 0}
@@ -109,3 +111,6 @@
     {@render lines(ofOffices)}
   {/if}
 </div>
+{#if ofRooms.length > 0}
+  <p class="quiet">{[...ofRooms, ...ofOffices].some((it) => free(it).length > 0) ? t.rooms.choose : t.rooms.noTime}</p>
+{/if}

@@ -1,19 +1,16 @@
 <!-- All rooms on one day. -->
 <script lang="ts">
-  import { reading } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { localAt, localNow, unwall, wall } from '../lib/time';
-  import type { Resource } from '../lib/types';
+  import { isDay, localAt, localNow, unwall, wall } from '../lib/time';
   import DayBar from './DayBar.svelte';
   import { drafts } from './drafts.svelte';
   import RoomDialog from './RoomDialog.svelte';
   import RoomGrid from './RoomGrid.svelte';
 
   const HOUR = 3_600_000;
-  const day = $derived(/^\d{4}-\d\d-\d\d$/.test(route.parts[1] ?? '') ? route.parts[1]! : localNow().slice(0, 10));
-  const resources = reading(() => '/v1/resources', (it: { resources: Resource[] }) => it.resources);
+  const day = $derived(isDay(route.parts[1]) ? route.parts[1] : localNow().slice(0, 10));
   let isAdding = $state(false);
 
   function pick(room: string | null, start: string) {
@@ -28,15 +25,5 @@
   <DayBar {day} go={(to) => route.go('rooms', to)} />
   {#if login.mayEdit}<button type="button" onclick={() => (isAdding = true)}>{t.rooms.new}</button>{/if}
 </header>
-{#if resources.value?.length === 0}<p class="note">{t.rooms.none}</p>{/if}
-{#key resources.value?.length}
-  <RoomGrid {day} length={HOUR / 2} {pick} open={(it) => route.go('calendar', 'day', localAt(it.start).slice(0, 10), it.uid, ...(it.occurrence === '' ? [] : [it.occurrence]))} />
-{/key}
-{#if isAdding}
-  <RoomDialog
-    done={(changed) => {
-      isAdding = false;
-      if (changed) void resources.again();
-    }}
-  />
-{/if}
+<RoomGrid {day} length={HOUR / 2} {pick} open={(it) => route.go('calendar', 'day', localAt(it.start).slice(0, 10), it.uid, ...(it.occurrence === '' ? [] : [it.occurrence]))} />
+{#if isAdding}<RoomDialog close={() => (isAdding = false)} />{/if}

@@ -1,22 +1,19 @@
 // What calendars show: occurrences, with what is known of their rooms. Policies are no entries: they run for months, and
 // would push all else away.
 
-import type { Colours } from '../lib/colours';
-import { DAY, dayAfter, unwall, wall } from '../lib/time';
+import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
+import { login } from '../lib/session.svelte';
+import { t } from '../lib/texts';
+import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
 import { isWholeDays, type Span } from './moving';
-
-/** The calendar of events that name none. */
-export const DEFAULT_CALENDAR = 'default';
-
-/** What colours and filters go by. */
-export const calendarOf = (event: { 'fasti:calendar'?: string }): string => event['fasti:calendar'] ?? DEFAULT_CALENDAR;
 
 export interface Entry extends Span {
   id: string;
   title: string;
-  background: string;
-  text: string;
+  calendar: string;
+  /** Whether it is what somebody wants, and not what the node has said. */
+  isExpected: boolean;
   isCancelled: boolean;
   /** What a person should see at once: a room that they don't have, or nothing certain. */
   mark: 'lost' | 'waits' | 'tentative' | null;
@@ -24,21 +21,59 @@ export interface Entry extends Span {
   bookings: Booking[];
 }
 
+/** One that the node has. */
+export type SavedEntry = Entry & { occurrence: Occurrence };
+export const isSaved = (it: Entry): it is SavedEntry => it.occurrence !== null;
+
+/** What is shown in place of the entries with these ids, until the node says the same. */
+export interface Expected {
+  replaces: string[];
+  entry: Entry | null;
+}
+
+/** What can be done in a day, a week or a month. */
+export interface Actions {
+  open: (entry: Entry) => void;
+  add: (span: Span) => void;
+  move: (entry: Entry, span: Span) => Promise<void>;
+  showDay: (day: string) => void;
+}
+
+/** A new event is while it is a draft, and again once the node has it. */
+export const isDraggable = (it: Entry) =>
+  login.mayEdit && !it.isCancelled && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' : it.id.startsWith('draft '));
+
+/** Its rooms, and whether it has them. */
+export const whereOf = ({ bookings }: Entry): string =>
+  bookings.map(({ state, resource_name: room }) => (state === 'displaced' ? t.event.roomTaken(room) : state === 'tentative' ? t.event.roomAsked(room) : room)).join(', ');
+
+/** All that its place, colour and marks say, in words. */
+export function told(it: Entry): string {
+  const hours = it.isWholeDays ? '' : `${atHour(it.start)} – ${atHour(it.end)}`;
+  const state = it.isCancelled ? t.event.isDeleted : it.mark === 'tentative' ? t.event.tentative : '';
+  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarName(it.calendar), state].filter(Boolean).join(', ');
+}
+
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
 export function occurrencesOf({ events, occurrences }: Agenda): Occurrence[] {
   const series = new Map(events.map((it) => [it.uid, it]));
   return occurrences.map((it) => {
-    const { etag, event: master } = series.get(it.uid)!;
+    const { etag, office, event: master } = series.get(it.uid)!;
     const own = it.event ?? (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
-    return { ...it, etag, master, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
+    return { ...it, etag, office, master, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
   });
 }
 
 export const isPolicy = (event: CalendarEvent): boolean => event['fasti:policy'] !== undefined;
 
-export const idOf = ({ uid, recurrence_id }: { uid: string; recurrence_id: string | null }) => `${uid} ${recurrence_id ?? ''}`;
+type Named = Pick<Occurrence, 'uid' | 'recurrence_id'>;
 
-export function entriesOf(occurrences: Occurrence[], all: Booking[], coloursOf: (calendar: string) => Colours): Entry[] {
+export const idOf = ({ uid, recurrence_id }: Named) => `${uid} ${recurrence_id ?? ''}`;
+
+/** The end of the address at which it is open. */
+export const addressOf = ({ uid, recurrence_id }: Named) => (recurrence_id === null ? [uid] : [uid, recurrence_id]);
+
+export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry[] {
   const bookings = new Map<string, Booking[]>();
   for (const booking of all) {
     if (booking.state === 'cancelled') continue;
@@ -51,7 +86,6 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[], coloursOf: 
     const { event } = occurrence;
     const id = idOf(occurrence);
     const booked = bookings.get(id) ?? [];
-    const colours = coloursOf(calendarOf(event));
     const has = (state: Booking['state']) => booked.some((it) => it.state === state);
     return {
       id,
@@ -59,8 +93,8 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[], coloursOf: 
       start: occurrence.start,
       end: occurrence.end,
       isWholeDays: isWholeDays(event),
-      background: colours.background,
-      text: colours.text,
+      calendar: event['fasti:calendar'] ?? DEFAULT_CALENDAR,
+      isExpected: false,
       isCancelled: event.status === 'cancelled',
       mark: has('displaced') ? 'lost' : has('tentative') ? 'waits' : event.status === 'tentative' ? 'tentative' : null,
       occurrence,
@@ -74,6 +108,8 @@ export const dayAfterLast = ({ start, end }: Span): string => {
   const last = end.slice(11) === '00:00:00' && end > start ? end.slice(0, 10) : dayAfter(end);
   return last > start.slice(0, 10) ? last : dayAfter(start);
 };
+
+export const wholeDay = (day: string): Span => ({ start: `${day}T00:00:00`, end: `${dayAfter(day)}T00:00:00`, isWholeDays: true });
 
 export const days = (from: string, to: string): string[] => {
   const found: string[] = [];

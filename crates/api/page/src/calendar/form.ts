@@ -1,8 +1,11 @@
 // What the form holds of an event, and what it changes of it.
 
+import { DEFAULT_CALENDAR } from '../lib/directory.svelte';
+import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, readersZone, unwall, wall } from '../lib/time';
+import { DAY, isDay, readersZone, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import type { Entry } from './entries';
 import { moveTo, timesOf, type Scope, type Span } from './moving';
 import { repeatOf, rulesOf, type Repeat } from './recurrence';
 
@@ -21,14 +24,41 @@ export interface Form {
   /** How much of it other offices see: all, when it is, or nothing. */
   privacy: string;
   repeat: Repeat;
+  /** Its id; empty for none. */
+  room: string;
 }
 
-export function formOf(span: Span, event: CalendarEvent): Form {
+const TIMES = ['isWholeDays', 'startDay', 'startTime', 'endDay', 'endTime'] as const;
+const OF_SERIES = ['isWholeDays', 'calendar', 'privacy', 'repeat'] as const;
+/** What is changed as one. */
+const FIELDS: (readonly (keyof Form)[])[] = [TIMES, ['title'], ['calendar'], ['place'], ['notes'], ['isTentative'], ['privacy'], ['repeat'], ['room']];
+
+const part = (form: Form, names: readonly (keyof Form)[]): Partial<Form> => Object.fromEntries(names.map((name) => [name, form[name]]));
+
+/** A form that was begun at `before` takes all from `now` that wasn't changed in it. */
+export function rebased(form: Form, before: Form, now: Form): { form: Form; before: Form } {
+  const taken = part(now, FIELDS.filter((names) => isSame(part(form, names), part(before, names))).flat());
+  return { form: structuredClone({ ...form, ...taken }), before: { ...before, ...taken } };
+}
+
+export const withSpan = (form: Form, span: Span): Form => ({ ...form, ...part(formOf(span, {}), TIMES) });
+
+/** Whether its times are typed to their end. */
+export const hasTimes = (form: Form) => isDay(form.startDay) && isDay(form.endDay) && (form.isWholeDays || (form.startTime !== '' && form.endTime !== ''));
+
+/** How it looks in the calendar, if it has a place there. */
+export function entryOf(form: Form, id: string): Entry | null {
+  if (!hasTimes(form)) return null;
+  const [calendar, mark] = [form.calendar || DEFAULT_CALENDAR, form.isTentative ? ('tentative' as const) : null];
+  return { ...spanOf(form), id, title: form.title, calendar, mark, isExpected: true, isCancelled: false, occurrence: null, bookings: [] };
+}
+
+export function formOf(span: Span, event: CalendarEvent, room = ''): Form {
   const end = span.isWholeDays ? unwall(wall(span.end) - DAY) : span.end;
   const time = (local: string, otherwise: string) => (span.isWholeDays ? otherwise : local.slice(11, 16));
   return {
     title: event.title ?? '',
-    calendar: event['fasti:calendar'] ?? '',
+    calendar: event['fasti:calendar'] === DEFAULT_CALENDAR ? '' : (event['fasti:calendar'] ?? ''),
     isWholeDays: span.isWholeDays,
     startDay: span.start.slice(0, 10),
     startTime: time(span.start, '09:00'),
@@ -39,6 +69,7 @@ export function formOf(span: Span, event: CalendarEvent): Form {
     isTentative: event.status === 'tentative',
     privacy: String(event.privacy ?? 'public'),
     repeat: repeatOf(event),
+    room,
   };
 }
 
@@ -46,9 +77,8 @@ const firstPlace = (event: CalendarEvent) => Object.entries(event.locations ?? {
 
 /** The end goes along when the start is changed. */
 export function withStart(form: Form, startDay: string, startTime: string): Form {
-  const { start, end } = spanOf(form);
-  const length = wall(end) - wall(start);
-  const moved = unwall(wall(`${startDay}T${form.isWholeDays ? '00:00' : startTime}`) + (Number.isNaN(length) ? DAY / 24 : length));
+  const length = hasTimes(form) ? wall(spanOf(form).end) - wall(spanOf(form).start) : form.isWholeDays ? DAY : DAY / 24;
+  const moved = unwall(wall(`${startDay}T${form.isWholeDays ? '00:00' : startTime}`) + length);
   if (form.isWholeDays) return { ...form, startDay, endDay: unwall(wall(moved) - DAY).slice(0, 10) };
   return { ...form, startDay, startTime, endDay: moved.slice(0, 10), endTime: moved.slice(11, 16) };
 }
@@ -62,13 +92,13 @@ export function spanOf(form: Form): Span {
   return { start, end, isWholeDays: false };
 }
 
-/** What is wrong with it, in words; null if nothing is. */
-export function wrongWith(form: Form): string | null {
+/** What is wrong with it, in words; null if nothing is. One of a series may be moved past its end. */
+export function wrongWith(form: Form, isOne = false): string | null {
   if (form.title.trim() === '') return t.event.wrong.title;
+  if (!hasTimes(form)) return t.event.wrong.times;
   const { start, end, isWholeDays } = spanOf(form);
-  if (Number.isNaN(wall(start)) || Number.isNaN(wall(end))) return t.event.wrong.times;
   if (wall(end) < wall(start) || (isWholeDays && wall(end) <= wall(start))) return t.event.wrong.order;
-  if (form.repeat.until !== '' && form.repeat.until < form.startDay) return t.event.wrong.until;
+  if (!isOne && form.repeat.until !== '' && form.repeat.until < form.startDay) return t.event.wrong.until;
   return null;
 }
 
@@ -89,16 +119,11 @@ export function newEvent(form: Form): JsonObject {
 }
 
 /** What the form changes of an event, and nothing else: what others changed meanwhile stays. */
-export function changes(
-  form: Form,
-  before: Form,
-  master: CalendarEvent,
-  occurrence: Occurrence,
-  scope: Scope,
-): JsonObject {
+export function changes(form: Form, before: Form, occurrence: Occurrence, scope: Scope): JsonObject {
+  const { master, recurrence_id } = occurrence;
   const fields: JsonObject = {};
   if (form.title !== before.title) fields.title = form.title.trim();
-  if (form.notes !== before.notes) fields.description = form.notes === '' ? null : form.notes;
+  if (form.notes !== before.notes) fields.description = form.notes === '' && scope !== 'one' ? null : form.notes;
   if (form.place !== before.place) {
     const [id, place] = firstPlace(master) ?? ['1', undefined];
     const name = form.place.trim();
@@ -106,17 +131,23 @@ export function changes(
     else fields.locations = { [id]: name === '' ? null : place ? { name } : { '@type': 'Location', name } };
   }
   if (form.isTentative !== before.isTentative) fields.status = form.isTentative ? 'tentative' : 'confirmed';
-  const isMoved = JSON.stringify(spanOf(form)) !== JSON.stringify(spanOf(before));
+  const isMoved = !isSame(spanOf(form), spanOf(before));
   const moves = isMoved ? moveTo(master, occurrence, spanOf(form), scope) : {};
   if (scope === 'one' && occurrence.recurrence_id !== null) {
+    if (!isSame(part(form, OF_SERIES), part(before, OF_SERIES))) throw new Error(t.event.wrong.wholeSeries);
     const moved = (moves.recurrenceOverrides as JsonObject | undefined)?.[occurrence.recurrence_id] ?? {};
     const override = { ...fields, ...(moved as JsonObject) };
     if (Object.keys(override).length === 0) return {};
     return { recurrenceOverrides: { [occurrence.recurrence_id]: override } };
   }
+  // What this one had of its own would hide that it is changed with all the others.
+  const own = Object.keys(fields).filter((name) => name in (master.recurrenceOverrides?.[recurrence_id ?? ''] ?? {}));
+  if (own.length > 0 && !isMoved) fields.recurrenceOverrides = { [recurrence_id!]: Object.fromEntries(own.map((name) => [name, null])) };
   if (form.privacy !== before.privacy) fields.privacy = form.privacy;
   if (form.calendar.trim() !== before.calendar) fields['fasti:calendar'] = form.calendar.trim() || null;
-  const repeats = JSON.stringify(form.repeat) !== JSON.stringify(before.repeat) && form.repeat.frequency !== 'other';
+  const repeats = !isSame(form.repeat, before.repeat) && form.repeat.frequency !== 'other';
   // Rules that were changed by hand take the place of moved ones.
-  return { ...fields, ...moves, ...(repeats ? { recurrenceRules: rulesOf(form.repeat, form.startDay) } : {}) };
+  const { firstDayOfWeek } = master.recurrenceRules?.[0] ?? {};
+  const rules = rulesOf(form.repeat, String(moves.start ?? master.start))?.map((it) => (firstDayOfWeek ? { ...it, firstDayOfWeek } : it));
+  return { ...fields, ...moves, ...(repeats && { recurrenceRules: rules ?? null }) };
 }

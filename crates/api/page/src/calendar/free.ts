@@ -34,10 +34,9 @@ export interface Taken {
 
 /** When an office has something: what it made that takes hours, and its people's time. By their starts. */
 export const takenBy = (office: string, agenda: Agenda): Taken[] => {
-  const own = new Set(agenda.events.filter((it) => it.office === office).map((it) => it.uid));
   const takesTime = ({ event, start, end }: Occurrence) =>
     !isPolicy(event) && !isWholeDays(event) && event.status !== 'cancelled' && event.freeBusyStatus !== 'free' && end > start;
-  const taken = occurrencesOf(agenda).filter((it) => own.has(it.uid) && takesTime(it));
+  const taken = occurrencesOf(agenda).filter((it) => it.office === office && takesTime(it));
   return taken.map(({ event, start, end }) => ({ title: event.title ?? '', start, end })).sort((a, b) => a.start.localeCompare(b.start));
 };
 
@@ -55,7 +54,9 @@ export type Truth = { isFree: true; text: string } | { isFree: false; taken: str
 export function truthOf(resource: Resource, bookings: Booking[], span: Span, uid: string | undefined): Truth {
   const here = bookings.filter((it) => it.resource === resource.id && localAt(it.start) < span.end && localAt(it.end) > span.start);
   const holds = here.filter((it) => it.state === 'settled' || it.state === 'tentative');
-  if (holds.some((it) => it.uid === uid)) return { isFree: true, text: t.event.isYours };
+  const who = holds.filter((it) => it.uid !== uid).sort((a, b) => a.end.localeCompare(b.end)).at(-1);
+  const isOwn = (it: Booking) => it.uid === uid && (!who || (localAt(it.start) <= span.start && localAt(it.end) >= span.end));
+  if (holds.some(isOwn)) return { isFree: true, text: t.event.isYours };
   const gaps = gapsOf(resource);
   if (gaps.some((it) => it.start <= span.start && it.end >= span.end)) return { isFree: true, text: t.event.isFree };
   const length = wall(span.end) - wall(span.start);
@@ -64,7 +65,6 @@ export function truthOf(resource: Resource, bookings: Booking[], span: Span, uid
   const next = gaps.find((it) => wall(it.end) - Math.max(wall(it.start), earliest) >= length);
   const at = next ? unwall(Math.max(wall(next.start), earliest)) : null;
   const isNear = at !== null && wall(at) - wall(span.start) < 2 * DAY;
-  const who = holds.at(0);
   const isSameDay = (local: string) => local.slice(0, 10) === span.start.slice(0, 10);
   const when = (local: string) => (isSameDay(local) ? atHour(local) : `${atDay(local)} ${atHour(local)}`);
   const taken = who ? t.event.takenBy(who.name, when(localAt(who.end))) : t.event.takenAll;

@@ -53,11 +53,5 @@ export function moveTo(master: CalendarEvent, occurrence: Occurrence, span: Span
   }
   const was = occurrence.event.start ?? master.start ?? '';
   Object.assign(patch, shifted(master, wall(String(times.start)) - wall(was)));
-  const policy = master['fasti:policy'];
-  if (policy !== undefined) {
-    // The days as their publisher said them go along.
-    const last = new Date(wall(span.end) - 1).toISOString().slice(0, 10);
-    patch['fasti:policy'] = { start: span.start.slice(0, 10), ...(policy.end ? { end: last } : {}) };
-  }
   return patch;
 }

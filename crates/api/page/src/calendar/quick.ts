@@ -2,10 +2,10 @@
 // what is left is the title.
 
 import { readersLocale, t } from '../lib/texts';
-import { DAY, dayAfter, unwall, wall } from '../lib/time';
+import { DAY, dayAfter, isDay, unwall, wall } from '../lib/time';
 import type { CalendarInfo, Resource } from '../lib/types';
 import type { Form } from './form';
-import { DAYS, type Frequency } from './recurrence';
+import type { Frequency } from './recurrence';
 
 const words = t.add.words;
 const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
@@ -52,7 +52,7 @@ export interface Understood {
   calendar?: string;
 }
 
-export function understand(text: string, today: string, rooms: Resource[], calendars: CalendarInfo[]): Understood {
+export function understand(text: string, today: string, rooms: Resource[], calendars: Pick<CalendarInfo, 'id' | 'title'>[]): Understood {
   let rest = ` ${text} `;
   const take = (pattern: RegExp): RegExpMatchArray | null => {
     const found = rest.match(pattern);
@@ -97,7 +97,7 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   const at = `(?:${oneOf(words.at)}\\s+)?`;
   const to = `\\s*(?:[-–—]|${oneOf(words.to)})\\s*`;
   const day = dayOf(take, at, days, today);
-  if (day) said.day = day;
+  if (day && isDay(day)) said.day = dayAfter(day, 0);
 
   const range = take(whole(`${at}${TIME}${to}${TIME}`));
   const single = range ?? take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole('(\\d{1,2})[:.](\\d\\d)\\s*(am|pm|h|uhr)?')) ?? take(whole('(\\d{1,2})()\\s*(am|pm|uhr)'));
@@ -127,12 +127,12 @@ function dayOf(take: (pattern: RegExp) => RegExpMatchArray | null, at: string, d
   const monthDay = dayMonth ? null : take(whole(`${at}(${named})\\s+(\\d{1,2})`));
   const written = dayMonth ? [dayMonth[2]!, dayMonth[1]!] : monthDay ? [monthDay[1]!, monthDay[2]!] : null;
   if (written) return coming(months().get(written[0]!.toLowerCase())! + 1, Number(written[1]), today);
-  const numbers = take(/(?<!\d)(\d{1,2})([/.])(\d{1,2})(?:\2)?(?!\d)(?=\s)/);
+  // 9.30 is a time; 9.3. and 9/3 are days.
+  const numbers = take(/(?<=\s)(\d{1,2})(?:\/(\d{1,2})|\.(\d{1,2})\.)(?:\/?(\d{4}))?(?=\s)/);
   if (numbers) {
-    const [first, second] = [Number(numbers[1]), Number(numbers[3])];
-    // 9.30 is a time where nobody has thirty months.
-    const [month, day] = isMonthFirst() ? [first, second] : [second, first];
-    if (month <= 12 && day <= 31) return coming(month, day, today);
+    const [first, second] = [Number(numbers[1]), Number(numbers[2] ?? numbers[3])];
+    const [month, day] = (isMonthFirst() && first <= 12) || second > 12 ? [first, second] : [second, first];
+    return coming(month, day, numbers[4] ? `${numbers[4]}-01-01` : today);
   }
   const weekday = take(whole(`${at}(${days})\\.?`));
   return weekday ? next(weekdays().get(weekday[1]!.toLowerCase())!, today) : null;
@@ -169,6 +169,5 @@ export function filled(form: Form, said: Understood): Form {
   if (endDay === startDay && endTime < startTime) endDay = dayAfter(startDay);
   if (isWholeDays) endDay = startDay;
   const repeat = { ...form.repeat, ...said.repeat };
-  if (repeat.frequency === 'weekly') repeat.days = [DAYS[new Date(wall(startDay)).getUTCDay()]!];
   return { ...form, title: said.title, isWholeDays, startDay, startTime, endDay, endTime, repeat, calendar: said.calendar ?? form.calendar };
 }

@@ -1,16 +1,17 @@
 // Series, as far as the form can say them: every so many days, weeks (on some weekdays), months or years, perhaps until a
 // day. What other rules say is kept, and shown as such.
 
+import { replacing } from '../lib/patch';
 import { t } from '../lib/texts';
 import { DAY, unwall, wall } from '../lib/time';
-import type { CalendarEvent, JsonObject } from '../lib/types';
+import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 
 export type Frequency = 'daily' | 'weekly' | 'monthly' | 'yearly';
 
 export interface Repeat {
   frequency: Frequency | 'never' | 'other';
   interval: number;
-  /** Of weekly ones: `mo`, `tu` and so on. */
+  /** Of weekly ones: `mo`, `tu` and so on, in the event's own zone. None for the day on which it begins. */
   days: string[];
   /** A day, or empty. */
   until: string;
@@ -26,22 +27,21 @@ const ONCE: Repeat = { frequency: 'never', interval: 1, days: [], until: '' };
 export function repeatOf(event: CalendarEvent): Repeat {
   const rules = event.recurrenceRules ?? [];
   const [rule] = rules;
-  if (!rule) return ONCE;
-  const known = new Set(['@type', 'frequency', 'interval', 'until', ...(rule.frequency === 'weekly' ? ['byDay'] : [])]);
+  if (!rule) return structuredClone(ONCE);
+  const known = new Set(['@type', 'frequency', 'interval', 'until', ...(rule.frequency === 'weekly' ? ['byDay', 'firstDayOfWeek'] : [])]);
   const byDay = (rule.byDay ?? []) as JsonObject[];
   const isSimple =
     rules.length === 1 && Object.keys(rule).every((name) => known.has(name)) && byDay.every((it) => it.nthOfPeriod === undefined);
   if (!isSimple || !FREQUENCIES.includes(String(rule.frequency))) return { ...ONCE, frequency: 'other' };
-  const first = DAYS[new Date(wall(event.start ?? '')).getUTCDay()] ?? 'mo';
   return {
     frequency: rule.frequency as Frequency,
     interval: Number(rule.interval ?? 1),
-    days: byDay.length > 0 ? byDay.map((it) => String(it.day)) : rule.frequency === 'weekly' ? [first] : [],
+    days: byDay.map((it) => String(it.day)),
     until: String(rule.until ?? '').slice(0, 10),
   };
 }
 
-/** The rules to write; null for none. */
+/** The rules to write for a series that begins on this day; null for none. */
 export function rulesOf(repeat: Repeat, startDay: string): JsonObject[] | null {
   if (repeat.frequency === 'never' || repeat.frequency === 'other') return null;
   const rule: JsonObject = { '@type': 'RecurrenceRule', frequency: repeat.frequency };
@@ -75,13 +75,12 @@ export function shifted(event: CalendarEvent, by: number): JsonObject {
   const overrides = Object.entries(event.recurrenceOverrides ?? {});
   if (overrides.length > 0) {
     const changes: JsonObject = {};
-    for (const [id] of overrides) changes[id] = null;
     for (const [id, override] of overrides) {
       const changed = { ...override };
       if (typeof override.start === 'string') changed.start = moved(override.start, by);
       changes[moved(id, by)] = changed;
     }
-    patch.recurrenceOverrides = changes;
+    patch.recurrenceOverrides = replacing(event.recurrenceOverrides, changes);
   }
   return patch;
 }
@@ -94,12 +93,19 @@ function shiftedRule(rule: JsonObject, by: number, days: number): JsonObject {
   if (fixed.length > 0) throw new UnmovableSeries();
   if (rule.byDay !== undefined) {
     if (rule.frequency !== 'weekly') throw new UnmovableSeries();
-    changed.byDay = (rule.byDay as JsonObject[]).map((it) => ({
-      ...it,
-      day: DAYS[(DAYS.indexOf(String(it.day)) + days + 7 * 53) % 7]!,
-    }));
+    const later = (day: unknown) => DAYS.at((DAYS.indexOf(String(day)) + days) % 7);
+    changed.byDay = (rule.byDay as JsonObject[]).map((it) => ({ ...it, day: later(it.day) }));
+    // Days that were in one week stay in one, where weeks are left out.
+    if (Number(rule.interval ?? 1) > 1) changed.firstDayOfWeek = later(rule.firstDayOfWeek ?? 'mo');
   }
   return changed;
+}
+
+/** The same occurrence after its event was changed: a series that is moved calls it by another time. */
+export function occurrenceIn({ etag, event: master }: { etag: string; event: CalendarEvent }, it: Occurrence): Occurrence {
+  if (!isSeries(master) && (isSeries(it.master) || it.recurrence_id === null)) return { ...it, etag, master, event: master, recurrence_id: null };
+  const id = moved(it.recurrence_id ?? it.master.start!, wall(master.start!) - wall(it.master.start!));
+  return { ...it, etag, master, recurrence_id: id, event: { ...master, start: id, ...master.recurrenceOverrides?.[id] } };
 }
 
 const moved = (local: string, by: number) => unwall(wall(local) + by);

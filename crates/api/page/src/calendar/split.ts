@@ -1,59 +1,84 @@
 // "This and following": the series ends before an occurrence, and another one begins there.
 
-import { get, withQuery } from '../lib/api';
-import { patched } from '../lib/patch';
+import { Problem, explain, get, isPassing, withQuery } from '../lib/api';
+import { notices, type Undo } from '../lib/notices.svelte';
+import { t } from '../lib/texts';
 import { unwall, wall } from '../lib/time';
 import type { Agenda, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
-import { change, create, type Seen } from './writes';
+import { sameNow } from './where';
+import { book, change, create, look, release, remove, roomsOf, seenOf } from './writes';
 
 /** Members that are the old series' own. */
-const OWN = ['uid', 'created', 'updated', 'fasti:icalendar'];
+const OWN = ['uid', 'created', 'updated', 'fasti:icalendar', 'recurrenceOverrides'];
 
-interface Halves {
-  /** Changes of the series as it is. */
-  first: JsonObject;
-  /** The one that takes over. */
-  second: CalendarEvent;
+/** A date that no rule gives says nothing else, or has the node's mark. */
+function isAdded(master: CalendarEvent, id: string): boolean {
+  const own = master.recurrenceOverrides?.[id];
+  return own !== undefined && ('fasti:added' in own || Object.keys(own).length === 0);
 }
 
-async function split(master: CalendarEvent, { uid, recurrence_id }: Occurrence): Promise<Halves> {
-  const from = recurrence_id!;
-  const rules = master.recurrenceRules ?? [];
-  const passed = rules.some((it) => it.count !== undefined) ? await countBefore(uid, master, from) : 0;
-  const until = unwall(wall(from) - 1000);
-  const rest = Object.fromEntries(Object.entries(master).filter(([name]) => !OWN.includes(name)));
-  const overrides = Object.entries(master.recurrenceOverrides ?? {});
-  const later = overrides.filter(([id]) => id >= from);
-  const second: CalendarEvent = {
-    ...rest,
-    start: from,
-    recurrenceRules: rules.map((rule) => (rule.count === undefined ? rule : { ...rule, count: Number(rule.count) - passed })),
+const overridesFrom = ({ master, recurrence_id }: Occurrence) => Object.entries(master.recurrenceOverrides ?? {}).filter(([id]) => id >= recurrence_id!);
+
+/** The patch that ends a series before this one. */
+export function endBefore(it: Occurrence): JsonObject {
+  if (it.master.recurrenceRules?.length !== 1 || isAdded(it.master, it.recurrence_id!)) throw new Error(t.event.wrong.following);
+  const until = unwall(wall(it.recurrence_id!) - 1000);
+  const later = overridesFrom(it).map(([id]) => [id, null]);
+  return {
+    recurrenceRules: (it.master.recurrenceRules ?? []).map(({ count: _, ...rule }) => ({ ...rule, until })),
+    ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }),
   };
-  delete second.recurrenceOverrides;
-  if (later.length > 0) second.recurrenceOverrides = Object.fromEntries(later);
-  const first: JsonObject = { recurrenceRules: rules.map(({ count: _, ...rule }) => ({ ...rule, until })) };
-  if (later.length > 0) first.recurrenceOverrides = Object.fromEntries(later.map(([id]) => [id, null]));
-  return { first, second };
 }
 
-/** Changes an occurrence and all after it. Gives what takes that back. */
-export async function follow(
-  it: Occurrence,
-  seen: Seen,
-  patchOf: (next: CalendarEvent, first: Occurrence) => JsonObject,
-  room: string,
-): Promise<{ undo: () => Promise<boolean> }> {
-  const { first, second } = await split(seen.event, it);
-  const patch = patchOf(second, { ...it, recurrence_id: second.start! });
-  const next = await create(patched(second, patch) as JsonObject, room);
-  const { undo } = await change(it.uid, seen, first);
-  return { undo: async () => (await undo()) && next.undo() };
+/** The series that begins with this one. */
+async function beginWith(it: Occurrence): Promise<CalendarEvent> {
+  const rules = it.master.recurrenceRules ?? [];
+  const passed = rules.some((rule) => rule.count !== undefined) ? await countBefore(it) : 0;
+  const later = overridesFrom(it);
+  return {
+    ...Object.fromEntries(Object.entries(it.master).filter(([name]) => !OWN.includes(name))),
+    start: it.recurrence_id!,
+    recurrenceRules: rules.map((rule) => (rule.count === undefined ? rule : { ...rule, count: Number(rule.count) - passed })),
+    ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }),
+  };
+}
+
+/**
+ * Makes two series of one, of which the second has this uid and begins with this occurrence. Gives that as its reader saw it, so
+ * that what others changed meanwhile is noticed. Where the line breaks in between nothing is missing, and the same call does the rest.
+ */
+export async function split(seen: Occurrence, uid: string): Promise<{ first: Occurrence; undo: Undo }> {
+  const begun = await look(uid).catch((error: unknown) => (error instanceof Problem && error.status === 404 ? null : Promise.reject(error)));
+  const it = begun ? seen : await sameNow(seen);
+  const end = endBefore(it);
+  const [master, rooms] = await Promise.all([begun?.event ?? beginWith(it), roomsOf(it.uid)]);
+  const made = await create(uid, master, '');
+  const ended = await change(it.uid, seenOf(it), end).catch(async (error: unknown) => {
+    if (isPassing(error)) throw error;
+    await remove(uid);
+    throw new Error(explain(error));
+  });
+  const otherwise = (then: (error: unknown) => unknown) => (error: unknown) => (isPassing(error) ? Promise.reject(error) : then(error));
+  for (const room of rooms) {
+    // The old series lets go first, or it would be in the new one's way. With nothing left to come it can't be booked.
+    await book(room, it.uid).catch(otherwise(() => release(it.uid, room))).then(() => book(room, uid)).catch(otherwise(notices.fail));
+  }
+  const undo = async () => {
+    if (!(await made.isUntouched()) || !(await ended.undo())) return false;
+    await remove(uid);
+    for (const room of rooms) await book(room, it.uid);
+    return true;
+  };
+  const { start, recurrenceRules, recurrenceOverrides } = master;
+  const asSeen = { ...seen.master, start, recurrenceRules, recurrenceOverrides } as CalendarEvent;
+  // Its tag is the old series': the next change looks at the new one first.
+  return { first: { ...it, uid, master: asSeen }, undo };
 }
 
 /** How many of a series there are before one of it: by its rules, wherever they were moved, and whether they take place. */
-async function countBefore(uid: string, master: CalendarEvent, id: string): Promise<number> {
-  const query = { expand: 'true', from: master.start, to: id, zone: master.timeZone ?? 'UTC', limit: 10_000 };
+async function countBefore({ uid, master, recurrence_id }: Occurrence): Promise<number> {
+  const query = { expand: 'true', from: master.start, to: recurrence_id!, zone: master.timeZone ?? 'UTC', limit: 10_000 };
   const { occurrences } = await get<Agenda>(withQuery('/v1/events', query));
   const there = occurrences.filter((it) => it.uid === uid).map((it) => it.recurrence_id!);
-  return [...new Set([...there, ...Object.keys(master.recurrenceOverrides ?? {})])].filter((it) => it < id).length;
+  return [...new Set([...there, ...Object.keys(master.recurrenceOverrides ?? {})])].filter((it) => it < recurrence_id! && !isAdded(master, it)).length;
 }

@@ -1,22 +1,41 @@
 // Changing events. Each change says only what it changes, goes over what others changed meanwhile as long as that is
 // something else, and can be taken back as long as nobody has written the same since.
 
-import { Problem, ask, get, post, segment, withQuery } from '../lib/api';
-import { agrees, contested, inverse, patched } from '../lib/patch';
+import { Problem, ask, get, isPassing, post, segment, withQuery } from '../lib/api';
+import type { Undo } from '../lib/notices.svelte';
+import { agrees, contested, inverse, isSame, patched } from '../lib/patch';
+import { t } from '../lib/texts';
 import { readersZone } from '../lib/time';
-import type { Booking, CalendarEvent, JsonObject } from '../lib/types';
+import type { Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 
 /** Somebody else changed the very same thing. */
 export class Contested extends Error {
-  constructor(readonly theirs: unknown) {
-    super();
+  constructor(
+    readonly theirs: unknown[],
+    /** Whoever has seen this and wants their own all the same begins from here. */
+    readonly now: Seen,
+  ) {
+    super(t.policies.stale);
   }
 }
+
+/** Somebody else changed when a series takes place: what named one of it may name none now, and would add one. */
+export class SeriesChanged extends Error {
+  constructor() {
+    super(t.event.wrong.gone);
+  }
+}
+
+const TIMES = ['start', 'timeZone', 'recurrenceRules'];
+/** What people work on. */
+const WRITTEN = [...TIMES, 'title', 'duration', 'description', 'locations', 'participants', 'recurrenceOverrides'];
 
 export interface Seen {
   etag: string;
   event: CalendarEvent;
 }
+
+export const seenOf = ({ etag, master }: Occurrence): Seen => ({ etag, event: master });
 
 const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
@@ -26,12 +45,14 @@ export async function look(uid: string): Promise<Seen> {
 }
 
 /** Changes an event that looked so when its reader decided on it. Gives how it looks then, and what takes it back. */
-export async function change(uid: string, seen: Seen, patch: JsonObject, isOver = false) {
+export async function change(uid: string, seen: Seen, patch: JsonObject) {
   let now = seen;
   let etag: string;
   for (;;) {
-    const theirs = isOver ? undefined : contested(seen.event, now.event, patch);
-    if (theirs !== undefined) throw new Contested(theirs);
+    const theirs = contested(seen.event, now.event, patch);
+    if (theirs.length > 0) throw new Contested(theirs, now);
+    const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
+    if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
     try {
       ({ etag } = await ask('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` }));
       break;
@@ -40,17 +61,18 @@ export async function change(uid: string, seen: Seen, patch: JsonObject, isOver 
       now = await look(uid);
     }
   }
-  const back = inverse(now.event, patch);
+  // It is there already if an answer was lost.
+  const before = agrees(now.event, patch) ? seen.event : now.event;
   const after: Seen = { etag, event: patched(now.event, patch) as CalendarEvent };
-  return { seen: after, undo: () => takeBack(uid, patch, back) };
+  return { seen: after, undo: () => takeBack(uid, patch, before) };
 }
 
-async function takeBack(uid: string, patch: JsonObject, back: JsonObject): Promise<boolean> {
+async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Promise<boolean> {
   for (;;) {
     const now = await look(uid);
     if (!agrees(now.event, patch)) return false;
     try {
-      await ask('PATCH', path(uid), back, { 'if-match': `"${now.etag}"` });
+      await ask('PATCH', path(uid), inverse(before, patch, now.event), { 'if-match': `"${now.etag}"` });
       return true;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;
@@ -58,44 +80,64 @@ async function takeBack(uid: string, patch: JsonObject, back: JsonObject): Promi
   }
 }
 
-/** Books a room for an event that is there, or for a new one. */
-export async function book(resource: string, event: { uid: string } | { event: JsonObject }): Promise<Booking[]> {
-  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, ...event, zone: readersZone })).bookings;
+/** Books a room at the times of an event, and gives up what it had booked at others. */
+export async function book(resource: string, uid: string): Promise<Booking[]> {
+  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid, zone: readersZone })).bookings;
 }
 
-const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
+export const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
+
+const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }))).bookings;
+
+/** The rooms that an event has or waits for, as far as this office has a say in that. */
+export const roomsOf = async (uid: string) =>
+  [...new Set((await bookingsOf(uid)).filter((it) => it.state !== 'cancelled' && it.may?.includes('cancel')).map((it) => it.resource))];
 
 /** Gives an event another room: first the new one, so that nobody ends without any. */
-export async function changeRoom(uid: string, before: string, after: string): Promise<Booking[]> {
-  const bookings = after === '' ? [] : await book(after, { uid });
+export async function changeRoom(uid: string, before: string, after: string): Promise<{ bookings: Booking[]; undo: Undo }> {
+  const bookings = after === '' ? [] : (await book(after, uid)).filter((it) => it.resource === after);
   if (before !== '') await release(uid, before);
-  return bookings;
+  const undo = async () => {
+    if (after !== '' && !(await roomsOf(uid)).includes(after)) return false;
+    await changeRoom(uid, after, before);
+    return true;
+  };
+  return { bookings, undo };
 }
 
-/** Adds an event. Gives its uid, what it has booked, and what takes it back. */
-export async function create(event: JsonObject, room: string) {
-  let uid: string;
-  let bookings: Booking[] = [];
-  if (room === '') ({ uid } = await post<{ uid: string }>('/v1/events', event));
-  else {
-    bookings = await book(room, { event });
-    uid = bookings[0]!.uid;
-  }
-  return { uid, bookings, undo: async () => (await remove(uid), true) };
+export const newUid = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (it) => it.toString(16).padStart(2, '0')).join('');
+
+/** Adds an event; the same call once more adds no second one. Gives what it has booked, and what takes it back. */
+export async function create(uid: string, event: JsonObject, room: string) {
+  await ask('PUT', path(uid), event, { 'if-none-match': '*' }).catch((error: unknown) => {
+    if (!(error instanceof Problem && error.isStale)) throw error;
+  });
+  const bookings = room === '' ? [] : await book(room, uid).catch(async (error: unknown) => {
+    if (!isPassing(error)) await remove(uid);
+    throw error;
+  });
+  const isUntouched = () => look(uid).then((now) => WRITTEN.every((name) => isSame(now.event[name], event[name])));
+  return { bookings, isUntouched, undo: async () => (await isUntouched()) && Boolean(await remove(uid)) };
 }
 
 /** Cancels an event, and gives up its rooms. What takes that back books them anew. */
-export async function remove(uid: string): Promise<() => Promise<boolean>> {
-  const before = await look(uid);
-  const { bookings } = await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }));
-  const ours = bookings.filter((it) => it.state !== 'cancelled');
-  if (ours.length > 0) await ask('DELETE', `/v1/bookings/${segment(uid)}`);
-  else await ask('DELETE', path(uid));
-  return async () => {
-    const now = await look(uid);
-    if (now.event.status !== 'cancelled') return false;
-    await ask('PATCH', path(uid), { status: before.event.status ?? 'confirmed' }, { 'if-match': `"${now.etag}"` });
-    for (const room of new Set(ours.map((it) => it.resource))) await book(room, { uid });
+export async function remove(uid: string): Promise<{ undo: Undo }> {
+  const [before, rooms] = await Promise.all([look(uid), roomsOf(uid)]);
+  await ask('DELETE', rooms.length > 0 ? `/v1/bookings/${segment(uid)}` : path(uid));
+  const undo = async () => {
+    if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;
+    for (const room of rooms) await book(room, uid);
     return true;
   };
+  return { undo };
+}
+
+/** Lets a cancelled event take place after all, in the room that it had at that time if that is free. */
+export async function restore(it: Occurrence): Promise<{ undo: Undo }> {
+  const confirmed = { status: 'confirmed' };
+  const patch = it.master.status === 'cancelled' ? confirmed : { recurrenceOverrides: { [it.recurrence_id!]: confirmed } };
+  const done = await change(it.uid, seenOf(it), patch);
+  const had = (await bookingsOf(it.uid)).filter(({ start }) => Date.parse(start) === Date.parse(it.starts_at)).at(-1);
+  if (had?.state === 'cancelled') await book(had.resource, it.uid);
+  return done;
 }

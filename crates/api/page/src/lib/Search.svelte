@@ -1,10 +1,10 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
-  import { get, withQuery } from './api';
+  import { explain, get, withQuery } from './api';
   import Dialog from './Dialog.svelte';
-  import { href } from './route.svelte';
+  import { eventHref, href } from './route.svelte';
   import { t } from './texts';
-  import { atDay } from './time';
+  import { atWall } from './time';
   import type { CalendarEvent } from './types';
 
   let { close }: { close: () => void } = $props();
@@ -13,14 +13,16 @@
 
   let words = $state('');
   let found = $state.raw<Found[] | null>(null);
+  let problem = $state<string | null>(null);
   $effect(() => {
+    problem = null;
     const asked = words.trim();
     if (asked === '') return void (found = null);
     const stop = new AbortController();
     const timer = setTimeout(() => {
       get<{ events: Found[] }>(withQuery('/v1/search', { words: asked }), stop.signal)
         .then((it) => (found = it.events))
-        .catch(() => {});
+        .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
     }, PAUSE_MS);
     return () => {
       clearTimeout(timer);
@@ -31,20 +33,28 @@
   const to = ({ uid, event }: Found) => {
     const policy = event['fasti:policy']?.id;
     if (policy !== undefined) return href('policies', policy);
-    const start = event.start ?? '';
-    const isSeries = (event.recurrenceRules ?? []).length > 0;
-    return href('calendar', 'day', start.slice(0, 10), uid, ...(isSeries ? [start] : []));
+    return eventHref(uid, event);
   };
+
+  /** Arrows go from the field through what was found. */
+  function walk(event: KeyboardEvent & { currentTarget: HTMLElement }) {
+    const by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (!by) return;
+    event.preventDefault();
+    const stops = [...event.currentTarget.closest('dialog')!.querySelectorAll<HTMLElement>('input, a')];
+    stops[stops.indexOf(event.currentTarget) + by]?.focus();
+  }
 </script>
 
 <Dialog title={t.search.label} {close}>
   <!-- svelte-ignore a11y_autofocus -->
   <input type="search" class="search" aria-label={t.search.label} placeholder={t.search.placeholder} bind:value={words} autofocus autocomplete="off"
-    onkeydown={(event) => { if (event.key === 'Enter' && found?.[0]) { location.hash = to(found[0]).slice(1); close(); } }} />
+    onkeydown={(event) => { walk(event); if (event.key === 'Enter' && found?.[0]) { event.preventDefault(); location.hash = to(found[0]).slice(1); close(); } }} />
   <p class="quiet" role="status">{found === null ? '' : found.length === 0 ? t.search.none : t.search.found(found.length)}</p>
+  {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each found ?? [] as it (it.uid)}
-      <li><a href={to(it)} onclick={close}><span class="what">{it.event.title ?? it.uid}</span> <time class="quiet">{it.event.start ? atDay(it.event.start) : ''} {it.event.start?.slice(0, 4)}</time></a></li>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={it.event.status === 'cancelled'}><span class="what">{it.event.title ?? it.uid}</span> <span class="quiet">{it.event['fasti:policy'] ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
     {/each}
   </ul>
 </Dialog>

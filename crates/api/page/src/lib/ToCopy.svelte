@@ -5,7 +5,7 @@
 
   let { name, text }: { name: string; text: string } = $props();
 
-  const copy = () => navigator.clipboard.writeText(text).then(() => notices.tell(t.frame.copied(name)), notices.fail.bind(notices));
+  const copy = () => navigator.clipboard.writeText(text).then(() => notices.tell(t.frame.copied(name)), notices.fail);
 </script>
 
 <div class="to-copy">

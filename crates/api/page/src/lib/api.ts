@@ -1,7 +1,6 @@
 // The one way to the node: same origin, JSON, and problems as errors whose message says what to do.
 
 import { t } from './texts';
-import type { JsonObject } from './types';
 
 /** What the node says of a request that it doesn't do (RFC 9457). */
 export class Problem extends Error {
@@ -19,6 +18,28 @@ export class Problem extends Error {
   }
 }
 
+/** Whether the same request may do later: there is no line, no session, or the node is starting. */
+export const isPassing = (error: unknown): boolean => error instanceof Problem && [0, 401, 429, 502, 503, 504].includes(error.status);
+
+/** A line that is gone may stay silent for much longer. */
+const PATIENCE_MS = 45_000;
+
+let turn: Promise<unknown> = Promise.resolve();
+
+/** Changes reach the node in the order in which somebody made them, however slow the line. A task must not wait for another. */
+export function inTurn<T>(task: () => Promise<T>): Promise<T> {
+  const done = turn.then(task);
+  turn = done.catch(() => {});
+  return done;
+}
+
+let onWritten = () => {};
+
+/** Called whenever this page has changed something, or has found it changed. */
+export function whenWritten(then: () => void) {
+  onWritten = then;
+}
+
 let onLoggedOut = () => {};
 
 /** Called whenever the node says that nobody is logged in. */
@@ -28,6 +49,8 @@ export function whenLoggedOut(then: () => void) {
 
 export interface Answer<T> {
   body: T;
+  /** The same as it came. */
+  text: string;
   /** Without quotes; empty if there is none. */
   etag: string;
 }
@@ -37,7 +60,7 @@ export async function ask<T = unknown>(
   path: string,
   body?: unknown,
   headers: Record<string, string> = {},
-  signal: AbortSignal | null = null,
+  signal = AbortSignal.timeout(PATIENCE_MS),
 ): Promise<Answer<T>> {
   const init: RequestInit = { method, headers: { 'x-requested-with': 'fasti', ...headers }, signal };
   if (body !== undefined) {
@@ -45,35 +68,34 @@ export async function ask<T = unknown>(
     init.headers = { 'content-type': 'application/json', ...init.headers };
   }
   let response: Response;
+  let text: string;
   try {
     response = await fetch(path, init);
+    text = await response.text();
   } catch {
     throw new Problem(0, 'unreachable', t.problems.unreachable!);
   }
   const etag = (response.headers.get('etag') ?? '').replace(/^W\//, '').replaceAll('"', '');
-  const text = await response.text();
   let answer: unknown = null;
   try {
     answer = text === '' ? null : JSON.parse(text);
   } catch {
     answer = text;
   }
-  if (response.ok) return { body: answer as T, etag };
+  if ((response.ok || response.status === 412) && method !== 'GET' && path !== '/v1/session') onWritten();
+  if (response.ok) return { body: answer as T, text, etag };
   const problem = (answer ?? {}) as { type?: string; detail?: string };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
   if (response.status === 401 && path !== '/v1/session') onLoggedOut();
-  const detail = problem.detail ?? `The node answers ${response.status}.`;
-  throw new Problem(response.status, kind, t.problems[kind] ?? detail);
+  // What isn't the node's own word is a proxy's, which can't reach it.
+  if (problem.detail === undefined) throw new Problem(response.status, 'unreachable', t.problems.unreachable!);
+  throw new Problem(response.status, kind, t.problems[kind] ?? problem.detail);
 }
 
 export const get = async <T>(path: string, signal?: AbortSignal): Promise<T> =>
   (await ask<T>('GET', path, undefined, {}, signal)).body;
 export const post = async <T>(path: string, body: unknown = {}): Promise<T> =>
   (await ask<T>('POST', path, body)).body;
-
-/** Changes an event only if it still is what the caller saw. */
-export const patchEvent = (uid: string, patch: JsonObject, etag: string) =>
-  ask('PATCH', `/v1/events/${segment(uid)}`, patch, { 'if-match': `"${etag}"` });
 
 export const segment = encodeURIComponent;
 

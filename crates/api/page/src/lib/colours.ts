@@ -1,20 +1,8 @@
 // A calendar's colour is what people chose; or else comes from its name, the same on every node, and no two calendars that
-// nobody chose one for have the same as long as there are enough. Letters on it are white, or black where that is read better.
+// nobody chose one for have the same as long as there are enough. Letters stand on a tint of it, so any colour can be read on.
 
-import type { CalendarInfo } from './types';
-
-/** All of these are dark enough for white letters (at least 4.5 to 1) in both schemes. */
-const PALETTE = [
-  '#1b62a5', '#1c6b3f', '#a23b1e', '#6b3fa0', '#0f6a72', '#8a5600', '#a1295f', '#3f5560', '#4a6a12', '#6d4a2f',
-];
-const HEX = /^#([0-9a-f]{6})(?:[0-9a-f]{2})?$/i;
-
-export interface Colours {
-  background: string;
-  text: '#fff' | '#000';
-}
-
-const of = (hex: string): Colours => ({ background: `#${hex}`, text: luminance(hex) > LIGHT ? '#000' : '#fff' });
+const PALETTE = ['#2f7de1', '#1f9d63', '#e2583e', '#8b5cd6', '#13a0ad', '#e08a1e', '#d6478f', '#64798a', '#7fa11c', '#a06b45'];
+const HEX = /^(#[0-9a-f]{6})(?:[0-9a-f]{2})?$/i;
 
 function placeOf(name: string): number {
   let hash = 2166136261;
@@ -22,30 +10,18 @@ function placeOf(name: string): number {
   return (hash >>> 0) % PALETTE.length;
 }
 
-export function palette(calendars: CalendarInfo[]): (id: string) => Colours {
-  const found = new Map<string, Colours>();
-  const taken = new Set<number>();
-  for (const { id, color } of [...calendars].sort((a, b) => a.id.localeCompare(b.id))) {
-    const hex = color?.match(HEX)?.[1];
-    if (hex !== undefined) {
-      found.set(id, of(hex));
-      continue;
-    }
-    let place = placeOf(id);
-    while (taken.has(place) && taken.size < PALETTE.length) place = (place + 1) % PALETTE.length;
-    taken.add(place);
-    found.set(id, of(PALETTE[place]!.slice(1)));
+export function palette(calendars: { id: string; color: string | null }[]): (id: string) => string {
+  const found = new Map<string, string>();
+  for (const { id, color } of calendars) {
+    const chosen = color?.match(HEX)?.[1];
+    if (chosen) found.set(id, chosen);
   }
-  return (id) => found.get(id) ?? of(PALETTE[placeOf(id)]!.slice(1));
-}
-
-/** Where black and white letters have the same contrast: 4.58 to 1 (WCAG 2.2). */
-const LIGHT = 0.179;
-
-function luminance(hex: string): number {
-  const [red, green, blue] = [0, 2, 4].map((at) => {
-    const part = parseInt(hex.slice(at, at + 2), 16) / 255;
-    return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4;
-  }) as [number, number, number];
-  return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
+  const taken = new Set(found.values());
+  for (const id of calendars.map((it) => it.id).filter((it) => !found.has(it)).sort()) {
+    const place = placeOf(id);
+    const colour = [...PALETTE.slice(place), ...PALETTE].find((it) => !taken.has(it)) ?? PALETTE[place]!;
+    taken.add(colour);
+    found.set(id, colour);
+  }
+  return (id) => found.get(id) ?? PALETTE[placeOf(id)]!;
 }

@@ -6,10 +6,10 @@ const MOST = 40;
 /** Not while somebody waits for the page. */
 const PURGE_MS = 20_000;
 
-const now = new Map<string, unknown>();
+const now = new Map<string, string>();
 
 interface Row {
-  answer: unknown;
+  text: string;
   at: number;
 }
 
@@ -45,27 +45,29 @@ function purge(db: IDBDatabase) {
 }
 
 /** Of this visit. */
-export const atHand = (path: string): unknown => now.get(path);
+export const atHand = (path: string): string | undefined => now.get(path);
 
 /** Of an earlier one. */
-export async function kept(path: string): Promise<unknown> {
+export async function kept(path: string): Promise<string | undefined> {
   const db = await open();
   if (!db) return undefined;
   return new Promise((resolve) => {
     const asked = answers(db, 'readonly').get(path) as IDBRequest<Row | undefined>;
-    asked.onsuccess = () => resolve(asked.result?.answer);
+    asked.onsuccess = () => resolve(asked.result?.text);
     asked.onerror = () => resolve(undefined);
   });
 }
 
-export function keep(path: string, answer: unknown) {
+export function keep(path: string, text: string) {
+  const isKept = now.get(path) === text;
   now.delete(path);
-  now.set(path, answer);
+  now.set(path, text);
   if (now.size > MOST) now.delete(now.keys().next().value!);
+  if (isKept) return;
   void open().then((db) => {
     // A full store is no reason to show nothing.
     try {
-      if (db) answers(db, 'readwrite').put({ answer, at: Date.now() } satisfies Row, path);
+      if (db) answers(db, 'readwrite').put({ text, at: Date.now() } satisfies Row, path);
     } catch {}
   });
 }
@@ -74,5 +76,7 @@ export function keep(path: string, answer: unknown) {
 export async function forgetAll() {
   now.clear();
   const db = await open();
-  if (db) answers(db, 'readwrite').clear();
+  if (!db) return;
+  const { transaction } = answers(db, 'readwrite').clear();
+  await new Promise((done) => (transaction!.oncomplete = transaction!.onabort = done));
 }

@@ -2,6 +2,7 @@
 // and read again what they show; bursts are told once.
 
 import { untrack } from 'svelte';
+import { whenWritten } from './api';
 
 export interface Change {
   /** Entries that came, also such as touch no event. */
@@ -10,6 +11,8 @@ export interface Change {
   uids: Set<string>;
   /** Something may have been missed: read everything again. */
   whole: boolean;
+  /** This page changed something: its reader waits to see that. */
+  isOwn: boolean;
 }
 
 type Listener = (change: Change) => void;
@@ -29,6 +32,7 @@ class Live {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor() {
+    whenWritten(() => this.#tell({ ...nothing(), isOwn: true }));
     // A stream through a network that is gone may stay silent for minutes.
     addEventListener('offline', () => {
       if (this.state === 'off') return;
@@ -40,9 +44,11 @@ class Live {
     });
   }
 
-  start() {
+  /** `isAgain`: after a time without a session, in which views learnt nothing. */
+  start(isAgain: boolean) {
     this.stop();
     this.state = 'connecting';
+    if (isAgain) this.#tell({ ...nothing(), whole: true });
     this.#open();
   }
 
@@ -66,7 +72,7 @@ class Live {
     source.onerror = () => this.#lost();
     source.addEventListener('entry', (message) => {
       const entry = JSON.parse((message as MessageEvent<string>).data) as { uids: string[] };
-      this.#tell({ entries: 1, uids: new Set(entry.uids), whole: false });
+      this.#tell({ ...nothing(), entries: 1, uids: new Set(entry.uids) });
     });
     source.addEventListener('conflicts', () => this.#tell(nothing()));
   }
@@ -85,6 +91,7 @@ class Live {
     for (const uid of change.uids) this.#burst.uids.add(uid);
     this.#burst.entries += change.entries;
     this.#burst.whole ||= change.whole;
+    this.#burst.isOwn ||= change.isOwn;
     this.#timer ??= setTimeout(() => {
       const burst = this.#burst;
       this.#burst = nothing();
@@ -100,6 +107,6 @@ class Live {
   }
 }
 
-const nothing = (): Change => ({ entries: 0, uids: new Set(), whole: false });
+const nothing = (): Change => ({ entries: 0, uids: new Set(), whole: false, isOwn: false });
 
 export const live = new Live();

@@ -5,6 +5,13 @@ import type { JsonObject } from './types';
 export const isObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
+/** Whether two values say the same, in whatever order. What is null isn't there. */
+export function isSame(one: unknown, other: unknown): boolean {
+  if (Array.isArray(one) && Array.isArray(other)) return one.length === other.length && one.every((it, at) => isSame(it, other[at]));
+  if (isObject(one) && isObject(other)) return Object.keys({ ...one, ...other }).every((name) => isSame(one[name], other[name]));
+  return (one ?? null) === (other ?? null);
+}
+
 /** What a patch makes of something. */
 export function patched(before: unknown, patch: unknown): unknown {
   if (!isObject(patch)) return patch;
@@ -16,29 +23,32 @@ export function patched(before: unknown, patch: unknown): unknown {
   return after;
 }
 
-/** What takes a patch back, as far as the patch goes. */
-export function inverse(before: JsonObject, patch: JsonObject): JsonObject {
+/** What takes a patch back, as far as it goes. An object that it made stays if others have put something into it by `now`. */
+export function inverse(before: JsonObject, patch: JsonObject, now: JsonObject): JsonObject {
   const back: JsonObject = {};
   for (const [name, value] of Object.entries(patch)) {
-    const old = before[name];
-    back[name] = isObject(value) && isObject(old) ? inverse(old, value) : (old ?? null);
+    const [old, is] = [before[name], now[name]];
+    const isShared = isObject(value) && isObject(is) && (isObject(old) || !isSame(is, value));
+    back[name] = isShared ? inverse(isObject(old) ? old : {}, value, is) : (old ?? null);
   }
   return back;
 }
 
 /** Whether something still is as a patch made it. */
 export function agrees(now: unknown, patch: unknown): boolean {
-  if (!isObject(patch)) return JSON.stringify(now ?? null) === JSON.stringify(patch);
+  if (!isObject(patch)) return isSame(now, patch);
   return Object.entries(patch).every(([name, value]) => agrees(isObject(now) ? now[name] : undefined, value));
 }
 
-/** The first thing that a patch is about and that differs between two states. */
-export function contested(before: unknown, now: unknown, patch: unknown): unknown {
-  if (!isObject(patch)) return JSON.stringify(before) === JSON.stringify(now) ? undefined : (now ?? null);
-  for (const [name, value] of Object.entries(patch)) {
-    const [was, is] = [before, now].map((it) => (isObject(it) ? it[name] : undefined));
-    const found = contested(was, is, value);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+/** What somebody else has made of the things that a patch is about, where that is something else. */
+export function contested(before: unknown, now: unknown, patch: unknown): unknown[] {
+  if (!isObject(patch)) return isSame(before, now) || isSame(now, patch) ? [] : [now ?? null];
+  const member = (of: unknown, name: string) => (isObject(of) ? of[name] : undefined);
+  return Object.entries(patch).flatMap(([name, value]) => contested(member(before, name), member(now, name), value));
+}
+
+/** The patch that leaves nothing of one value, and puts another in its place. */
+export function replacing(old: unknown, wanted: unknown): unknown {
+  if (!isObject(old) || !isObject(wanted)) return wanted ?? null;
+  return Object.fromEntries(Object.keys({ ...old, ...wanted }).map((name) => [name, replacing(old[name], wanted[name])]));
 }

@@ -1,6 +1,7 @@
 // What a view reads of the node: at first, and again when something has changed.
 
-import { Problem, explain, get } from './api';
+import { untrack } from 'svelte';
+import { Problem, ask, explain } from './api';
 import { atHand, keep, kept } from './kept';
 import { live, type Change } from './live.svelte';
 
@@ -11,12 +12,16 @@ const DRAWN_MS = 50;
 export class Read<T> {
   value = $state.raw<T | undefined>(undefined);
   problem = $state<string | null>(null);
+  /** When `value` was asked for (`performance.now()`); 0 if it is kept from before. */
+  askedAt = $state(0);
+  #text: string | null = null;
   #take: (answer: never) => T;
   #path: string | null = null;
   /** What `value` is the answer to. */
   #answered: string | null = null;
   /** The question that is under way, or the rest after it. */
   #asked: AbortController | null = null;
+  #reading: Promise<void> | undefined;
   #isOld = false;
   #later: ReturnType<typeof setTimeout> | undefined;
 
@@ -33,33 +38,40 @@ export class Read<T> {
       else void kept(path).then((old) => old !== undefined && this.#path === path && this.#answered !== path && this.#show(path, old));
     }
     this.end();
-    if (path !== null && path === this.#answered) this.#later = setTimeout(() => void this.again(), DRAWN_MS);
-    else void this.again();
+    if (path !== null && path === this.#answered) this.#later = setTimeout(() => this.again(), DRAWN_MS);
+    else this.again();
   }
 
-  #show(path: string, answer: unknown) {
-    this.value = this.#take(answer as never);
+  /** The same answer once more draws nothing anew. */
+  #show(path: string, text: string, askedAt = 0) {
+    if (text !== this.#text) this.value = this.#take(JSON.parse(text) as never);
+    this.#text = text;
+    this.askedAt = askedAt;
     this.#answered = path;
     this.problem = null;
   }
 
   /** Reads at once. What was asked before and isn't answered yet is dropped, as it may be old already. */
-  async again() {
+  again() {
+    this.#reading = this.#read();
+  }
+
+  async #read() {
     this.end();
     const path = this.#path;
     if (path === null) return;
     const asked = (this.#asked = new AbortController());
     const begun = performance.now();
     try {
-      const answer = await get<never>(path, asked.signal);
-      keep(path, answer);
+      const { text } = await ask('GET', path, undefined, {}, asked.signal);
+      keep(path, text);
       if (asked.signal.aborted) return;
-      this.#show(path, answer);
+      this.#show(path, text, begun);
     } catch (error) {
       if (asked.signal.aborted) return;
-      if (this.#answered !== path) this.value = undefined;
+      if (this.#answered !== path) [this.value, this.#text, this.#answered] = [undefined, null, null];
       // Without a connection the frame says so, once for all that is shown.
-      const isOffline = error instanceof Problem && error.kind === 'unreachable';
+      const isOffline = error instanceof Problem && (error.kind === 'unreachable' || error.status === 401);
       this.problem = isOffline && this.value !== undefined ? null : explain(error);
     }
     // What takes the node long is asked less often at changes: some of its time has to be for others.
@@ -68,10 +80,16 @@ export class Read<T> {
     asked.signal.addEventListener('abort', () => clearTimeout(rest));
   }
 
+  /** Reads at once, and waits for an answer that is no older: whichever question brings it. */
+  async fresh() {
+    this.again();
+    for (let awaited; awaited !== this.#reading; ) await (awaited = this.#reading);
+  }
+
   /** Reads once there is time for it. However often it is called meanwhile, one question follows. */
   soon() {
     if (this.#asked) this.#isOld = true;
-    else void this.again();
+    else this.again();
   }
 
   end() {
@@ -83,7 +101,7 @@ export class Read<T> {
 
   #rested() {
     this.#asked = null;
-    if (this.#isOld) void this.again();
+    if (this.#isOld) this.again();
   }
 }
 
@@ -101,12 +119,14 @@ export function reading<A, T = A>(
   const asked = $derived(path() || null);
   // An effect depends on what is read in it before it waits for anything: the path has to be read here.
   $effect(() => {
-    read.of(asked);
+    const now = asked;
+    untrack(() => read.of(now));
     return () => read.end();
   });
   $effect(() =>
     live.listen((change) => {
-      if (change.whole || matters(change)) read.soon();
+      if (change.isOwn) read.again();
+      else if (change.whole || matters(change)) read.soon();
     }),
   );
   $effect(() => {
@@ -117,16 +137,4 @@ export function reading<A, T = A>(
     return () => clearInterval(timer);
   });
   return read;
-}
-
-/** Reads what is likely to be wanted next, unless it is there. */
-export async function ahead(paths: string[]) {
-  for (const path of paths) {
-    if (atHand(path) !== undefined) continue;
-    try {
-      keep(path, await get(path));
-    } catch {
-      return;
-    }
-  }
 }

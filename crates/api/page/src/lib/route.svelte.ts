@@ -3,14 +3,14 @@
 
 class Route {
   /** Such as `['calendar', 'week', '2026-12-21']`. */
-  parts = $state<string[]>(read());
+  parts = $state.raw<string[]>(read());
 
-  get view(): string {
-    return this.parts[0] ?? 'today';
-  }
+  view = $derived(this.parts[0] ?? 'today');
 
   go(...parts: string[]) {
     location.hash = href(...parts).slice(1);
+    // The browser tells of it only after the next frame.
+    this.parts = parts;
   }
 
   /** Remembers where we are while the browser is at an identity provider, which knows of no #. */
@@ -34,6 +34,10 @@ class Route {
 
 export const href = (...parts: string[]) => `#/${parts.map(encodeURIComponent).join('/')}`;
 
+/** Opens an event; of a series the next one, which the calendar finds. */
+export const eventHref = (uid: string, event: { start?: string; recurrenceRules?: unknown[] }) =>
+  href('calendar', 'day', (!event.recurrenceRules?.length && event.start?.slice(0, 10)) || 'today', uid);
+
 function read(): string[] {
   const parts = location.hash.replace(/^#\/?/, '').split('/');
   return parts.filter((part) => part !== '').map((part) => {
@@ -47,5 +51,5 @@ function read(): string[] {
 
 export const route = new Route();
 addEventListener('hashchange', () => {
-  route.parts = read();
+  if (location.hash !== href(...route.parts)) route.parts = read();
 });

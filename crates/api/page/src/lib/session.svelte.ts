@@ -1,14 +1,14 @@
 // Who is logged in.
 
-import { ask, get, whenLoggedOut } from './api';
+import { ask, get, inTurn, whenLoggedOut } from './api';
 import { forgetAll } from './kept';
 import type { Session } from './types';
 
 const STORED = 'fasti-session';
 
 /** Who was in last: what is kept shows at once, while the node is asked whether they still are. */
-function last(): Session | null {
-  const text = localStorage.getItem(STORED);
+function last(store = localStorage): Session | null {
+  const text = store.getItem(STORED);
   return text === null ? null : (JSON.parse(text) as Session);
 }
 
@@ -16,26 +16,53 @@ class Login {
   /** Null until it is known. */
   now = $state<Session | null>(last());
 
+  /** Whether the node has said so since the page was loaded: only then is anything sent in their name by itself. */
+  isConfirmed = $state(false);
+
+  isLeaving = false;
+
+  constructor() {
+    // Who logs out in one tab does in all.
+    addEventListener('storage', ({ key, newValue }) => {
+      if (key === STORED && newValue === null && this.#here) this.#beginAnew();
+    });
+  }
+
   #know(now: Session) {
-    // What somebody else was shown here is not for whoever comes after them.
     const before = last();
-    if (now.role && before && (before.name !== now.name || before.role !== now.role)) void forgetAll();
+    if (this.isLeaving) return;
+    if (now.role && before && before.name !== now.name) return void this.#leaveNothing();
+    if (now.role && this.#here && this.#here.name !== now.name) return this.#beginAnew();
+    if (now.role && before && before.role !== now.role) void forgetAll();
     this.now = now;
-    if (now.role) return localStorage.setItem(STORED, JSON.stringify(now));
+    this.isConfirmed = now.role !== null;
+    if (now.role) for (const it of [localStorage, sessionStorage]) it.setItem(STORED, JSON.stringify(now));
   }
 
-  get isKnown(): boolean {
-    return this.now?.role != null;
+  /** Who typed what this tab keeps. */
+  get #here() {
+    return last(sessionStorage);
   }
 
-  get isOperator(): boolean {
-    return this.now?.role === 'operator';
+  /** What somebody was shown and has typed here is not for whoever comes after them. */
+  async #leaveNothing() {
+    this.isConfirmed = false;
+    await forgetAll();
+    localStorage.removeItem(STORED);
+    this.#beginAnew();
   }
 
+  #beginAnew() {
+    this.isConfirmed = false;
+    this.isLeaving = true;
+    sessionStorage.clear();
+    location.reload();
+  }
+
+  isKnown = $derived(this.now?.role != null);
+  isOperator = $derived(this.now?.role === 'operator');
   /** Whether anything can be changed: readers can't, nor an office that is an auditor. */
-  get mayEdit(): boolean {
-    return this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true;
-  }
+  mayEdit = $derived(this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true);
 
   /** What was asked before the last log-in or log-out is answered too late. */
   #asked = 0;
@@ -54,10 +81,8 @@ class Login {
   }
 
   async end() {
-    await ask('DELETE', '/v1/session');
-    await forgetAll();
-    localStorage.removeItem(STORED);
-    this.forget();
+    await inTurn(() => ask('DELETE', '/v1/session'));
+    await this.#leaveNothing();
   }
 
   /** The node says how one gets in again. */

@@ -7,8 +7,17 @@ import fr from '../texts/fr';
 
 const ALL: Record<string, Texts> = { en, de, es, fr };
 
-const wanted = [localStorage.getItem('fasti-language'), ...navigator.languages].filter((it) => it !== null);
-const spoken = wanted.find((it) => it.slice(0, 2) in ALL) ?? 'en';
+const CHOSEN = 'fasti-language';
+const chosen = localStorage.getItem(CHOSEN);
+const spoken = navigator.languages.find((it) => (chosen ? it.startsWith(chosen) : it.slice(0, 2) in ALL)) ?? chosen ?? 'en';
+
+/** Each as it calls itself. */
+export const LANGUAGES = { en: 'English', de: 'Deutsch', es: 'Español', fr: 'Français' };
+
+export function speak(language: string) {
+  localStorage.setItem(CHOSEN, language);
+  location.reload();
+}
 
 export const t: Texts = ALL[spoken.slice(0, 2)]!;
 document.documentElement.lang = spoken.slice(0, 2);

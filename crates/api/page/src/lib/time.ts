@@ -17,10 +17,13 @@ export function wall(local: string): number {
   return Date.parse(`${date}T${time.length === 5 ? `${time}:00` : time}Z`);
 }
 
+/** Whether a text is a day that there is. A date field passes through the year 20 on its way to 2026. */
+export const isDay = (text: string | undefined): text is string => /^[1-8]\d{3}-\d\d-\d\d$/.test(text ?? '') && !Number.isNaN(wall(text!));
+
 /** The way back. */
 export const unwall = (milliseconds: number): string => new Date(milliseconds).toISOString().slice(0, 19);
 
-/** What the browser's zone says of a moment that the calendar component gives. */
+/** What the browser's zone says of a moment. */
 export const localOf = (date: Date): string =>
   `${pad(date.getFullYear(), 4)}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}` +
   `T${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`;
@@ -42,6 +45,7 @@ function wallIn(zone: string, moment: number): number {
 
 /** The moment of a local date-time in a zone; of an hour that is skipped or comes twice, as with the offset before. */
 export function momentIn(zone: string, local: string): number {
+  if (zone === readersZone) return new Date(unwall(wall(local))).getTime();
   const aim = wall(local);
   const before = wallIn(zone, aim - DAY) - (aim - DAY);
   const after = wallIn(zone, aim + DAY) - (aim + DAY);
@@ -65,34 +69,31 @@ export function duration(milliseconds: number, inDays = false): string {
   return `PT${hours > 0 ? `${hours}H` : ''}${rest > 0 ? `${rest}M` : ''}`;
 }
 
-const moment = new Intl.DateTimeFormat(readersLocale, { dateStyle: 'medium', timeStyle: 'short' });
-const day = new Intl.DateTimeFormat(readersLocale, { dateStyle: 'medium', timeZone: 'UTC' });
-const wallMoment = new Intl.DateTimeFormat(readersLocale, {
-  dateStyle: 'medium',
-  timeStyle: 'short',
-  timeZone: 'UTC',
-});
+const styles = new Map<string, Intl.DateTimeFormat>();
+
+/** How the reader writes local date-times. Made when it is first needed: each takes a phone some milliseconds. */
+export function format(options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat {
+  const key = JSON.stringify(options);
+  if (!styles.has(key)) styles.set(key, new Intl.DateTimeFormat(readersLocale, { timeZone: 'UTC', ...options }));
+  return styles.get(key)!;
+}
 
 /** A moment (milliseconds since 1970, or RFC 3339) in the reader's zone. */
-export const atMoment = (at: number | string): string => moment.format(new Date(at));
+export const atMoment = (at: number | string): string => atWall(localAt(at));
 
 /** A local date-time, or its day, as it is. */
 export const atWall = (local: string, isDay = false): string =>
-  (isDay || local.length === 10 ? day : wallMoment).format(wall(local));
-
-const relative = new Intl.RelativeTimeFormat(readersLocale, { numeric: 'auto' });
+  format({ dateStyle: 'medium', ...(!isDay && local.length > 10 && { timeStyle: 'short' }) }).format(wall(local));
 
 /** How long ago, or in what time. */
 export function ago(at: number, now = Date.now()): string {
+  const relative = new Intl.RelativeTimeFormat(readersLocale, { numeric: 'auto' });
   const seconds = Math.round((at - now) / 1000);
   for (const [unit, size] of [['day', 86_400], ['hour', 3600], ['minute', 60]] as const) {
     if (Math.abs(seconds) >= size) return relative.format(Math.trunc(seconds / size), unit);
   }
   return relative.format(Math.min(0, seconds), 'second');
 }
-
-const dayName = new Intl.DateTimeFormat(readersLocale, { weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC' });
-const hour = new Intl.DateTimeFormat(readersLocale, { hour: 'numeric', minute: '2-digit', timeZone: 'UTC' });
 
 /** Formats are slow, and a calendar says the same days and hours over and over. */
 function remembered(say: (part: string) => string): (part: string) => string {
@@ -103,8 +104,8 @@ function remembered(say: (part: string) => string): (part: string) => string {
     return known;
   };
 }
-const sayDay = remembered((day) => dayName.format(wall(day)));
-const sayHour = remembered((time) => hour.format(wall(`2000-01-01T${time}`)));
+const sayDay = remembered((day) => format({ weekday: 'short', day: 'numeric', month: 'short' }).format(wall(day)));
+const sayHour = remembered((time) => format({ hour: 'numeric', minute: '2-digit' }).format(wall(`2000-01-01T${time}`)));
 
 /** A day in a few letters: `Fri, Dec 25`. */
 export const atDay = (local: string): string => sayDay(local.slice(0, 10));
@@ -112,10 +113,8 @@ export const atDay = (local: string): string => sayDay(local.slice(0, 10));
 /** The hour alone: `9:00 AM`. */
 export const atHour = (local: string): string => sayHour(local.slice(11, 16));
 
-const fullHour = new Intl.DateTimeFormat(readersLocale, { hour: 'numeric', timeZone: 'UTC' });
-
 /** An hour of the day in a few letters: `1 PM`. */
-export const hourName = (at: number): string => fullHour.format(at * 3_600_000);
+export const hourName = (at: number): string => format({ hour: 'numeric' }).format(at * 3_600_000);
 
 /** The local date-time of now, in the reader's zone. */
 export const localNow = (): string => localOf(new Date());
@@ -126,10 +125,9 @@ export const dayAfter = (day: string, days = 1): string => unwall(wall(day.slice
 /** A moment (RFC 3339) as the reader's clock shows it. */
 export const localAt = (moment: string | number): string => localOf(new Date(moment));
 
+const locale: Intl.Locale & { getWeekInfo?: () => { firstDay: number }; weekInfo?: { firstDay: number } } = new Intl.Locale(readersLocale);
+/** For browsers that don't say: where the page's languages are spoken and weeks begin on Sunday (CLDR). */
+const SUNDAYS = 'US CA MX CO PE VE GT HN SV NI PA PY DO PR IN PH SG ZA JM KE'.split(' ');
+
 /** When a week begins where the reader lives: 0 is Sunday. */
-export function firstDayOfWeek(): 0 | 1 | 2 | 3 | 4 | 5 | 6 {
-  type WithWeek = Intl.Locale & { getWeekInfo?: () => { firstDay: number }; weekInfo?: { firstDay: number } };
-  const locale = new Intl.Locale(readersLocale) as WithWeek;
-  const first = (locale.getWeekInfo?.() ?? locale.weekInfo)?.firstDay ?? 1;
-  return (first % 7) as 0 | 1 | 2 | 3 | 4 | 5 | 6;
-}
+export const firstDayOfWeek = ((locale.getWeekInfo?.() ?? locale.weekInfo)?.firstDay ?? (SUNDAYS.includes(locale.maximize().region ?? '') ? 7 : 1)) % 7;

@@ -27,6 +27,8 @@ export type JsonObject = { [name: string]: unknown };
 /** An occurrence with its event, as it has it. */
 export interface Occurrence extends Time {
   etag: string;
+  /** The office that made it. */
+  office: string | undefined;
   event: Event;
   /** The event itself: the series, if it is one of several. */
   master: Event;

@@ -1,15 +1,14 @@
 <!-- All policies, each on a line of time: what is in force, what is asked for, and what comes. -->
 <script lang="ts">
-  import { post } from '../lib/api';
-  import Dialog from '../lib/Dialog.svelte';
-  import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
-  import { href, route } from '../lib/route.svelte';
+  import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { DAY, atWall, localNow, readersLocale, unwall, wall } from '../lib/time';
+  import { DAY, atWall, format, localNow, wall } from '../lib/time';
   import type { Policy } from '../lib/types';
+  import NewPolicy from './NewPolicy.svelte';
   import PolicyState from './PolicyState.svelte';
+  import { datesOf } from './text';
 
   const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
 
@@ -22,33 +21,28 @@
   const from = $derived(wall(`${today.slice(0, 7)}-01`));
   const to = $derived(Date.UTC(Number(today.slice(0, 4)), Number(today.slice(5, 7)) - 1 + months, 1));
   const place = (at: number) => Math.min(Math.max((100 * (at - from)) / (to - from), 0), 100);
-  const monthName = new Intl.DateTimeFormat(readersLocale, { month: 'short', timeZone: 'UTC' });
+  const monthName = format({ month: 'short' });
   const heads = $derived(Array.from({ length: months }, (_, at) => Date.UTC(Number(today.slice(0, 4)), Number(today.slice(5, 7)) - 1 + at, 1)));
 
   const spanOf = ({ content }: Policy) => {
-    const { start = '', end = '' } = content['fasti:policy'] ?? {};
+    const { start, end } = datesOf(content);
     return { start, end, from: place(wall(start)), to: end === '' ? 100 : place(wall(end) + DAY) };
   };
+  /** What is neither in force nor asked for, and has no day to come, stands back. */
+  const isPast = (it: Policy) => {
+    const { start, end } = spanOf(it);
+    return it.proposed.length === 0 && (end !== '' || it.state !== 'approved') && wall(end || start) < from;
+  };
+  let showsPast = $state(false);
+  const past = $derived(showsPast || words.trim() !== '' ? 0 : (policies.value ?? []).filter(isPast).length);
   const found = $derived(
     (policies.value ?? [])
       .filter((it) => `${it.policy} ${it.title} ${t.policies.states[it.state]}`.toLowerCase().includes(words.trim().toLowerCase()))
-      .sort((a, b) => (a.content['fasti:policy']?.start ?? '').localeCompare(b.content['fasti:policy']?.start ?? '')),
+      .filter((it) => past === 0 || !isPast(it))
+      .sort((a, b) => Number(isPast(a)) - Number(isPast(b)) || spanOf(a).start.localeCompare(spanOf(b).start)),
   );
 
   let isAdding = $state(false);
-  const empty = { policy_id: '', title: '', start_date: '', end_date: '', description: '' };
-  let draft = $state({ ...empty });
-  async function publish(event: SubmitEvent) {
-    event.preventDefault();
-    const payload = Object.fromEntries(Object.entries(draft).filter(([, value]) => value !== ''));
-    try {
-      await post('/v1/publish', { type: 'policy_start', payload });
-      notices.tell(t.policies.published(draft.policy_id));
-      route.go('policies', draft.policy_id);
-    } catch (error) {
-      notices.fail(error);
-    }
-  }
 </script>
 
 <header class="bar">
@@ -61,7 +55,7 @@
   {#if login.mayEdit}<button type="button" class="primary" onclick={() => (isAdding = true)}>{t.policies.publish}</button>{/if}
 </header>
 {#if policies.problem}<p class="problem" role="alert">{policies.problem}</p>{/if}
-{#if policies.value?.length === 0}<p>{t.policies.none}</p>{/if}
+{#if policies.value?.length === 0}<p class="empty">{t.policies.none}</p>{:else if policies.value && found.length + past === 0}<p class="empty">{t.search.none}</p>{/if}
 {#if found.length > 0}
   <div class="timeline">
     <div class="line head" aria-hidden="true"><span></span><div class="track">{#each heads as at (at)}<span style="left:{place(at)}%">{monthName.format(at)}</span>{/each}</div></div>
@@ -82,19 +76,5 @@
   </div>
   {#if found.length > rows}<button type="button" onclick={() => (rows += PAGE)}>{t.calendar.more(found.length - rows)}</button>{/if}
 {/if}
-{#if isAdding}
-  <Dialog title={t.policies.publish} close={() => (isAdding = false)}>
-    <form class="policy-form" onsubmit={publish}>
-      <label for="number">{t.policies.number}</label>
-      <!-- svelte-ignore a11y_autofocus -->
-      <input id="number" bind:value={draft.policy_id} required autofocus autocomplete="off" placeholder="YSP-{Number(unwall(from).slice(0, 4)) + 1}" />
-      <label for="title">{t.policies.name}</label><input id="title" bind:value={draft.title} required autocomplete="off" />
-      <div class="when">
-        <label>{t.policies.first} <input type="date" bind:value={draft.start_date} required /></label>
-        <label>{t.policies.last} <input type="date" min={draft.start_date} bind:value={draft.end_date} /></label>
-      </div>
-      <label for="text">{t.policies.text}</label><textarea id="text" rows="6" bind:value={draft.description}></textarea>
-      <div class="buttons"><button class="primary">{t.policies.publishButton}</button></div>
-    </form>
-  </Dialog>
-{/if}
+{#if past > 0}<div class="buttons"><button type="button" onclick={() => (showsPast = true)}>{t.policies.earlier} ({past})</button></div>{/if}
+{#if isAdding}<NewPolicy close={() => (isAdding = false)} />{/if}

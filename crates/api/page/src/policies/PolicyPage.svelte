@@ -1,21 +1,26 @@
 <!-- A policy to read. Beside it, always in view: who signed it, who is asked to, and who has it. -->
 <script lang="ts">
-  import { Problem, ask, patchEvent, segment, withQuery } from '../lib/api';
-  import { notices } from '../lib/notices.svelte';
+  import { untrack } from 'svelte';
+  import { Contested, change, type Seen } from '../calendar/writes';
+  import { Problem, ask, segment, withQuery } from '../lib/api';
+  import { forGood, notices } from '../lib/notices.svelte';
+  import { isSame } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { atMoment, atWall } from '../lib/time';
-  import type { CalendarEvent, Edit, Member, Policy, Status } from '../lib/types';
-  import { signer } from '../views/said';
-  import PolicyForm from './PolicyForm.svelte';
+  import { atMoment } from '../lib/time';
+  import { typed } from '../lib/typed.svelte';
+  import type { Edit, Member, Policy, Status } from '../lib/types';
+  import { said, signer } from '../views/said';
+  import { changes as patchOf, formOf, type Form } from './form';
+  import PolicyFields from './PolicyFields.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { differences, partsOf, textOf } from './text';
+  import { daysOf, detailsOf, differences, textOf } from './text';
 
   let { id }: { id: string } = $props();
 
-  const path = $derived(`/v1/policies/${segment(id)}`);
+  const path = `/v1/policies/${segment(untrack(() => id))}`;
   const policy = reading(() => path, (it: Policy) => it);
   const edits = reading(
     () => policy.value && withQuery(`/v1/events/${segment(policy.value.uid)}/history`, { limit: 100 }),
@@ -26,42 +31,54 @@
   const approved = $derived(policy.value?.approved[0]);
   const changes = $derived(policy.value && approved && policy.value.changed ? differences(approved.content, policy.value.content) : []);
   /** Who else is asked: what is signed already waits for nobody. */
-  const approvers = $derived((status.value?.members ?? []).filter((it: Member) => it.roles.includes('approver') || it.roles.includes('admin')).map((it) => it.name));
+  const approvers = $derived((status.value?.members ?? []).filter((it: Member) => it.roles.includes('approver')).map((it) => it.name));
   let isBusy = $state(false);
-  let isEditing = $state(false);
+  /** A change that is being written: of which version, and what somebody else has made of the same since. */
+  const draft = typed<{ seen: Seen; form: Form; theirs?: string; over?: Seen } | null>(path, null);
+  const isEditing = $derived(draft.now !== null);
 
-  /** Only as it is shown: what was changed meanwhile is not what was read. */
-  async function say(word: 'propose' | 'approve' | 'withdraw', now: Policy) {
-    if (word === 'withdraw' && !confirm(t.policies.sure)) return;
+  /** The version that its reader began to read: another one must not slip under their signature. */
+  let read = $state<string>();
+  $effect(() => {
+    if (policy.askedAt > 0) read ??= policy.value?.version;
+  });
+
+  /** Only of the version with this tag: what was changed meanwhile is not what was read. */
+  const decide = (word: string, etag?: string) =>
+    ask('POST', `${path}/${word}`, {}, etag ? { 'if-match': `"${etag}"` } : {}).catch((error: unknown) => {
+      throw error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error;
+    });
+
+  async function say(word: 'propose' | 'approve' | 'withdraw', { title, etag }: Policy) {
+    const about = { propose: t.policies.proposing, approve: t.policies.signing, withdraw: t.policies.withdrawing }[word];
+    const done = { propose: t.policies.proposed, approve: t.policies.signed, withdraw: t.policies.withdrawn }[word];
     isBusy = true;
-    try {
-      const headers: Record<string, string> = word === 'withdraw' ? {} : { 'if-match': `"${now.etag}"` };
-      await ask('POST', `${path}/${word}`, {}, headers);
-      const done = { propose: t.policies.proposed, approve: t.policies.signed, withdraw: t.policies.withdrawn };
-      notices.tell(done[word](now.title));
-    } catch (error) {
-      notices.fail(error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error);
-    } finally {
-      isBusy = false;
-      await Promise.all([policy.again(), edits.again(), status.again()]);
-    }
+    await forGood(about(title), () => decide(word, word === 'withdraw' ? undefined : etag), done(title));
+    isBusy = false;
   }
 
   /** Saves what was changed, and asks approvers about it. */
-  async function send(now: Policy, patch: CalendarEvent) {
-    try {
-      await patchEvent(now.uid, patch, now.etag);
-      await ask('POST', `${path}/propose`, {});
-      notices.tell(t.policies.proposed(patch.title ?? now.title));
-      isEditing = false;
-    } catch (error) {
-      notices.fail(error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error);
-    }
-    await Promise.all([policy.again(), edits.again(), status.again()]);
+  async function send(uid: string) {
+    const { seen, form, over } = $state.snapshot(draft.now)!;
+    const write = async () => {
+      const done = await change(uid, over ?? seen, patchOf(form, formOf(seen.event))).catch((error: unknown) => {
+        if (error instanceof Contested && draft.now) Object.assign(draft.now, { theirs: error.theirs.map(said).join('; '), over: error.now });
+        throw error;
+      });
+      await decide('propose', done.seen.etag);
+      if (isSame(draft.now?.form, form)) draft.now = null;
+    };
+    isBusy = true;
+    await forGood(t.policies.proposing(form.title), write, t.policies.proposed(form.title));
+    isBusy = false;
   }
 
-  const days = ({ start = '', end = '' }: { start?: string; end?: string } = {}) =>
-    start === '' ? '' : t.policies.days(atWall(start, true), end === '' ? '' : atWall(end, true));
+  function discard() {
+    const old = $state.snapshot(draft.now)!;
+    draft.now = null;
+    if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.add.thrownAway(old.form.title), async () => ((draft.now = old), true));
+  }
+
   const wrote = ({ fields, decision }: Edit) => {
     if (decision !== undefined) return t.policies.decisions[decision];
     if (fields.includes('@type')) return t.policies.publishedIt;
@@ -77,20 +94,30 @@
   {@const content = now.content}
   <div class="document">
     <article aria-labelledby="title">
-      {#if isEditing}
-        <PolicyForm {content} send={(patch) => send(now, patch)} cancel={() => (isEditing = false)} />
+      {#if draft.now}
+        <h1 id="title">{t.policies.change}</h1>
+        {#if approved}<p class="quiet">{t.policies.staysInForce}</p>{/if}
+        <form class="policy-form" onsubmit={(event) => (event.preventDefault(), send(now.uid))} {@attach (form) => form.querySelector('input')?.focus()}>
+          <PolicyFields bind:form={draft.now.form} />
+          {#if draft.now.theirs !== undefined}<p class="note warn" role="alert">{t.event.theirs(t.needs.somebody, draft.now.theirs)}</p>{/if}
+          <div class="buttons">
+            <button class="primary" disabled={isBusy}>{draft.now.theirs === undefined ? t.policies.send : t.event.useMine}</button>
+            <button type="button" disabled={isBusy} onclick={discard}>{t.policies.cancel}</button>
+          </div>
+        </form>
       {:else}
         <p class="quiet">{now.policy}</p>
         <h1 id="title">{now.title}</h1>
-        <p class="days">{days(content['fasti:policy'])}</p>
+        <p class="days">{daysOf(content)}</p>
         {#if changes.length > 0}
           <section class="changes" aria-labelledby="changes">
             <h2 id="changes">{t.policies.differences}</h2>
-            {#each changes as { name, pieces } (name)}
+            {#each changes as { name, pieces }, place (place)}
               <p><strong>{name}</strong>
                 {#each pieces as { text, is }, place (place)}{#if is === 'added'}<ins>{text}</ins>{:else if is === 'removed'}<del>{text}</del>{:else}{text}{/if}{/each}
               </p>
             {/each}
+            <p class="quiet">{t.policies.staysInForce}</p>
           </section>
         {/if}
         <div class="text">
@@ -98,7 +125,7 @@
           {:else}<p class="quiet">{t.policies.noText}</p>{/each}
         </div>
         <dl class="parts">
-          {#each partsOf(content).slice(1).filter((it) => ![t.policies.text, t.policies.first, t.policies.last].includes(it.name)) as { name, value } (name)}
+          {#each detailsOf(content) as { key, name, value } (key)}
             <div><dt>{name}</dt><dd>{value}</dd></div>
           {/each}
         </dl>
@@ -114,15 +141,20 @@
           {#each now.proposed.flatMap((it) => it.by) as by (by.entry)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
         </ul>
         {#if now.may?.includes('approve') && !isEditing && (now.state !== 'approved' || now.changed)}
-          <p class="quiet">{t.policies.signs}</p>
-          <button type="button" class="primary" disabled={isBusy} onclick={() => say('approve', now)}>{t.policies.sign}</button>
-        {:else if now.state === 'proposed' && approvers.length > 0}
+          {#if read !== undefined && read !== now.version}
+            <p class="note warn" role="alert">{t.policies.stale}</p>
+            <button type="button" onclick={() => (read = now.version)}>{t.policies.haveRead}</button>
+          {:else}
+            <p class="quiet">{t.policies.signs}</p>
+            <button type="button" class="primary" disabled={isBusy || read === undefined} onclick={() => say('approve', now)}>{t.policies.sign}</button>
+          {/if}
+        {:else if now.proposed.length > 0 && approvers.length > 0}
           <p>{t.policies.waitsFor(approvers.join(', '))}</p>
         {/if}
         {#if !isEditing && login.mayEdit}
           <div class="buttons">
             {#if now.may?.includes('propose') && now.proposed.length === 0 && !now.may.includes('approve')}<button type="button" disabled={isBusy} onclick={() => say('propose', now)}>{t.policies.propose}</button>{/if}
-            <button type="button" onclick={() => (isEditing = true)}>{t.policies.change}</button>
+            <button type="button" onclick={() => (draft.now = { seen: { etag: now.etag, event: content }, form: formOf(content) })}>{t.policies.change}</button>
             {#if now.may?.includes('withdraw')}<button type="button" class="danger" disabled={isBusy} onclick={() => say('withdraw', now)}>{t.policies.withdraw}</button>{/if}
           </div>
         {/if}
@@ -132,7 +164,7 @@
         {@const lacks = [...reach.offices.filter((it) => !it.holds).map((it) => it.name), ...reach.offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
         <section class="card" aria-labelledby="reach">
           <h2 id="reach">{t.policies.reach}</h2>
-          <p role="status">{t.policies.heldBy(reach.held_by, reach.offices.length)}{#if reach.systems > 0} · {t.policies.confirmedBy(reach.confirmed_by, reach.systems)}{/if}</p>
+          <p role="status">{t.policies.heldBy(reach.held_by, reach.offices.length)}{reach.systems > 0 ? ` · ${t.policies.confirmedBy(reach.confirmed_by, reach.systems)}` : ''}</p>
           {#if lacks.length > 0}<p>{t.policies.notYet(lacks.join(', '))}</p>{/if}
         </section>
       {/if}

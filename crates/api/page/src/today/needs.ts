@@ -1,7 +1,7 @@
 // What only this person can decide, in sentences, each with what can be done about it.
 
 import { ask, post, segment } from '../lib/api';
-import { href } from '../lib/route.svelte';
+import { eventHref, href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay, atHour, localAt } from '../lib/time';
 import type { Conflict, Policy, Status } from '../lib/types';
@@ -12,6 +12,8 @@ export interface Choice {
   /** Done in place; or a way to where it is done. */
   act?: () => Promise<unknown>;
   href?: string;
+  /** Whether there is nothing about it to take back. */
+  isHarmless?: boolean;
 }
 
 export interface Need {
@@ -19,6 +21,8 @@ export interface Need {
   text: string;
   title: string;
   choices: Choice[];
+  /** Where the event is. */
+  href?: string | undefined;
 }
 
 const SHOWN = 3;
@@ -41,7 +45,8 @@ export function needOf(conflict: Conflict): Need {
   const keep = (label: string, value: unknown): Choice => ({ label, act: () => post(`/v1/conflicts/${segment(id)}/resolve`, { keep: value }) });
   /** The choice of this name, if it may be taken. */
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
-  const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices });
+  const where = uid.startsWith('policy-') ? href('policies', uid) : eventHref(uid, {});
+  const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, href: choices.some((it) => it.href) ? undefined : where });
   switch (conflict.kind) {
     case 'field': {
       const what = FIELDS[path] ?? (path.startsWith('locations') ? t.needs.fields.place : t.needs.fields.other);
@@ -115,6 +120,6 @@ export const failing = ({ systems, office }: Status): Need[] =>
     .map(({ name, pending }) => {
       // Whatever waits is tried at once then.
       const deliver = () => ask('PATCH', `/v1/subscriptions/${segment(name)}`, { paused: false });
-      const choices = [{ label: t.needs.deliver, act: deliver }, { label: t.needs.details, href: href('systems') }];
+      const choices = [{ label: t.needs.deliver, act: deliver, isHarmless: true }, { label: t.needs.details, href: href('systems') }];
       return { id: `system ${name}`, text: t.needs.system(name, pending), title: name, choices };
     });

@@ -1,28 +1,33 @@
 // What others did since this browser was here last.
 
 import { get, segment, withQuery } from '../lib/api';
+import { eventHref, href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
-import { atDay, atHour } from '../lib/time';
+import { atDay, atHour, readersZone, rezoned } from '../lib/time';
 import type { CalendarEvent, Change, Edit } from '../lib/types';
 import { signer } from '../views/said';
 
 const SEEN = 'fasti-seen';
 const SHOWN = 12;
+/** Read once: whoever opens one of the list and comes back finds the others still there. */
+let before = localStorage.getItem(SEEN);
 
 export interface Happened {
   uid: string;
   text: string;
   time: number;
-  day: string;
+  href: string;
 }
 
 /** Gives what happened, and what says that it was seen. */
 export async function since(office: string, person: string | null): Promise<{ all: Happened[]; seen: () => void }> {
-  const before = localStorage.getItem(SEEN);
   const { changes, last } = await get<{ changes: Change[]; last: number }>(withQuery('/v1/changes', { after: before ?? undefined }));
   const seen = () => localStorage.setItem(SEEN, String(last));
   // Whoever comes for the first time has missed nothing.
-  if (before === null) return { all: [], seen };
+  if (before === null) {
+    before = String(last);
+    return { all: [], seen };
+  }
   const byOthers = changes.filter((it) => it.office !== office || (it.person ?? null) !== person);
   const entries = new Set(byOthers.map((it) => it.entry));
   const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].slice(0, SHOWN);
@@ -44,8 +49,9 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
     : fields.has('@type') ? did.added
     : isMoved ? did.moved
     : fields.has('title') ? did.renamed
+    : last.decision && last.decision !== 'proposed' ? did.approved
     : did.edited;
-  const start = event.start ?? '';
-  const to = isMoved ? ` ${t.today.movedTo(event.showWithoutTime ? atDay(start) : `${atDay(start)}, ${atHour(start)}`)}` : '';
-  return { uid, time: last.time, day: start.slice(0, 10), text: t.today.changed(signer(last), event.title ?? uid, what) + to };
+  const start = event.start ? rezoned(event.start, event.timeZone ?? readersZone, readersZone) : '';
+  const to = what === did.moved ? ` ${t.today.movedTo(event.showWithoutTime ? atDay(start) : `${atDay(start)}, ${atHour(start)}`)}` : '';
+  return { uid, time: last.time, href: event['fasti:policy'] ? href('policies', uid) : eventHref(uid, event), text: t.today.changed(signer(last), event.title ?? uid, what) + to };
 }

@@ -1,7 +1,7 @@
 <!-- Calendar apps: where they find the calendar, and the passwords of one's own. -->
 <script lang="ts">
   import { ask, explain, get, post, segment } from '../lib/api';
-  import { notices } from '../lib/notices.svelte';
+  import { forGood, notices, undoably } from '../lib/notices.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -25,16 +25,11 @@
     hidden = (await get<{ calendars: Calendar[] }>('/v1/calendars')).calendars.filter((it) => it.hidden);
   };
   $effect(() => {
-    lookHidden().catch(notices.fail.bind(notices));
+    lookHidden().catch(notices.fail);
   });
-  async function show(calendar: Calendar) {
-    try {
-      await ask('PUT', `/v1/calendars/${segment(calendar.id)}/hidden`, { hidden: false });
-      notices.tell(t.apps.shown(calendar.title));
-      await lookHidden();
-    } catch (error) {
-      notices.fail(error);
-    }
+  function show({ id, title }: Calendar) {
+    const hide = (hidden: boolean) => () => ask('PUT', `/v1/calendars/${segment(id)}/hidden`, { hidden }).then(lookHidden);
+    void undoably(hide(false), t.apps.shown(title), hide(true));
   }
   $effect(() => {
     if (signedOn) look().catch((error: unknown) => (problem = explain(error)));
@@ -52,15 +47,9 @@
     }
   }
 
-  async function remove(password: Password) {
-    try {
-      await ask('DELETE', `/v1/passwords/${segment(password.id)}`);
-      notices.tell(t.apps.takenBack(password.label));
-      if (made?.label === password.label) made = null;
-      await look();
-    } catch (error) {
-      notices.fail(error);
-    }
+  async function remove({ id, label }: Password) {
+    const isGone = await forGood(t.systems.removing(label), () => ask('DELETE', `/v1/passwords/${segment(id)}`).then(look), t.apps.takenBack(label));
+    if (isGone && made?.label === label) made = null;
   }
 </script>
 

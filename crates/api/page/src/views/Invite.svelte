@@ -5,7 +5,6 @@
   import { atMoment } from '../lib/time';
   import ToCopy from '../lib/ToCopy.svelte';
 
-  let { asksRoles = false }: { asksRoles?: boolean } = $props();
   const id = $props.id();
   const ROLES = ['office', 'approver', 'admin', 'auditor'] as const;
   const empty = { name: '', roles: ['office'] };
@@ -29,14 +28,12 @@
 <form class="inline" onsubmit={invite}>
   <label for="{id}-name">{t.network.itsName}</label>
   <input id="{id}-name" bind:value={form.name} required autocomplete="off" />
-  {#if asksRoles}
-    <fieldset>
-      <legend>{t.network.may}</legend>
-      {#each ROLES as role (role)}
-        <label><input type="checkbox" value={role} bind:group={form.roles} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
-      {/each}
-    </fieldset>
-  {/if}
+  <fieldset>
+    <legend>{t.network.may}</legend>
+    {#each ROLES as role (role)}
+      <label><input type="checkbox" value={role} bind:group={form.roles} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
+    {/each}
+  </fieldset>
   <button class="primary">{t.network.make}</button>
 </form>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}

@@ -1,7 +1,7 @@
 <!-- The offices: who is there, and who has everything. -->
 <script lang="ts">
   import { ask, segment } from '../lib/api';
-  import { notices } from '../lib/notices.svelte';
+  import { forGood } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
@@ -16,15 +16,8 @@
   const status = reading(() => '/v1/status', (it: Status) => it, () => true, EVERY_MS);
   let isInviting = $state(false);
 
-  async function remove(member: Member) {
-    if (!confirm(t.network.sure(member.name))) return;
-    try {
-      await ask('DELETE', `/v1/members/${segment(member.office)}`);
-      notices.tell(t.systems.removed(member.name));
-      await status.again();
-    } catch (error) {
-      notices.fail(error);
-    }
+  function remove({ name, office }: Member) {
+    if (confirm(t.network.sure(name))) void forGood(t.systems.removing(name), () => ask('DELETE', `/v1/members/${segment(office)}`), t.systems.removed(name));
   }
 
   const stateOf = (member: Member) => (member.self ? 'self' : member.connected ? 'linked' : 'away');
@@ -37,7 +30,7 @@
   {#if login.isOperator && isAdmin}<button type="button" aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
-{#if isInviting}<section class="card" aria-label={t.network.invite}><Invite asksRoles /></section>{/if}
+{#if isInviting}<section class="card" aria-label={t.network.invite}><Invite /></section>{/if}
 {#if status.problem}<p class="problem" role="alert">{status.problem}</p>{/if}
 {#if status.value}
   {@const now = status.value}

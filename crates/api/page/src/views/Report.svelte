@@ -7,7 +7,7 @@
   import { atMoment } from '../lib/time';
   import type { PolicyReport, Report } from '../lib/types';
   import PolicyState from '../policies/PolicyState.svelte';
-  import { partsOf } from '../policies/text';
+  import { daysOf, detailsOf, textOf } from '../policies/text';
   import { signer } from './said';
 
   let policy = $state('');
@@ -15,6 +15,8 @@
   // While somebody types 2026, the field says 0002, 0020 and 0202.
   const query = $derived({ policy: policy.trim(), as_of: asOf < '1970' ? '' : asOf });
   const report = reading(() => withQuery('/v1/report', query), (it: Report) => it);
+  let isApprovedOnly = $state(false);
+  const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
   const dayOf = (moment: number) => new Date(moment).toISOString().slice(0, 10);
   const download = (format: string) => withQuery('/v1/report', { ...query, format });
 
@@ -37,6 +39,7 @@
   <input id="policy" bind:value={policy} placeholder={t.report.all} autocomplete="off" />
   <label for="as-of">{t.report.asOf}</label>
   <input id="as-of" type="date" bind:value={asOf} />
+  <label><input type="checkbox" bind:checked={isApprovedOnly} /> {t.systems.approved}</label>
   <button type="button" class="primary" onclick={() => print()}>{t.report.print}</button>
   <a href={download('csv')} download="fasti-report.csv">CSV</a>
   <a href={download('html')} target="_blank" rel="noopener">HTML</a>
@@ -49,31 +52,32 @@
   {#if now.policies.length === 0}<p>{t.report.none}</p>
   {:else}
     <nav class="contents" aria-label={t.report.contents}>
-      <h2>{t.report.contents}</h2>
+      <h2>{t.report.contents}{isApprovedOnly ? ` (${t.systems.approved})` : ''}</h2>
       <ol>
-        {#each now.policies.slice(0, rows) as it (it.uid)}
+        {#each listed.slice(0, rows) as it (it.uid)}
           <li><a href={href('policies', it.policy)}>{content(it).title ?? it.title}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} /></li>
         {/each}
       </ol>
     </nav>
   {/if}
-  {#each now.policies.slice(0, rows) as it (it.uid)}
+  {#each listed.slice(0, rows) as it (it.uid)}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
       <p class="quiet">{it.policy} <PolicyState policy={it} /></p>
       <h2 id="r-{it.uid}">{content(it).title ?? it.title}</h2>
-      {#each partsOf(content(it)).slice(1) as { name, value } (name)}
-        {#if name === t.policies.text}<p class="text">{value}</p>{/if}
-      {/each}
+      <p>{daysOf(content(it))}</p>
+      <p class="text">{textOf(content(it))}</p>
       <dl class="facts">
-        {#each partsOf(content(it)).slice(1).filter((part) => part.name !== t.policies.text) as { name, value } (name)}<div><dt>{name}</dt><dd>{value}</dd></div>{/each}
+        {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd>{value}</dd></div>{/each}
       </dl>
       <dl class="facts">
         {#if it.approved[0]}<div><dt>{t.report.approvedBy}</dt><dd>{it.approved[0].by.map(dated).join('; ')}</dd></div>{/if}
         <div><dt>{t.report.writtenBy}</dt><dd>{[...new Set(it.written.map(signer))].join(', ') || '–'}</dd></div>
-        <div><dt>{t.report.heldBy}</dt><dd>{holds(it).map((by) => by.name).join(', ') || t.report.nobody}</dd></div>
-        {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
+        {#if it.approved[0]}
+          <div><dt>{t.report.heldBy}</dt><dd>{holds(it).map((by) => by.name).join(', ') || t.report.nobody}</dd></div>
+          {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
+        {/if}
       </dl>
     </article>
   {/each}
-  {#if now.policies.length > rows}<button type="button" class="screen" onclick={() => (rows += PAGE)}>{t.calendar.more(now.policies.length - rows)}</button>{/if}
+  {#if listed.length > rows}<button type="button" class="screen" onclick={() => (rows += PAGE)}>{t.calendar.more(listed.length - rows)}</button>{/if}
 {/if}

@@ -1,6 +1,7 @@
 <!-- The first minutes: an office, a person and their calendar app, a system. Each step stands for itself and can be left out. -->
 <script lang="ts">
-  import { explain, post } from '../lib/api';
+  import { ask, explain, post, segment } from '../lib/api';
+  import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -30,7 +31,8 @@
     try {
       given = await post('/v1/users', { name: person, role });
       person = '';
-      await users.again();
+      const { name } = given!;
+      notices.tell(t.systems.added(name), async () => (await ask('DELETE', `/v1/users/${segment(name)}`), (given = null), true));
     } catch (error) {
       problem = explain(error);
     }
@@ -72,7 +74,7 @@
   </li>
   <li class="card">
     {@render head(t.systems.add, systems.value?.length)}
-    <Subscribe done={() => void systems.again()} />
+    <Subscribe />
   </li>
 </ol>
 <p>

@@ -1,11 +1,11 @@
 <!-- Adding an external system. Its secret is shown once. -->
 <script lang="ts">
-  import { explain, post, segment } from '../lib/api';
+  import { ask, explain, post, segment } from '../lib/api';
+  import { notices } from '../lib/notices.svelte';
   import { t } from '../lib/texts';
   import ToCopy from '../lib/ToCopy.svelte';
   import type { Subscription } from '../lib/types';
 
-  let { done }: { done: () => void } = $props();
   const id = $props.id();
   const empty = { name: '', url: '', fromBeginning: false, approved: false };
   let form = $state({ ...empty });
@@ -23,7 +23,7 @@
       added = await post<Subscription>('/v1/subscriptions', { name, callback_url: url, approved, start });
       form = { ...empty };
       answer = null;
-      done();
+      notices.tell(t.systems.added(name), async () => (await ask('DELETE', `/v1/subscriptions/${segment(name)}`), (added = null), true));
       const { problem: why } = await post<{ problem?: string | null }>(`/v1/subscriptions/${segment(name)}/test`);
       answer = why ? t.systems.silent(name, why) : t.systems.answered(name);
     } catch (error) {
@@ -45,7 +45,7 @@
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#if added}
   <div role="status">
-    <p>{t.systems.added(added.name)} {#if added.secret}{t.systems.signed}{/if}</p>
+    <p><strong>{added.name}</strong>{#if added.secret}: {t.systems.signed}{/if}</p>
     {#if answer}<p>{answer}</p>{/if}
     {#if added.secret}<ToCopy name={t.systems.secret} text={added.secret} />{/if}
   </div>

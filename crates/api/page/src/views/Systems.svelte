@@ -1,7 +1,7 @@
 <!-- External systems: how each fares, what it waits for, and how it gets that. -->
 <script lang="ts">
   import { ask, post, segment } from '../lib/api';
-  import { notices } from '../lib/notices.svelte';
+  import { forGood, notices, undoably } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
@@ -34,15 +34,18 @@
     } catch (error) {
       notices.fail(error);
     }
-    await systems.again();
   }
 
   const to = (system: Subscription) => `/v1/subscriptions/${segment(system.name)}`;
   const isOff = ({ state }: Subscription) => state === 'paused' || state === 'gone';
 
-  const pause = (system: Subscription) => act(() => ask('PATCH', to(system), { paused: true }), t.systems.paused(system.name));
-  /** Whatever it waits for is tried at once then. */
-  const resume = (system: Subscription) => act(() => ask('PATCH', to(system), { paused: false }), t.systems.tried(system.name));
+  /** Whatever it waits for is tried at once when it is told not to pause. */
+  const setPaused = (system: Subscription, paused: boolean) => () => ask('PATCH', to(system), { paused });
+  const pause = (system: Subscription) => undoably(setPaused(system, true), t.systems.paused(system.name), setPaused(system, false));
+  function resume(system: Subscription) {
+    const [go, done] = [setPaused(system, false), t.systems.tried(system.name)];
+    void (isOff(system) ? undoably(go, done, setPaused(system, true)) : act(go, done));
+  }
 
   const test = (system: Subscription) =>
     act(async () => {
@@ -50,9 +53,7 @@
       if (problem) throw new Error(`${system.name}: ${problem}`);
     }, t.systems.answered(system.name));
 
-  const remove = (system: Subscription) => {
-    if (confirm(t.systems.sure(system.name))) void act(() => ask('DELETE', to(system)), t.systems.removed(system.name));
-  };
+  const remove = (system: Subscription) => forGood(t.systems.removing(system.name), () => ask('DELETE', to(system)), t.systems.removed(system.name));
 
   const waiting = ({ pending, dead }: { pending: number; dead: number }) =>
     [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || t.systems.settled;
@@ -64,10 +65,10 @@
 </header>
 <!-- No dialog: a click beside it would take the secret, which is not shown again. -->
 {#if isAdding}
-  <section class="card" aria-label={t.systems.add}><Subscribe done={() => void systems.again()} /></section>
+  <section class="card" aria-label={t.systems.add}><Subscribe /></section>
 {/if}
 {#if systems.problem}<p class="problem" role="alert">{systems.problem}</p>{/if}
-{#if systems.value?.length === 0}<p>{t.systems.none}</p>{/if}
+{#if systems.value?.length === 0}<p class="empty">{t.systems.none}</p>{/if}
 {#each systems.value ?? [] as system (system.id)}
   <article class="card" aria-labelledby={system.id}>
     <header class="bar">
@@ -112,12 +113,4 @@
     </div>
   </section>
 {/if}
-{#if replayed}
-  <Replay
-    system={replayed}
-    done={() => {
-      replayed = null;
-      void systems.again();
-    }}
-  />
-{/if}
+{#if replayed}<Replay system={replayed} done={() => (replayed = null)} />{/if}

@@ -1,0 +1,78 @@
+<!-- One day, week or month. Those before and after the one that is shown are drawn ahead, out of sight: to lay out a hundred
+events takes a phone a quarter of a second, to bring them to the front a fraction of that. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import { directory } from '../lib/directory.svelte';
+  import { href } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import { localNow } from '../lib/time';
+  import Agenda from './Agenda.svelte';
+  import { drafts } from './drafts.svelte';
+  import { edits } from './edits.svelte';
+  import { days as daysBetween, type Actions } from './entries';
+  import { filter } from './filter.svelte';
+  import { inForce } from './flags';
+  import Hours from './Hours.svelte';
+  import Month from './Month.svelte';
+  import { daysOf, type View } from './periods';
+  import { readSchedule } from './schedule.svelte';
+
+  let { view, first, isShown, actions }: { view: View; first: string; isShown: boolean; actions: Actions } = $props();
+
+  const IN_FORCE_MAX = 4;
+  const range = untrack(() => daysOf(view, first));
+  const days = daysBetween(range.from, range.to);
+  export const schedule = readSchedule(() => range, () => isShown);
+
+  /** What the node hasn't told of yet. Null, not empty: so nothing is drawn anew when this comes to the front. */
+  const expected = $derived.by(() => {
+    const all = isShown ? [...edits.expected(schedule.askedAt), ...drafts.expected(schedule.askedAt)] : [];
+    return all.length > 0 ? all : null;
+  });
+  const entries = $derived([
+    ...schedule.entries.filter((entry) => filter.passes(entry) && !expected?.some((it) => it.replaces.includes(entry.id))),
+    ...(expected ?? []).flatMap((it) => it.entry ?? []),
+  ]);
+  const today = localNow().slice(0, 10);
+  const running = $derived(inForce(directory.approved, days.includes(today) ? today : first, range.to));
+
+  let sheet: HTMLElement;
+  // Browsers lay out what is out of sight only if somebody asks for its size.
+  $effect(() => {
+    void [entries, running];
+    if (!untrack(() => isShown)) void sheet.lastElementChild?.clientHeight;
+  });
+
+  /** What is changed in view is read out. */
+  let spoken = $state('');
+  let etags: Map<string, string> | null = null;
+  $effect(() => {
+    const now = schedule.entries;
+    untrack(() => {
+      const changed = now.filter((it) => etags && etags.get(it.id) !== it.occurrence.etag).map((it) => it.title);
+      if (isShown && changed.length > 0) spoken = `${t.calendar.changed}: ${[...new Set(changed)].slice(0, 3).join(', ')}`;
+      if (schedule.isKnown) etags = new Map(now.map((it) => [it.id, it.occurrence.etag]));
+    });
+  });
+</script>
+
+<div class="period" class:ahead={!isShown} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
+  <p class="hidden" aria-live="polite">{spoken}</p>
+  {#if running.length > 0}
+    <p class="in-force"><span class="quiet">{t.calendar.inForce}:</span>
+      {#each running.slice(0, IN_FORCE_MAX) as it (it.href)}<a href={it.href} class:soon={it.isAhead}>{it.text}</a>{/each}
+      {#if running.length > IN_FORCE_MAX}<a href={href('policies')}>{t.calendar.more(running.length - IN_FORCE_MAX)}</a>{/if}
+    </p>
+  {/if}
+  {#if schedule.problem || schedule.isCut}<p class="problem" role="alert">{schedule.problem ?? t.calendar.tooMany}</p>{/if}
+  {#if view === 'month'}
+    <Month {days} month={first.slice(0, 7)} {entries} flags={schedule.flags} {actions} />
+  {:else if view === 'list'}
+    <div class="scroll-list">
+      <Agenda {days} {entries} flags={schedule.flags} open={actions.open} />
+      {#if schedule.isKnown && entries.length === 0}<p class="empty">{t.calendar.noEvents}</p>{/if}
+    </div>
+  {:else}
+    <Hours {days} {entries} flags={schedule.flags} {isShown} {actions} />
+  {/if}
+</div>

@@ -1,0 +1,264 @@
+// Changes of events, from the first letter until the node has them. They belong to no component: whoever closes the panel, loads
+// the page anew or loses the line has them sent all the same.
+
+import { explain, inTurn, isPassing } from '../lib/api';
+import { directory } from '../lib/directory.svelte';
+import { notices, type Undo } from '../lib/notices.svelte';
+import { isSame } from '../lib/patch';
+import { login } from '../lib/session.svelte';
+import { t } from '../lib/texts';
+import { recall, store } from '../lib/typed.svelte';
+import type { Booking, JsonObject, Occurrence } from '../lib/types';
+import { said } from '../views/said';
+import { idOf, type Expected, type SavedEntry } from './entries';
+import { changes, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
+import type { Scope, Span } from './moving';
+import { occurrenceIn } from './recurrence';
+import { endBefore, split } from './split';
+import { sameNow } from './where';
+import { Contested, SeriesChanged, change, changeRoom, newUid, remove, seenOf, type Seen } from './writes';
+
+/** By then every view has read what was saved. */
+const REMEMBERED_MS = 60_000;
+
+type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'nextUid'>;
+
+const formOfEntry = (it: SavedEntry) => formOf(it, it.occurrence.event, it.bookings[0]?.resource);
+
+/** Somebody's work on one occurrence. */
+export class Edit {
+  /** As it was when they began to change what isn't saved. */
+  occurrence: Occurrence;
+  /** What the node has, as far as is known; and what they want. */
+  before: Form;
+  form: Form;
+  scope: Scope;
+  /** Of the series that "this and following" begins: the same for as long as that has to be sent again. */
+  nextUid: string;
+  bookings = $state.raw<Booking[]>([]);
+  problem = $state<string | null>(null);
+  #contested = $state.raw<Contested | null>(null);
+  /** What somebody else made of the same fields. */
+  theirs = $derived(this.#contested?.theirs.map(said).join('; ') ?? null);
+  /** Whether it is sent again by itself. */
+  isWaiting = $state(false);
+  isBusy = $state(false);
+  /** When the node last took something of it (`performance.now()`). */
+  savedAt = $state(0);
+  #isRemoved = $state(false);
+  /** What calendars call it that were read before it was saved. */
+  #formerIds: string[] = [];
+  /** The newest that the node has said. */
+  #heard: { entry: SavedEntry; askedAt: number } | null = null;
+
+  id = $derived.by(() => idOf(this.occurrence));
+  isDirty = $derived.by(() => !isSame(this.form, this.before));
+  isDeleted = $derived.by(() => this.occurrence.event.status === 'cancelled');
+  mayChange = $derived.by(() => login.mayEdit && !this.isDeleted && this.occurrence.event['@type'] !== 'Task');
+
+  constructor({ occurrence, before, form, scope, nextUid }: Stored) {
+    this.nextUid = nextUid;
+    this.occurrence = $state.raw(occurrence);
+    this.before = $state.raw(before);
+    this.form = $state(form);
+    this.scope = $state(scope);
+  }
+
+  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, nextUid: this.nextUid });
+
+  /** Takes in what the node said when it was asked at that moment: in all fields but those that are being changed. */
+  hear(entry: SavedEntry, askedAt: number) {
+    if (this.isBusy || askedAt < Math.max(this.savedAt, this.#heard?.askedAt ?? 0)) return;
+    this.#heard = { entry, askedAt };
+    this.#isRemoved = false;
+    this.#formerIds = [];
+    this.bookings = entry.bookings;
+    const { form, before } = rebased($state.snapshot(this.form), this.before, formOfEntry(entry));
+    if (!isSame(form, this.form)) this.form = form;
+    this.before = before;
+    if (!this.isDirty) this.occurrence = entry.occurrence;
+  }
+
+  /** Gives up what isn't saved. */
+  discard() {
+    this.form = structuredClone(this.before);
+    this.problem = this.#contested = null;
+    this.isWaiting = false;
+    if (this.#heard) this.hear(this.#heard.entry, this.#heard.askedAt);
+  }
+
+  /** Gives up the fields that somebody else has changed too, and saves the others. */
+  keepTheirs() {
+    if (!this.#heard) return this.discard();
+    const now = formOfEntry(this.#heard.entry);
+    this.form = rebased(now, this.before, $state.snapshot(this.form)).form;
+    this.before = now;
+    this.occurrence = this.#heard.entry.occurrence;
+    void this.save();
+  }
+
+  /** Saves over what was shown of somebody else's, and over nothing newer. */
+  keepOwn = () => this.save(this.#contested?.now);
+
+  /** Sends what was changed by now, for as many of the series as are meant now. */
+  save(over?: Seen): Promise<void> {
+    const { scope } = this;
+    return inTurn(async () => {
+      const wrong = this.isDirty ? wrongWith(this.form, this.#meant(scope) === 'one') : null;
+      this.#contested = null;
+      if (wrong || !this.isDirty) return void ([this.problem, this.isWaiting] = [wrong, false]);
+      this.isBusy = true;
+      try {
+        await this.#write($state.snapshot(this.form), scope, over);
+        [this.problem, this.isWaiting] = [null, false];
+      } catch (error) {
+        this.isWaiting = isPassing(error);
+        if (error instanceof Contested) this.#contested = error;
+        this.problem = error instanceof Contested ? null : this.isWaiting ? t.event.waits : explain(error);
+        // It is sent again as it was meant.
+        if (this.isWaiting || this.#contested) this.scope = scope;
+      }
+      if (!this.isWaiting) this.nextUid = newUid();
+      this.isBusy = false;
+    });
+  }
+
+  async #write(wanted: Form, scope: Scope, over?: Seen) {
+    const { before } = this;
+    const fields = { ...wanted, room: before.room };
+    const isMoved = spanOf(wanted).start !== spanOf(before).start;
+    let text = (isMoved ? t.event.moved : t.event.saved)(wanted.title);
+    const undos: Undo[] = [];
+    try {
+      const patchOf = (it: Occurrence) => changes(fields, before, it, this.#meant(scope));
+      this.#formerIds.push(this.id);
+      if (this.#meant(scope) === 'following') {
+        // What the rules can't follow splits nothing.
+        patchOf(this.occurrence);
+        const { first, undo } = await split(this.occurrence, this.nextUid);
+        this.occurrence = first;
+        undos.push(undo);
+      }
+      if (!isSame(fields, before)) {
+        undos.unshift(await this.#change(patchOf, over));
+        this.before = fields;
+      }
+      if (wanted.room !== before.room) {
+        const { bookings, undo } = await changeRoom(this.occurrence.uid, before.room, wanted.room);
+        if (bookings.some((it) => it.state === 'displaced')) text = t.event.bookingLost(directory.roomName(wanted.room));
+        undos.unshift(undo);
+        this.before = wanted;
+      }
+    } finally {
+      if (undos.length > 0) {
+        this.savedAt = performance.now();
+        notices.tell(text, async () => {
+          for (const undo of undos) if (!(await undo())) return false;
+          return true;
+        });
+      }
+    }
+  }
+
+  async #change(patchOf: (it: Occurrence) => JsonObject, over?: Seen): Promise<Undo> {
+    const it = this.occurrence;
+    try {
+      const { seen, undo } = await change(it.uid, over ?? seenOf(it), patchOf(it));
+      this.occurrence = occurrenceIn(seen, it);
+      return undo;
+    } catch (error) {
+      if (!(error instanceof SeriesChanged)) throw error;
+      this.occurrence = await sameNow(it);
+      return this.#change(patchOf);
+    }
+  }
+
+  /** The first and all that follow are all. */
+  #meant(scope: Scope): Scope {
+    const { recurrence_id, master } = this.occurrence;
+    return recurrence_id === null || (scope === 'following' && recurrence_id === master.start) ? 'all' : scope;
+  }
+
+  /** What was dragged. Where it can't go, it snaps back. */
+  async move(span: Span, scope: Scope) {
+    if (this.isDirty && this.#meant(scope) !== this.#meant(this.scope)) return notices.fail(`${t.frame.unsent} ${this.before.title}`);
+    this.scope = scope;
+    this.form = withSpan(this.form, span);
+    await this.save();
+    if (this.problem === null || this.isWaiting) return;
+    notices.fail(this.problem);
+    this.form = withSpan(this.form, spanOf(this.before));
+    this.problem = null;
+  }
+
+  /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
+  remove(close: () => void): Promise<void> {
+    this.#isRemoved = true;
+    close();
+    return inTurn(async () => {
+      const scope = this.#meant(this.scope);
+      this.isBusy = this.#isRemoved = true;
+      try {
+        const patchOf = (it: Occurrence) => (scope === 'one' ? { recurrenceOverrides: { [it.recurrence_id!]: { excluded: true } } } : endBefore(it));
+        const undo = scope === 'all' ? (await remove(this.occurrence.uid)).undo : await this.#change(patchOf);
+        notices.tell(t.event.deleted(this.before.title), undo);
+        this.savedAt = performance.now();
+        this.discard();
+      } catch (error) {
+        this.#isRemoved = false;
+        notices.fail(error);
+      }
+      this.isBusy = false;
+    });
+  }
+
+  /** How it differs from a calendar that was asked for at that moment. */
+  expected(askedAt: number): Expected[] {
+    if (!this.isDirty && !this.isBusy && this.savedAt <= askedAt) return [];
+    const entry = entryOf(this.form, this.id) ?? entryOf(this.before, this.id)!;
+    const whole = { ...entry, occurrence: this.occurrence, bookings: this.bookings };
+    return [{ replaces: [this.id, ...this.#formerIds], entry: this.#isRemoved ? null : whole }];
+  }
+}
+
+class Edits {
+  #all = $state.raw((recall<Stored[]>('edits') ?? []).map((it) => Object.assign(new Edit(it), { isWaiting: true, problem: t.event.waits }) as Edit));
+  /** The one beside the calendar. */
+  open = $state.raw<Edit | null>(null);
+  unsent = $derived(this.#all.filter((it) => it.isDirty));
+
+  constructor() {
+    store('edits', () => this.unsent);
+  }
+
+  /** The work on an entry of a calendar that was asked for at that moment. */
+  of(entry: SavedEntry, askedAt: number): Edit {
+    let edit = this.#all.find((it) => it.id === entry.id);
+    if (!edit) {
+      edit = new Edit({ occurrence: entry.occurrence, before: formOfEntry(entry), form: formOfEntry(entry), scope: 'one', nextUid: newUid() });
+      const isNeeded = (it: Edit) => it === this.open || it.expected(Math.max(0, performance.now() - REMEMBERED_MS)).length > 0;
+      this.#all = [...this.#all.filter(isNeeded), edit];
+    }
+    // What it expects itself is no word of the node's.
+    if (!entry.isExpected) edit.hear(entry, askedAt);
+    return edit;
+  }
+
+  /** Opens this one, or none. What was open before is saved. */
+  show(id: string | null, entry?: SavedEntry, askedAt = 0) {
+    const next = entry ? this.of(entry, askedAt) : (this.#all.find((it) => it.id === id) ?? null);
+    if (next === this.open) return;
+    if (this.open?.isDirty) void this.open.save();
+    if (next && !next.isDirty) next.scope = next.occurrence.recurrence_id === null ? 'all' : 'one';
+    this.open = next;
+  }
+
+  /** Sends again what didn't reach the node. */
+  async send() {
+    for (const edit of this.#all) if (edit.isWaiting) await edit.save();
+  }
+
+  expected = (askedAt: number) => this.#all.flatMap((it) => it.expected(askedAt));
+}
+
+export const edits = new Edits();

@@ -1,0 +1,49 @@
+// The offices, calendars, rooms and approved policies that there are: read once for all views.
+
+import { palette } from './colours';
+import type { Change } from './live.svelte';
+import { reading, type Read } from './read.svelte';
+import { login } from './session.svelte';
+import { t } from './texts';
+import type { CalendarInfo, Policy, Resource, Status } from './types';
+
+/** The calendar of events that name none. */
+export const DEFAULT_CALENDAR = 'default';
+const POLICIES = 'policies';
+/** Systems begin to fail without any change. */
+const STATUS_MS = 30_000;
+
+class Directory {
+  #calendars!: Read<CalendarInfo[]>;
+  #rooms!: Read<Resource[]>;
+  #approved!: Read<Policy[]>;
+  status!: Read<Status>;
+
+  /** To be called by the outermost component, before anything is asked of this. */
+  read() {
+    this.#calendars = reading(() => login.isKnown && '/v1/calendars', (it: { calendars: CalendarInfo[] }) => it.calendars);
+    this.#rooms = reading(() => login.isKnown && '/v1/resources', (it: { resources: Resource[] }) => it.resources);
+    this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
+    const isOfPolicy = ({ uids }: Change) => [...uids].some((it) => it.startsWith('policy-'));
+    this.#approved = reading(() => login.isKnown && '/v1/policies?approved=true', (it: { policies: Policy[] }) => it.policies, isOfPolicy);
+  }
+
+  approved = $derived.by(() => this.#approved.value ?? []);
+  rooms = $derived.by(() => this.#rooms.value ?? []);
+  offices = $derived.by(() => this.status.value?.members ?? []);
+
+  /** Those that events can be in. */
+  calendars = $derived.by(() => {
+    const told = (this.#calendars.value ?? []).filter((it) => it.id !== POLICIES);
+    const usual = told.find((it) => it.id === DEFAULT_CALENDAR);
+    const title = usual && usual.title !== usual.id ? usual.title : t.calendar.title;
+    return [{ id: DEFAULT_CALENDAR, title, color: usual?.color ?? null }, ...told.filter((it) => it !== usual)];
+  });
+
+  colourOf = $derived(palette(this.calendars));
+  calendarName = (id: string) => this.calendars.find((it) => it.id === id)?.title ?? id;
+  roomName = (id: string) => this.rooms.find((it) => it.id === id)?.name ?? '';
+  officeName = (id: string | undefined) => this.offices.find((it) => it.office === id)?.name ?? '';
+}
+
+export const directory = new Directory();

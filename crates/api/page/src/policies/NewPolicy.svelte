@@ -1,0 +1,54 @@
+<!-- Publishing a policy. Every office and its systems hear of that at once. -->
+<script lang="ts">
+  import { Problem, explain, get, post, segment } from '../lib/api';
+  import Dialog from '../lib/Dialog.svelte';
+  import { forGood } from '../lib/notices.svelte';
+  import { isSame } from '../lib/patch';
+  import { href, route } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import { typed } from '../lib/typed.svelte';
+  import { formOf } from './form';
+  import PolicyFields from './PolicyFields.svelte';
+
+  let { close }: { close: () => void } = $props();
+  const empty = () => ({ number: '', form: formOf({}) });
+  const draft = typed('policy', empty());
+  let problem = $state<string | null>(null);
+
+  /** To publish under the number of another policy would change that one. */
+  const wrongWith = (number: string) =>
+    get(`/v1/policies/${segment(number)}`).then(
+      () => t.policies.numberTaken(number),
+      (error: unknown) => (error instanceof Problem && error.status === 404 ? null : explain(error)),
+    );
+
+  async function publish(event: SubmitEvent) {
+    event.preventDefault();
+    const wanted = $state.snapshot(draft.now);
+    const [number, { title, first, last, text }] = [wanted.number.trim(), wanted.form];
+    problem = await wrongWith(number);
+    if (problem !== null) return;
+    close();
+    const payload = { policy_id: number, title, start_date: first, end_date: last || undefined, description: text || undefined };
+    const write = async () => {
+      const wrong = await wrongWith(number);
+      if (wrong !== null) throw new Error(wrong);
+      await post('/v1/publish', { type: 'policy_start', payload });
+    };
+    if (!(await forGood(t.policies.publishing(title), write, t.policies.published(number)))) return;
+    if (!isSame(draft.now, wanted)) return;
+    draft.now = empty();
+    if (location.hash === href('policies')) route.go('policies', number);
+  }
+</script>
+
+<Dialog title={t.policies.publish} {close}>
+  <form class="policy-form" onsubmit={publish}>
+    <label for="number">{t.policies.number}</label>
+    <!-- svelte-ignore a11y_autofocus -->
+    <input id="number" bind:value={draft.now.number} required autofocus autocomplete="off" placeholder="YSP-{new Date().getFullYear() + 1}" />
+    <PolicyFields bind:form={draft.now.form} />
+    {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+    <div class="buttons"><button class="primary">{t.policies.publishButton}</button></div>
+  </form>
+</Dialog>

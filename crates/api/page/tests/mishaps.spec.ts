@@ -1,0 +1,244 @@
+// What goes wrong while people work: lines break, others are faster, and they think better of what they did.
+
+import { expect, test } from '@playwright/test';
+import { lineTo } from './line';
+import { Office, at, dayFromToday, event, nodes, slow } from './office';
+
+let core: Office;
+let line: Awaited<ReturnType<typeof lineTo>>;
+
+test.beforeEach(async ({ browser }) => {
+  line = await lineTo(nodes()[0]!);
+  core = await Office.open(browser, nodes()[0]!, { baseURL: line.http });
+  await core.logIn();
+});
+test.afterEach(() => core.close());
+
+const saved = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
+const found = async (words: string) => (await core.get(`/v1/search?words=${words}`)).events;
+const daily = (count: number) => ({ recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'daily', count }] });
+const publish = (policy_id: string, more = {}) =>
+  core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: dayFromToday(-100), ...more } });
+
+test('the page opens without its node, and what is done meanwhile is sent later, over nothing that others did', async () => {
+  const { page, panel } = core;
+  await core.post('/v1/events', event('Audit', 1, '10:00', { uid: 'audit' }));
+  await core.calendar('Day', dayFromToday(1));
+  await page.evaluate(async () => void (await navigator.serviceWorker.ready));
+  line.is('down');
+  await core.event('Audit').click();
+  await panel.getByLabel('Notes').pressSequentially('Bring the books');
+  await panel.getByRole('button', { name: 'Close' }).click();
+  const quick = page.getByLabel('Add an event');
+  await quick.fill('Debrief tomorrow 12:00');
+  await quick.press('Enter');
+  await quick.fill('Half a thou');
+  await page.reload();
+  await expect(page.getByText('No connection.')).toBeVisible();
+  await expect(page.getByText('Not saved yet:').getByRole('link')).toHaveText(['Audit', 'Debrief']);
+  await expect(core.event('Audit')).toBeVisible();
+  await expect(quick).toHaveValue('Half a thou');
+
+  await core.go('today');
+  await core.patch('audit', { title: 'Audit, by Denver' });
+  line.is('up');
+  await saved('audit').toMatchObject({ title: 'Audit, by Denver', description: 'Bring the books' });
+  await expect.poll(() => found('debrief')).toHaveLength(1);
+  await expect(page.getByText('Not saved yet:')).toBeHidden();
+});
+
+test('what arrived while its answer was lost is there once, and can be taken back', async () => {
+  const { page, panel } = core;
+  await core.calendar('Day', dayFromToday(2));
+  line.is('loses answers');
+  await page.getByLabel('Add an event').fill('Once 10:00');
+  await page.keyboard.press('Enter');
+  await expect(page.getByText('Not saved yet:')).toBeVisible();
+  const [{ uid }] = await found('once');
+  await core.patch(uid, { priority: 1 });
+  line.is('up');
+  await expect(page.getByText('“Once” was added.')).toBeVisible();
+  expect(await found('once')).toMatchObject([{ event: { priority: 1 } }]);
+
+  await core.event('Once').and(page.locator(':not(.draft)')).click();
+  line.is('loses answers');
+  await core.enter('Title', 'Once more');
+  await expect(panel.getByRole('alert')).toContainText('Not saved yet');
+  line.is('up');
+  await core.undo('“Once more” was changed.');
+  await expect(panel.getByLabel('Title')).toHaveValue('Once');
+});
+
+test('on a slow line, field after field is saved, and the panel goes along with its event', async () => {
+  const { page, panel } = core;
+  await core.post('/v1/events', event('Quick', 3, '10:00', { uid: 'quick' }));
+  await core.calendar('Day', dayFromToday(3));
+  await core.event('Quick').click();
+  await slow(core);
+  await core.enter('Title', 'Quicker');
+  await core.enter('Where', 'Yard');
+  await core.enter('Begins', dayFromToday(33));
+  await panel.getByLabel('Notes').pressSequentially('Typed all the while', { delay: 60 });
+  await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
+  await page.keyboard.press('Escape');
+  await saved('quick').toMatchObject({ title: 'Quicker', start: at(33, '10:00'), locations: { 1: { name: 'Yard' } }, description: 'Typed all the while' });
+  // An address from before leads to where it is now.
+  await core.go(`calendar/day/${dayFromToday(3)}/quick`);
+  await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
+  await expect(panel.getByLabel('Title')).toHaveValue('Quicker');
+});
+
+test('undo takes back nothing that others did, and a date that was left out comes back', async () => {
+  const { page, panel } = core;
+  await core.post('/v1/events', event('Round', 40, '09:00', { uid: 'round', ...daily(4) }));
+  await core.calendar('List', dayFromToday(40));
+  await core.event('Round').first().click();
+  await core.enter('Title', 'Round one');
+  await expect(page.getByText('“Round one” was changed.')).toBeVisible();
+  const theirs = { [at(42, '09:00')]: { excluded: true } };
+  await core.patch('round', { recurrenceOverrides: theirs });
+  await page.keyboard.press('Control+z');
+  await expect.poll(async () => (await core.get('/v1/events/round')).recurrenceOverrides).toEqual(theirs);
+  await panel.getByText('Dates left out').click();
+  await panel.getByRole('button', { name: 'Bring it back' }).click();
+  await expect(core.event('Round')).toHaveCount(4);
+
+  await panel.getByLabel('all', { exact: true }).check();
+  await core.enter('Title', 'Ours');
+  await saved('round').toMatchObject({ title: 'Ours' });
+  await core.patch('round', { title: 'Theirs' });
+  await core.undo('“Ours” was changed.');
+  await expect(page.getByText('so it was not taken back')).toBeVisible();
+  await saved('round').toMatchObject({ title: 'Theirs' });
+});
+
+test('a series keeps its room when it is changed from some day on, and when that is taken back', async () => {
+  await core.post('/v1/resources', { name: 'Gym' });
+  await core.post('/v1/bookings', { resource: 'Gym', event: event('Yoga', 50, '09:00', daily(4)) });
+  const booked = async () =>
+    (await core.get('/v1/bookings')).bookings.filter((it: any) => it.state !== 'cancelled').map((it: any) => `${it.title} ${it.state}`).sort();
+  await core.calendar('List', dayFromToday(50));
+  await core.event('Yoga').nth(2).click();
+  await core.panel.getByLabel('this and following').check();
+  await core.enter('Title', 'Pilates');
+  await expect(core.page.getByText('“Pilates” was changed.')).toBeVisible();
+  expect(await booked()).toEqual(['Pilates settled', 'Pilates settled', 'Yoga settled', 'Yoga settled']);
+  await core.undo('“Pilates” was changed.');
+  await expect.poll(booked).toEqual(Array(4).fill('Yoga settled'));
+});
+
+test('what others do to a series while somebody types in it makes no double, and isn’t lost', async () => {
+  const { panel } = core;
+  await core.post('/v1/events', event('Drill', 90, '09:00', { uid: 'drill', ...daily(4) }));
+  await core.calendar('List', dayFromToday(90));
+  await core.event('Drill').nth(1).click();
+  await panel.getByLabel('Title').fill('Drill, outside');
+  await core.patch('drill', { start: at(90, '11:00') });
+  await panel.getByLabel('Title').press('Enter');
+  await expect(core.event('Drill')).toHaveText([/^11:00/, /^11:00.*outside/, /^11:00/, /^11:00/]);
+
+  await core.event('Drill').nth(2).click();
+  await panel.getByLabel('this and following').check();
+  await panel.getByLabel('Title').fill('Drill, later');
+  await core.patch('drill', { description: 'With helmets' });
+  line.is('loses answers');
+  await panel.getByLabel('Title').press('Enter');
+  await expect(panel.getByRole('alert')).toBeVisible();
+  await core.enter('Where', 'Roof');
+  line.is('up');
+  await expect.poll(() => found('drill+later')).toMatchObject([{ event: { description: 'With helmets', locations: { 1: { name: 'Roof' } } } }]);
+  await expect(core.event('Drill')).toHaveText([/Drill/, /outside/, /later/, /later/]);
+});
+
+test('a series keeps its exceptions when it is moved, and its weekday in another zone', async () => {
+  const recurrenceOverrides = { [at(131, '09:00')]: { title: 'Watch, long' }, [at(132, '09:00')]: { excluded: true } };
+  await core.post('/v1/events', event('Watch', 130, '09:00', { uid: 'watch', recurrenceOverrides, ...daily(4) }));
+  const weekly = { '@type': 'RecurrenceRule', frequency: 'weekly' };
+  await core.post('/v1/events', event('Tokyo', 135, '08:00', { uid: 'tokyo', timeZone: 'Asia/Tokyo', recurrenceRules: [weekly] }));
+  await core.calendar('List', dayFromToday(130));
+  await core.event('Watch').first().click();
+  await core.panel.getByLabel('all', { exact: true }).check();
+  await core.enter('Begins', dayFromToday(131));
+  const moved = { [at(132, '09:00')]: { title: 'Watch, long' }, [at(133, '09:00')]: { excluded: true } };
+  await saved('watch').toEqual(expect.objectContaining({ recurrenceOverrides: moved }));
+
+  await core.event('Tokyo').first().click();
+  await core.panel.getByLabel('all', { exact: true }).check();
+  await core.enter('Repeats until', dayFromToday(150));
+  await saved('tokyo').toEqual(expect.objectContaining({ recurrenceRules: [{ ...weekly, until: `${dayFromToday(150)}T23:59:59` }] }));
+});
+
+test('a calendar is added, given a colour and hidden; the colour is taken back', async () => {
+  const { page } = core;
+  await core.calendar('Day', dayFromToday(5));
+  await page.getByText('New calendar').click();
+  await page.getByRole('textbox', { name: 'New calendar' }).fill('Park Staff');
+  await page.keyboard.press('Enter');
+  // Left alone, it is done by itself.
+  await expect(page.getByRole('checkbox', { name: 'Park Staff' })).toBeVisible({ timeout: 30_000 });
+  await core.add('Mowing 9.30 #PARK');
+  await expect(core.event('Mowing')).toHaveAccessibleName(/9:30.*Park Staff/);
+  await page.getByLabel('Colour of Park Staff').fill('#ff0000');
+  await expect(core.event('Mowing')).toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
+  await core.undo('“Park Staff” was changed.');
+  await expect(core.event('Mowing')).not.toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
+  await page.getByRole('checkbox', { name: 'Park Staff' }).uncheck();
+  await expect(core.event('Mowing')).toBeHidden();
+});
+
+test('a policy’s text outlives a reload, and takes the place of nobody’s', async () => {
+  const { page } = core;
+  await publish('DOGS', { description: 'On a leash.' });
+  await core.go('policies/DOGS');
+  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await page.getByLabel('Text').fill('On a short leash.');
+  await core.patch('policy-DOGS', { title: 'Dogs in parks' });
+  await page.reload();
+  await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await core.doItNow();
+  await saved('policy-DOGS').toMatchObject({ title: 'Dogs in parks', description: 'On a short leash.' });
+
+  await core.go('policies');
+  await page.getByRole('button', { name: 'New policy' }).click();
+  await page.getByLabel('Number').fill('DOGS');
+  await page.getByLabel('Title').fill('Cats');
+  await page.getByLabel('First day').fill(dayFromToday(0));
+  await page.reload();
+  await page.getByRole('button', { name: 'New policy' }).click();
+  await page.getByRole('button', { name: 'Publish' }).click();
+  await expect(page.getByRole('alert')).toContainText('There is a policy DOGS already');
+});
+
+test('an approver is shown all that a signature covers, can stop it, and signs nothing that came meanwhile', async () => {
+  const { page } = core;
+  await publish('FEES', { description: 'Fees stay.', text: 'Fees double.', budget: 250_000 });
+  await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { end: 'when we say so' } });
+  await core.calendar('Week');
+  await page.getByLabel('Add an event').fill('For nobody else');
+  await page.getByRole('button', { name: 'Operator' }).click();
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await core.logInAs('Lee', 'approver');
+  await expect(page.getByLabel('Add an event')).toHaveValue('');
+
+  await core.go('policies/FEES');
+  for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
+  const sign = page.getByRole('button', { name: 'Approve and sign' });
+  await sign.click();
+  await core.undo('Signing “FEES”');
+  await sign.click();
+  await core.patch('policy-FEES', { description: 'Fees triple.' });
+  await core.doItNow();
+  await expect(page.getByRole('log')).toContainText('read it again');
+  expect((await core.get('/v1/policies/FEES')).approved).toEqual([]);
+  await expect(sign).toBeHidden();
+});
+
+test('a policy without a last day stays in force, as it was approved', async () => {
+  await publish('Quiet');
+  await core.calendar('Week');
+  await core.approve('Quiet');
+  await expect(core.shown.getByRole('link')).toHaveText(['Quiet']);
+  await publish('Quiet', { title: 'Loud', start_date: dayFromToday(200) });
+  await core.page.reload();
+  await expect(core.shown.getByRole('link')).toHaveText(['Quiet']);
+});
