@@ -92,9 +92,7 @@ impl Ledger {
         if !said.is_some_and(|it| it.proposals.iter().any(|at| it.said[at].by == own)) {
             self.check_approver("withdraw what others proposed or approved")?;
         }
-        let is_approved = said.is_some_and(|it| {
-            it.decisions.iter().any(|at| matches!(it.said[at].what, What::Approved(_)))
-        });
+        let is_approved = said.is_some_and(|it| it.approvals().next().is_some());
         let is_superseded = said.is_some_and(|it| {
             it.decisions.iter().any(|at| matches!(it.said[at].what, What::Superseded(_)))
         });

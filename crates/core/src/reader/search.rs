@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::{Reader, view};
 use crate::disk::{DiskError, Table, decoded};
@@ -23,6 +24,8 @@ struct Told {
     start: String,
     #[serde(rename = "recurrenceRules")]
     rules: Vec<serde::de::IgnoredAny>,
+    #[serde(rename = "recurrenceOverrides")]
+    overrides: Option<BTreeMap<String, Value>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -30,6 +33,19 @@ struct Told {
 struct Named {
     name: String,
     id: String,
+    payload: Value,
+}
+
+impl Told {
+    /// All that it says besides its title.
+    fn texts(&self) -> impl Iterator<Item = &str> {
+        let places = self.locations.values().map(|it| &*it.name);
+        let payload = self.policy.payload.as_object().into_iter().flat_map(|it| it.values());
+        let overrides = self.overrides.iter().flat_map(BTreeMap::values);
+        let own = overrides.flat_map(|it| [&it["title"], &it["description"]]);
+        let more = payload.chain(own).filter_map(Value::as_str);
+        [&*self.policy.id, &self.description].into_iter().chain(places).chain(more)
+    }
 }
 
 /// An event that was found.
@@ -51,7 +67,8 @@ impl Found {
 }
 
 impl Reader<'_> {
-    /// Events that say all of these words: in title, notes, places or a policy's number. `now` is a local date-time.
+    /// Events that say all of these words: in title or notes (of single occurrences too), places, or a policy's number and
+    /// payload. `now` is a local date-time.
     pub fn search(
         &self,
         words: &str,
@@ -77,11 +94,7 @@ impl Reader<'_> {
             let title = plain(&told.title);
             let in_title = words.iter().all(|word| title.contains(word));
             let has = |word: &String| {
-                let places = told.locations.values().any(|it| plain(&it.name).contains(word));
-                title.contains(word)
-                    || plain(&told.policy.id).contains(word)
-                    || places
-                    || plain(&told.description).contains(word)
+                title.contains(word) || told.texts().any(|it| plain(it).contains(word))
             };
             if in_title || words.iter().all(has) {
                 let is_past = told.rules.is_empty() && *told.start < *now;
