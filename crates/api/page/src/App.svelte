@@ -73,10 +73,10 @@
     return () => clearInterval(timer);
   });
 
+  const view = $derived(String(isNamed(route.view) ? t.menu[route.view] : t.menu.today));
   $effect(() => {
-    const view = isNamed(route.view) ? t.menu[route.view] : t.menu.calendar;
     const count = waiting.needs.length > 0 ? `(${waiting.needs.length}) ` : '';
-    document.title = count + [login.isKnown && typeof view === 'string' ? view : '', office, 'Fasti'].filter((part) => part !== '').join(' – ');
+    document.title = count + [login.isKnown ? view : '', office, 'Fasti'].filter((part) => part !== '').join(' – ');
   });
 
   // After going elsewhere the keyboard is there too.
@@ -120,7 +120,7 @@
   const person = $derived(login.now?.name ?? t.menu.operator);
 </script>
 
-<svelte:window onkeydown={keys} onfocus={() => wasIn && look()} />
+<svelte:window onkeydown={keys} onfocusin={({ target }) => target instanceof Element && !target.closest('.menu, [popovertarget]') && closeMenu()} onfocus={() => wasIn && look()} />
 
 {#if problem && !login.now}
   <main class="alone"><h1>Fasti</h1><p class="problem" role="alert">{problem}</p></main>
@@ -167,7 +167,7 @@
   {#if clock}
     <p class="banner" role="status">{t.frame.clock(Math.round(Math.abs(clock.ahead) / 60_000).toLocaleString(), clock.ahead < 0, clock.offices)}</p>
   {/if}
-  <main bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
+  <main aria-label={view} bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
     {#if route.view === 'calendar'}<CalendarView />
     {:else if route.view === 'rooms'}<RoomsView />
     {:else if route.view === 'policies' && route.parts[1]}

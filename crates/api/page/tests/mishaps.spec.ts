@@ -125,6 +125,35 @@ test('a series keeps its room when it is changed from some day on, and when that
   expect(await booked()).toEqual(['Pilates settled', 'Pilates settled', 'Yoga settled', 'Yoga settled']);
   await core.undo('“Pilates” was changed.');
   await expect.poll(booked).toEqual(Array(4).fill('Yoga settled'));
+
+  // One of it goes into another room.
+  await core.post('/v1/resources', { name: 'Lawn' });
+  const rooms = async () => (await core.get('/v1/bookings?state=settled')).bookings.map((it: any) => it.resource_name).sort();
+  await core.calendar('List', dayFromToday(50));
+  await core.event('Yoga').nth(1).click();
+  await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — free' });
+  await expect.poll(rooms).toEqual(['Gym', 'Gym', 'Gym', 'Lawn']);
+  await expect(core.event('Yoga')).toHaveText([/Gym/, /Lawn/, /Gym/, /Gym/]);
+  await core.page.keyboard.press('Control+z');
+  await expect.poll(rooms).toEqual(Array(4).fill('Gym'));
+
+  // One is deleted, and comes back with its room.
+  await core.event('Yoga').last().click();
+  await core.panel.getByRole('button', { name: 'Delete' }).click();
+  await expect.poll(rooms).toHaveLength(3);
+  await core.page.keyboard.press('Control+z');
+  await expect.poll(rooms).toHaveLength(4);
+});
+
+test('who changes one of a series and then says "all" is asked, and gets all', async () => {
+  await core.post('/v1/events', event('Swim', 170, '09:00', daily(3)));
+  await core.calendar('List', dayFromToday(170));
+  await core.event('Swim').nth(1).click();
+  await core.enter('Begins at', '10:00');
+  await core.panel.getByLabel('Title').pressSequentially('!');
+  await core.panel.getByLabel('all', { exact: true }).check();
+  await core.panel.getByRole('button', { name: 'Change the others too' }).click();
+  await expect(core.event('Swim')).toHaveText(Array(3).fill(/^10:00.*!/));
 });
 
 test('what others do to a series while somebody types in it makes no double, and isn’t lost', async () => {
@@ -180,7 +209,7 @@ test('a calendar is added, given a colour and hidden; the colour is taken back',
   await expect(core.event('Mowing')).toHaveAccessibleName(/9:30.*Park Staff/);
   await page.getByLabel('Colour of Park Staff').fill('#ff0000');
   await expect(core.event('Mowing')).toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
-  await core.undo('“Park Staff” was changed.');
+  await core.undo('“Park Staff” has a new colour');
   await expect(core.event('Mowing')).not.toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
   await page.getByRole('checkbox', { name: 'Park Staff' }).uncheck();
   await expect(core.event('Mowing')).toBeHidden();

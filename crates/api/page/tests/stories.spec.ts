@@ -72,6 +72,47 @@ test('an event is added in one line, dragged and resized at one office, seen at 
   await expect(denver.event('Standup')).toBeHidden();
 });
 
+test('one line says what it has understood', async () => {
+  await core.calendar('Week');
+  for (const [line, ...chips] of [
+    ['Yoga every Tue and Thu 10-11 starting Jan 2, 2036 until Feb 28', 'Yoga', 'Thu, Jan 3, 10:00 AM – 11:00 AM', 'weekly', 'Tue, Thu', 'Repeats until Thu, Feb 28'],
+    ['Mail every weekday 8am from 1/5/2036', 'Mail', 'Mon, Jan 7, 8:00 AM – 9:00 AM', 'weekly', 'Mon, Tue, Wed, Thu, Fri'],
+    ['Budget round Mon 9–10 weekly', 'Budget round', /^Mon, .* 9:00.AM – 10:00/, 'weekly'],
+    ['Rent every 3 months on 2036-02-01', 'Rent', 'Fri, Feb 1', 'every 3 months'],
+    ['Conference Jan 26-28', 'Conference', /Jan 26 – .* Jan 28$/],
+    ['Vacation Dec 28 to Jan 3', 'Vacation', /Dec 28 – .* Jan 3$/],
+    ['Offsite Mon-Wed', 'Offsite', /^Mon.* – Wed/],
+    ['Talk to Ann 9-10 Jan 5', 'Talk to Ann', /Jan 5, 9:00.AM – 10:00/],
+    ['Call Tue 5 Jan 9-10', 'Call', /Jan 5, 9:00.AM – 10:00/],
+  ] as [string, ...(string | RegExp)[]][]) {
+    await core.page.getByLabel('Add an event').fill(line);
+    await expect(core.page.locator('.chips button')).toHaveText([...chips, 'More…']);
+  }
+  await core.page.getByRole('button', { name: 'More…' }).click();
+  await expect(core.panel.getByLabel('Title')).toHaveValue('Call');
+});
+
+test('an event of several days is drawn in a month, dragged in a week, and given hours', async () => {
+  const { page, panel } = core;
+  const drag = async (from: string, to: string) => {
+    for (const [day, then] of [[from, 'down'], [to, 'up']] as const) {
+      const { x, y, width, height } = (await core.shown.locator(`[data-day="${day}"]`).first().boundingBox())!;
+      await page.mouse.move(x + width - 10, y + Math.min(height / 2, 12), { steps: 3 });
+      await page.mouse[then]();
+    }
+  };
+  await core.calendar('Month', '2020-01-07');
+  await drag('2020-01-06', '2020-01-08');
+  await core.enter('Title', 'Fair');
+  await core.calendar('Week', '2020-01-07');
+  await expect(core.event('Fair')).not.toHaveClass(/draft/);
+  await drag('2020-01-07', '2020-01-08');
+  await expect(page.getByText('“Fair” was moved.')).toBeVisible();
+  await core.event('Fair').click();
+  await panel.getByLabel('All day').uncheck();
+  await expect.poll(async () => (await core.get('/v1/search?words=fair')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
+});
+
 test('all of it can be done with the keyboard', async () => {
   const { page } = core;
   await core.go('today');
@@ -423,7 +464,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByRole('button', { name: 'Ask for approval' }).click();
   await denver.doItNow();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
-  await expect(page.getByText('Waits for Core')).toBeVisible();
+  await expect(page.getByText('Waits for an approver at Core')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Approve and sign' })).toBeHidden();
 
   const kim = await Office.open(browser, core.node);
@@ -449,6 +490,12 @@ test('a policy is published with its text, read by its approver, signed, changed
   await kim.page.getByRole('button', { name: 'Approve and sign' }).click();
   await kim.doItNow();
   await expect(changes).toBeHidden();
+
+  // A change that isn't wanted goes, and the policy stays.
+  await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
+  await kim.page.getByRole('button', { name: 'Drop the change' }).click();
+  await expect(changes).toBeHidden();
+  await expect(kim.page.getByText('approved', { exact: true })).toBeVisible();
   await kim.close();
 
   await core.go('report');
@@ -463,6 +510,15 @@ test('events and policies are found from anywhere', async () => {
   await page.keyboard.type('harbour in-spection');
   await page.getByRole('link', { name: /Bridge inspection/ }).click();
   await expect(core.panel.getByLabel('Title')).toHaveValue('Bridge inspection');
+
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'PIER', title: 'Piers', start_date: dayFromToday(300), description: 'No ferries at night.' } });
+  const recurrenceOverrides = { [at(301, '10:00')]: { title: 'Counting ferries' } };
+  await core.post('/v1/events', event('Counting', 300, '10:00', { recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'daily', count: 3 }], recurrenceOverrides }));
+  await page.keyboard.press('/');
+  await page.keyboard.type('ferries');
+  await expect(page.getByRole('link', { name: /^Piers/ })).toBeVisible();
+  await page.getByRole('link', { name: /^Counting ferries/ }).click();
+  await expect(core.panel.getByLabel('Title')).toHaveValue('Counting ferries');
 });
 
 test('the page speaks the reader’s language', async ({ browser }) => {
@@ -557,7 +613,7 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await ann.page.getByLabel('Name').fill('ann');
   await ann.page.getByLabel('App password').fill('wrong');
   await ann.page.getByRole('button', { name: 'Log in', exact: true }).click();
-  await expect(ann.page.getByRole('alert')).toContainText('no user');
+  await expect(ann.page.getByRole('alert')).toContainText('The name or the password is wrong');
   await ann.page.getByLabel('App password').clear();
   await ann.page.getByLabel('App password').press('ControlOrMeta+V');
   await ann.page.getByRole('button', { name: 'Log in', exact: true }).click();
@@ -614,11 +670,12 @@ test('on a slow line the report says what it is of, while its day is typed as we
   const [year, month, day] = tomorrow.split('-');
   await page.getByLabel('As of the end of').focus();
   await page.keyboard.type(`${month}${day}${year}`, { delay: 120 });
-  await expect(page.getByText(`as of ${tomorrow} (UTC)`)).toBeVisible();
+  await expect(page.getByText(`${Number(day)}, ${year}, 11:59 PM (America/Denver)`)).toBeVisible();
   await expect(policy).toBeVisible();
   expect((await shown.jsonValue()).filter((text) => text.includes('No policy'))).toEqual([]);
 
   await page.getByLabel('As of the end of').fill('2001-01-01');
+  await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();
-  await expect(page.getByText('as of 2001-01-01 (UTC)')).toBeVisible();
+  await expect(page.getByText('as of Jan 1, 2001')).toBeVisible();
 });

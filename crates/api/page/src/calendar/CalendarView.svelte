@@ -154,7 +154,9 @@
     <button type="button" class="opens-side" popovertarget="side">{t.calendar.calendars}</button>
     {#if login.mayEdit}<QuickAdd day={date} show={(day) => go(near(day))} begin={() => actions.add(nextHour(near(today()) === date ? today() : date))} />{/if}
   </header>
-  <div class="stage" tabindex="-1" {inert} bind:this={stage}>
+  <!-- Orca looks for buttons anew only when something around the focus comes or goes. -->
+  {#key shown}<hr class="hidden" />{/key}
+  <div class="stage" role="group" aria-label={titleOf(view, date)} tabindex="-1" {inert} bind:this={stage}>
     {#each drawn as key (key)}
       {@const [view, first] = key.split(' ') as [View, string]}
       <Period {view} {first} isShown={key === shown} {actions} bind:this={periods[key]} />

@@ -1,7 +1,7 @@
 <!-- One day, and those around it. -->
 <script lang="ts">
   import { t } from '../lib/texts';
-  import { dayAfter, format, localNow, wall } from '../lib/time';
+  import { dayAfter, format, isDay, localNow, wall } from '../lib/time';
 
   let { day, go }: { day: string; go: (day: string) => void } = $props();
   const name = format({ weekday: 'long', day: 'numeric', month: 'long' });
@@ -13,5 +13,6 @@
     <button type="button" onclick={() => go(localNow().slice(0, 10))}>{t.calendar.today}</button>
     <button type="button" class="arrow" aria-label={t.calendar.after} onclick={() => go(dayAfter(day))}>›</button>
   </div>
+  <input type="date" aria-label={t.calendar.day} value={day} onchange={({ currentTarget: { value } }) => isDay(value) && go(value)} />
   <strong aria-live="polite">{name.format(wall(day))}</strong>
 </div>

@@ -12,9 +12,11 @@ meanwhile shows in the others. -->
   import type { Edit as Written } from '../lib/types';
   import { signer } from '../views/said';
   import type { Edit } from './edits.svelte';
+  import { told } from './entries';
   import Fields from './Fields.svelte';
+  import { entryOf } from './form';
   import { isWholeDays } from './moving';
-  import { change, restore, seenOf } from './writes';
+  import { bookAgain, change, restore, seenOf } from './writes';
 
   let props: { edit: Edit; close: () => void } = $props();
   // A field that is left as this closes still has to reach its own event.
@@ -23,18 +25,24 @@ meanwhile shows in the others. -->
   const { uid, recurrence_id, event, master, office } = $derived(edit.occurrence);
   const history = reading(() => `/v1/events/${segment(uid)}/history?limit=1`, (it: { edits: Written[] }) => it.edits.at(-1));
   const madeIn = $derived(event.timeZone && event.timeZone !== readersZone && !isWholeDays(event) ? { zone: event.timeZone, start: event.start ?? '' } : null);
+  const entry = $derived(entryOf(edit.before, edit.id));
   const waiting = $derived(edit.bookings.find((it) => it.waits_for && it.state === 'tentative'));
   const skipped = $derived(Object.entries(master.recurrenceOverrides ?? {}).filter(([, it]) => it.excluded).map(([id]) => id).sort());
 
   const bringBack = (act: () => Promise<{ undo: Undo }>) =>
     inTurn(async () => notices.tell(t.event.isBack(edit.before.title), (await act()).undo)).catch(notices.fail);
-  const unskip = (id: string) => change(uid, seenOf(edit.occurrence), { recurrenceOverrides: { [id]: null } });
+  async function unskip(id: string) {
+    const it = edit.occurrence;
+    const done = await change(it.uid, seenOf(it), { recurrenceOverrides: { [id]: null } });
+    await bookAgain(it.uid);
+    return done;
+  }
 
   let panel: HTMLElement;
   onMount(() => panel.focus());
 </script>
 
-<aside class="panel" aria-label="{t.event.event}: {edit.before.title}" tabindex="-1" bind:this={panel}>
+<aside class="panel" aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
   <header>
     <h2>{[atDay(edit.before.startDay), directory.officeName(office)].filter(Boolean).join(' · ')}</h2>
     {#if edit.mayChange}<button type="button" class="plain danger" onclick={() => edit.remove(close)}>{t.event.delete}</button>{/if}
@@ -46,6 +54,7 @@ meanwhile shows in the others. -->
       {#if login.mayEdit}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
     </p>
   {/if}
+  {#if login.isKnown && !login.mayEdit}<p class="note">{t.problems['editor-only']}</p>{/if}
   {#if waiting}<p class="note">{t.event.bookingWaits(waiting.resource_name, waiting.waits_for!.name)}</p>{/if}
   {#if edit.theirs !== null}
     <div class="note warn stays" role="alert">
@@ -64,6 +73,9 @@ meanwhile shows in the others. -->
         <label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>
         <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
       </fieldset>
+      {#if edit.alone && edit.scope !== 'one'}
+        <p class="note" role="status">{t.event.wasAlone} <button type="button" class="small" onclick={() => edit.widen()}>{t.event.widen}</button></p>
+      {/if}
     {/if}
     <Fields bind:form={edit.form} {uid} {madeIn} isOne={recurrence_id !== null && edit.scope === 'one'} isLocked={!edit.mayChange} changed={() => queueMicrotask(() => edit.theirs === null && edit.save())} />
     <!-- Without one, Enter does nothing. -->

@@ -2,9 +2,9 @@
 <script lang="ts">
   import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { DAY, atWall, firstDayOfWeek, format, isDay, readersZone, unwall, wall } from '../lib/time';
+  import { DAY, atWall, firstDayOfWeek, isDay, readersZone, unwall, wall } from '../lib/time';
   import { hasTimes, spanOf, withStart, type Form } from './form';
-  import { DAYS } from './recurrence';
+  import { DAYS, weekdayName } from './recurrence';
   import RoomChoice from './RoomChoice.svelte';
 
   interface Props {
@@ -23,7 +23,7 @@
   let { form = $bindable(), uid, madeIn = null, isOne = false, isLocked = false, isNew = false, changed = () => {} }: Props = $props();
   const id = $props.id();
 
-  const weekdays = DAYS.map((_, at) => (at + firstDayOfWeek) % 7).map((at) => ({ day: DAYS[at]!, name: format({ weekday: 'short' }).format(Date.UTC(2023, 0, 1) + at * DAY) }));
+  const weekdays = [...DAYS.slice(firstDayOfWeek), ...DAYS.slice(0, firstDayOfWeek)];
   const { calendars } = $derived(directory);
   const onDays = $derived(form.repeat.days.length > 0 ? form.repeat.days : [DAYS[new Date(wall(madeIn?.start ?? form.startDay)).getUTCDay()]!]);
   const known = $derived(calendars.some((it) => it.id === form.calendar) || form.calendar === '' ? calendars : [...calendars, { id: form.calendar, title: form.calendar }]);
@@ -34,7 +34,7 @@
   };
   function toggleWhole() {
     form.isWholeDays = !form.isWholeDays;
-    if (form.isWholeDays) return changed();
+    if (form.isWholeDays || span) return changed();
     const hour = unwall(wall(`${form.startDay}T${form.startTime}`) + DAY / 24);
     [form.endDay, form.endTime] = [hour.slice(0, 10), hour.slice(11, 16)];
     changed();
@@ -89,8 +89,8 @@
         <label>{t.event.every} <input type="number" min="1" max="99" bind:value={form.repeat.interval} onblur={changed} /> {t.event.units[form.repeat.frequency]}</label>
         {#if form.repeat.frequency === 'weekly'}
           <div class="weekdays" role="group" aria-label={t.event.on}>
-            {#each weekdays as { day, name } (day)}
-              <button type="button" aria-pressed={onDays.includes(day)} disabled={onDays.join() === day} onclick={() => toggleDay(day)}>{name}</button>
+            {#each weekdays as day (day)}
+              <button type="button" aria-pressed={onDays.includes(day)} disabled={onDays.join() === day} onclick={() => toggleDay(day)}>{weekdayName(day)}</button>
             {/each}
           </div>
         {/if}

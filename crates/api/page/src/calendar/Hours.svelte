@@ -12,6 +12,7 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { DAY, MINUTE, atDay, atHour, format, hourName, localNow, unwall, wall } from '../lib/time';
+  import { acrossDays } from './across.svelte';
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
   import { isDraggable, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
@@ -112,6 +113,7 @@
 
   // ---- Dragging ----
 
+  const across = acrossDays(() => actions);
   function begin(event: PointerEvent, entry: Entry | null, from: Span, isEnd = false) {
     if (event.button !== 0 || event.pointerType === 'touch' || (entry && !isDraggable(entry))) return;
     event.stopPropagation();
@@ -166,7 +168,7 @@
   const today = $derived(now.slice(0, 10));
 </script>
 
-<svelte:window onpointermove={drag} onpointerup={() => void drop()} onpointercancel={() => (dragged = tapped = null)} />
+<svelte:window onpointermove={(event) => (across.drag(event), drag(event))} onpointerup={() => (across.drop(), drop())} onpointercancel={() => (dragged = tapped = null)} />
 
 <div class="hours" style:--days={days.length} style:--hour="{HOUR}px">
   <div class="heads">
@@ -178,18 +180,18 @@
   <div class="long" style:--lines={Math.max(1, ...flagged.map((it) => it.length), ...long.map((it) => it.line + 1))}>
     {#each days as day, column (column)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <div class="cell" style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
+      <div class="cell" class:over={across.isOver(day)} data-day={day} onpointerdown={(event) => across.begin(event, null)} style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
       {#each flagged[column]! as flag, line (flag)}<a class="flag" href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
     {/each}
     {#each long as { entry, column, span, line } (entry.id)}
       <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} aria-label={told(entry)} title={told(entry)}
-        style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onclick={() => open(entry)}>
+        style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}>
         <span class="what">{entry.title || t.event.new}</span>
       </button>
     {/each}
   </div>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <div class="body" bind:this={body} role="group" aria-label={t.calendar.title} tabindex="0" onscroll={() => isShown && (scrolled = top = body.scrollTop)}>
+  <div class="body" bind:this={body} role="group" aria-label={t.calendar.title} tabindex="0" onscroll={() => body && isShown && (scrolled = top = body.scrollTop)}>
     <div class="scale" aria-hidden="true">{#each hours as hour (hour)}<span>{hour === 0 ? '' : hourName(hour)}</span>{/each}</div>
     {#each days as day, place (place)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->

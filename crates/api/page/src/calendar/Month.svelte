@@ -2,8 +2,9 @@
 <script lang="ts">
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { atDay, atHour, format, localNow, unwall, wall } from '../lib/time';
-  import { isDraggable, told, wholeDay, type Actions, type Entry } from './entries';
+  import { atDay, atHour, format, localNow, wall } from '../lib/time';
+  import { acrossDays } from './across.svelte';
+  import { told, wholeDay, type Actions, type Entry } from './entries';
   import type { Flag } from './flags';
   import { lanes, type Lane } from './lanes';
 
@@ -17,7 +18,7 @@
     actions: Actions;
   }
   let { days, month, entries, flags, actions }: Props = $props();
-  const { open, add, move, showDay } = $derived(actions);
+  const { add, showDay } = $derived(actions);
 
   const ROW = 24;
   const HEAD = 28;
@@ -53,31 +54,10 @@
   const today = localNow().slice(0, 10);
   const isOther = (day: string) => day.slice(0, 7) !== month;
 
-  // Dragging to another day.
-  let dragged = $state<{ entry: Entry; from: string; over: string } | null>(null);
-  const dayAt = (event: PointerEvent) =>
-    document.elementsFromPoint(event.clientX, event.clientY).map((it) => (it as HTMLElement).dataset.day).find((it) => it !== undefined);
-  function begin(event: PointerEvent, entry: Entry) {
-    if (event.button !== 0 || event.pointerType === 'touch' || !isDraggable(entry)) return;
-    const day = dayAt(event);
-    if (day !== undefined) dragged = { entry, from: day, over: day };
-  }
-  function drag(event: PointerEvent) {
-    if (dragged) dragged.over = dayAt(event) ?? dragged.over;
-  }
-  function drop() {
-    if (dragged && dragged.over !== dragged.from) {
-      const [{ entry }, by] = [dragged, wall(dragged.over) - wall(dragged.from)];
-      void move(entry, { start: unwall(wall(entry.start) + by), end: unwall(wall(entry.end) + by), isWholeDays: entry.isWholeDays });
-      justMoved = true;
-      setTimeout(() => (justMoved = false));
-    }
-    dragged = null;
-  }
-  let justMoved = false;
+  const across = acrossDays(() => actions);
 </script>
 
-<svelte:window onpointermove={drag} onpointerup={drop} />
+<svelte:window onpointermove={across.drag} onpointerup={across.drop} />
 
 <div class="month">
   <div class="weekdays" aria-hidden="true">
@@ -90,8 +70,8 @@
         {#each week as day, column (day)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
           <div
-            class="day" class:other={isOther(day)} class:today={day === today} class:over={dragged?.over === day && dragged.from !== day}
-            style:grid-column={column + 1} data-day={day} onclick={() => add(wholeDay(day))}
+            class="day" class:other={isOther(day)} class:today={day === today} class:over={across.isOver(day)}
+            style:grid-column={column + 1} data-day={day} onpointerdown={(event) => across.begin(event, null)} onclick={() => add(wholeDay(day))}
           ></div>
           <button type="button" class="number" class:today={day === today} class:other={isOther(day)} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
             {Number(day.slice(8))}
@@ -104,7 +84,7 @@
               type="button" class="entry" class:filled={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
               class:goes-on={goesOn} data-mark={entry.mark} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
               style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={directory.colourOf(entry.calendar)}
-              onpointerdown={(event) => begin(event, entry)} onclick={() => !justMoved && open(entry)}
+              onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}
             >
               <span class="what">{entry.title || t.event.new}</span>
               {#if !entry.isWholeDays}<time>{atHour(entry.start)}</time>{/if}

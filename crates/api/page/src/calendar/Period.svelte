@@ -3,6 +3,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 <script lang="ts">
   import { untrack } from 'svelte';
   import { directory } from '../lib/directory.svelte';
+  import { notices } from '../lib/notices.svelte';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { localNow } from '../lib/time';
@@ -50,9 +51,13 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
     const now = schedule.entries;
     untrack(() => {
       const changed = now.filter((it) => etags && etags.get(it.id) !== it.occurrence.etag).map((it) => it.title);
-      if (isShown && changed.length > 0) spoken = `${t.calendar.changed}: ${[...new Set(changed)].slice(0, 3).join(', ')}`;
+      // A notice tells of the reader's own.
+      if (isShown && changed.length > 0 && notices.all.length === 0) spoken = `${t.calendar.changed}: ${[...new Set(changed)].slice(0, 3).join(', ')}`;
       if (schedule.isKnown) etags = new Map(now.map((it) => [it.id, it.occurrence.etag]));
     });
+  });
+  $effect(() => {
+    if (!isShown) spoken = '';
   });
 </script>
 

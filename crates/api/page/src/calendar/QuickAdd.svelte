@@ -8,9 +8,10 @@
   import { atDay, atHour, localNow } from '../lib/time';
   import type { Booking, Resource } from '../lib/types';
   import { drafts, nextHour } from './drafts.svelte';
-  import { formOf, spanOf } from './form';
+  import { formOf, spanOf, wrongWith } from './form';
   import { around, truthOf } from './free';
   import { filled, understand } from './quick';
+  import { weekdayName } from './recurrence';
 
   interface Props {
     /** The day that is looked at. */
@@ -48,13 +49,16 @@
   const chips = $derived.by(() => {
     if (!form || !said) return [];
     const { repeat } = form;
-    const when = form.isWholeDays ? atDay(form.startDay) : `${atDay(form.startDay)}, ${atHour(`${form.startDay}T${form.startTime}`)} – ${atHour(`${form.endDay}T${form.endTime}`)}`;
+    const { start, end } = spanOf(form);
+    const from = [atDay(start), !form.isWholeDays && atHour(start)];
+    const to = [form.endDay !== form.startDay && atDay(form.endDay), !form.isWholeDays && atHour(end)];
+    const when = [from, to].map((it) => it.filter(Boolean).join(', ')).filter(Boolean).join(' – ');
     const often =
       repeat.frequency === 'never' || repeat.frequency === 'other' ? ''
       : repeat.interval > 1 ? `${t.event.every} ${repeat.interval} ${t.event.units[repeat.frequency]}` : t.event[repeat.frequency];
     const free = room && truth(room);
     const where = room ? `${room.name}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
-    return [when, often, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');
+    return [form.title, when, often, repeat.days.map(weekdayName).join(', '), repeat.until && `${t.event.until} ${atDay(repeat.until)}`, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');
   });
 
   async function add(event: SubmitEvent) {
@@ -64,7 +68,7 @@
       await rooms.fresh();
     }
     const wanted = whole;
-    if (!wanted || wanted.title === '' || (said?.anyRoom && !room)) return more();
+    if (!wanted || wrongWith(wanted) || (said?.anyRoom && !room)) return more();
     drafts.add(wanted);
     line.now = '';
     show(wanted.startDay);

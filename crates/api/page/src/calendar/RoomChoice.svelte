@@ -15,7 +15,7 @@
     uid?: string | undefined;
     /** Null while it has no times. */
     span: Span | null;
-    /** Whether one of a series is open: a room is the whole series'. */
+    /** Whether one of a series is open. */
     isOne: boolean;
     changed: () => void;
     pick: (day: string, time: string) => void;
@@ -50,7 +50,7 @@
   </p>
 {/if}
 <p class="below">
-  <span class="quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfAll].filter(Boolean).join(' · ')}</span>
+  <span class="quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</span>
   <button type="button" class="plain link" onclick={() => (isFinding = true)}>{t.event.findTime}</button>
 </p>
 {#if isFinding && span}

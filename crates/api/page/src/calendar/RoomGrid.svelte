@@ -4,6 +4,7 @@
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
+  import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atHour, dayAfter, hourName, localAt, localNow, readersZone, unwall, wall } from '../lib/time';
   import type { Agenda, Booking, Resource } from '../lib/types';
@@ -91,10 +92,10 @@
       <span class="name">{lane.name}</span>
       <div class="track">
         {#each free(lane) as { at, until, to } (at)}
-          <button type="button" class="free" style={place(at, until)} aria-label={(lane.id === null ? t.rooms.freeOffice : t.rooms.free)(lane.name, atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}>+</button>
+          <button type="button" class="free" disabled={!login.mayEdit} style={place(at, until)} aria-label={(lane.id === null ? t.rooms.freeOffice : t.rooms.free)(lane.name, atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}>{login.mayEdit ? '+' : ''}</button>
         {/each}
         {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, ...it }, at (at)}
-          <button type="button" class="taken" class:waits={booking?.state === 'tentative'} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} onclick={() => booking && open?.(booking)}>{title}</button>
+          <button type="button" class="taken" class:waits={booking?.state === 'tentative'} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
         {/each}
       </div>
     </div>
@@ -111,6 +112,6 @@
     {@render lines(ofOffices)}
   {/if}
 </div>
-{#if ofRooms.length > 0}
+{#if ofRooms.length > 0 && login.mayEdit}
   <p class="quiet">{[...ofRooms, ...ofOffices].some((it) => free(it).length > 0) ? t.rooms.choose : t.rooms.noTime}</p>
 {/if}

@@ -18,7 +18,7 @@
   const write = (id: string, patch: object) => ask('PATCH', `/v1/calendars/${segment(id)}`, patch);
 
   function recolour({ id, title, color: before }: Pick<CalendarInfo, 'id' | 'title' | 'color'>, color: string) {
-    void undoably(() => write(id, { color }), t.event.saved(title), async () => {
+    void undoably(() => write(id, { color }), t.calendar.recoloured(title), async () => {
       const { calendars } = await get<{ calendars: CalendarInfo[] }>('/v1/calendars');
       return calendars.some((it) => it.id === id && it.color === color) && write(id, { color: before });
     });

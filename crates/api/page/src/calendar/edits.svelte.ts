@@ -14,9 +14,9 @@ import { idOf, type Expected, type SavedEntry } from './entries';
 import { changes, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
 import type { Scope, Span } from './moving';
 import { occurrenceIn } from './recurrence';
-import { endBefore, split } from './split';
+import { detach, endBefore, leaveOut, split } from './split';
 import { sameNow } from './where';
-import { Contested, SeriesChanged, change, changeRoom, newUid, remove, seenOf, type Seen } from './writes';
+import { Contested, SeriesChanged, bookAgain, change, changeRoom, newUid, remove, seenOf, type Seen } from './writes';
 
 /** By then every view has read what was saved. */
 const REMEMBERED_MS = 60_000;
@@ -33,7 +33,7 @@ export class Edit {
   before: Form;
   form: Form;
   scope: Scope;
-  /** Of the series that "this and following" begins: the same for as long as that has to be sent again. */
+  /** Of a part of the series that goes its own way: the same for as long as that has to be sent again. */
   nextUid: string;
   bookings = $state.raw<Booking[]>([]);
   problem = $state<string | null>(null);
@@ -45,6 +45,8 @@ export class Edit {
   isBusy = $state(false);
   /** When the node last took something of it (`performance.now()`). */
   savedAt = $state(0);
+  /** What was changed of this one alone since it was opened: many say only afterwards that they meant all. */
+  alone = $state.raw<{ before: Form; undos: Undo[] } | null>(null);
   #isRemoved = $state(false);
   /** What calendars call it that were read before it was saved. */
   #formerIds: string[] = [];
@@ -75,6 +77,7 @@ export class Edit {
     this.bookings = entry.bookings;
     const { form, before } = rebased($state.snapshot(this.form), this.before, formOfEntry(entry));
     if (!isSame(form, this.form)) this.form = form;
+    if (!isSame(before, this.before)) this.alone = null;
     this.before = before;
     if (!this.isDirty) this.occurrence = entry.occurrence;
   }
@@ -141,10 +144,11 @@ export class Edit {
       }
       if (!isSame(fields, before)) {
         undos.unshift(await this.#change(patchOf, over));
+        this.alone = this.#meant(scope) === 'one' ? { before: this.alone?.before ?? before, undos: [undos[0]!, ...(this.alone?.undos ?? [])] } : null;
         this.before = fields;
       }
       if (wanted.room !== before.room) {
-        const { bookings, undo } = await changeRoom(this.occurrence.uid, before.room, wanted.room);
+        const { bookings, undo } = await this.#changeRoom(before.room, wanted.room, scope);
         if (bookings.some((it) => it.state === 'displaced')) text = t.event.bookingLost(directory.roomName(wanted.room));
         undos.unshift(undo);
         this.before = wanted;
@@ -173,6 +177,27 @@ export class Edit {
     }
   }
 
+  async #changeRoom(before: string, after: string, scope: Scope) {
+    if (this.#meant(scope) !== 'one') return changeRoom(this.occurrence.uid, before, after);
+    const done = await detach(this.occurrence, this.nextUid, after);
+    this.occurrence = done.occurrence;
+    return done;
+  }
+
+  /** Lets what was changed of this one alone hold for as many as are meant now. */
+  async widen() {
+    const { before, undos } = this.alone!;
+    this.alone = null;
+    await inTurn(async () => {
+      this.isBusy = true;
+      for (const undo of undos) await undo();
+      this.occurrence = await sameNow(this.occurrence);
+      this.before = before;
+    }).catch(notices.fail);
+    this.isBusy = false;
+    await this.save();
+  }
+
   /** The first and all that follow are all. */
   #meant(scope: Scope): Scope {
     const { recurrence_id, master } = this.occurrence;
@@ -196,12 +221,11 @@ export class Edit {
     this.#isRemoved = true;
     close();
     return inTurn(async () => {
-      const scope = this.#meant(this.scope);
+      const [{ uid }, scope] = [this.occurrence, this.#meant(this.scope)];
       this.isBusy = this.#isRemoved = true;
       try {
-        const patchOf = (it: Occurrence) => (scope === 'one' ? { recurrenceOverrides: { [it.recurrence_id!]: { excluded: true } } } : endBefore(it));
-        const undo = scope === 'all' ? (await remove(this.occurrence.uid)).undo : await this.#change(patchOf);
-        notices.tell(t.event.deleted(this.before.title), undo);
+        const undo = scope === 'all' ? (await remove(uid)).undo : await this.#change(scope === 'one' ? leaveOut : endBefore);
+        notices.tell(t.event.deleted(this.before.title), scope === 'all' ? undo : async () => (await undo()) && bookAgain(uid));
         this.savedAt = performance.now();
         this.discard();
       } catch (error) {
@@ -250,6 +274,7 @@ class Edits {
     if (next === this.open) return;
     if (this.open?.isDirty) void this.open.save();
     if (next && !next.isDirty) next.scope = next.occurrence.recurrence_id === null ? 'all' : 'one';
+    if (next) next.alone = null;
     this.open = next;
   }
 

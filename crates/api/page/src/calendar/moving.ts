@@ -52,6 +52,6 @@ export function moveTo(master: CalendarEvent, occurrence: Occurrence, span: Span
     return { recurrenceOverrides: { [occurrence.recurrence_id]: override } };
   }
   const was = occurrence.event.start ?? master.start ?? '';
-  Object.assign(patch, shifted(master, wall(String(times.start)) - wall(was)));
+  Object.assign(patch, shifted(master, wall(String(times.start)) - wall(was), occurrence.recurrence_id));
   return patch;
 }

@@ -5,7 +5,7 @@ import { readersLocale, t } from '../lib/texts';
 import { DAY, dayAfter, isDay, unwall, wall } from '../lib/time';
 import type { CalendarInfo, Resource } from '../lib/types';
 import type { Form } from './form';
-import type { Frequency } from './recurrence';
+import { DAYS, type Frequency } from './recurrence';
 
 const words = t.add.words;
 const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
@@ -18,7 +18,7 @@ const SUNDAY = Date.UTC(2023, 0, 1);
 /** Names of weekdays or months as the reader and English have them, long and short, each with its number. */
 function names(part: 'weekday' | 'month', count: number, at: (number: number) => number): Map<string, number> {
   const found = new Map<string, number>();
-  for (const locale of [readersLocale, 'en']) {
+  for (const locale of ['en', readersLocale]) {
     for (const style of ['long', 'short'] as const) {
       const format = new Intl.DateTimeFormat(locale, { [part]: style, timeZone: 'UTC' });
       for (let number = 0; number < count; number++) found.set(format.format(at(number)).replace('.', '').toLowerCase(), number);
@@ -42,7 +42,8 @@ const FREQUENCIES: Frequency[] = ['daily', 'weekly', 'monthly', 'yearly'];
 
 export interface Understood {
   title: string;
-  day?: string;
+  day?: string | undefined;
+  lastDay?: string | undefined;
   start?: string;
   end?: string;
   repeat?: Partial<Form['repeat']>;
@@ -73,31 +74,26 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   if (said.room === undefined && take(whole(in_ + oneOf(words.freeRoom)))) said.anyRoom = true;
   rest = rest.replace(whole(oneOf(words.noon)), '12:00');
 
-  const every = oneOf(words.every);
-  const days = oneOf([...weekdays().keys()]);
-  const units = new Map(FREQUENCIES.map((it) => [t.event.units[it].toLowerCase(), it]));
-  const interval = take(whole(`${every}\\s+(\\d{1,2})\\s+(${oneOf([...units.keys()])})`));
-  // "Every other week" names one of them.
-  const unit = [...units.keys()].map((it) => `${escaped(it.slice(0, -1))}${escaped(it.slice(-1))}?`).join('|');
-  const other = interval ? null : take(whole(`${oneOf(words.everyOther)}\\s+(?:(${days})|(${unit}))`));
-  const onDay = interval || other ? null : take(whole(`${every}\\s+(${days})`));
-  if (interval) said.repeat = { frequency: units.get(interval[2]!.toLowerCase())!, interval: Number(interval[1]) };
-  else if (other) {
-    const named = [...units].find(([it]) => it.startsWith(other[2]?.toLowerCase() ?? ' '));
-    said.repeat = { frequency: named?.[1] ?? 'weekly', interval: 2 };
-    if (other[1]) said.day = next(weekdays().get(other[1].toLowerCase())!, today);
-  } else if (onDay) {
-    said.repeat = { frequency: 'weekly' };
-    said.day = next(weekdays().get(onDay[1]!.toLowerCase())!, today);
-  } else {
-    const frequency = FREQUENCIES.find((it) => take(whole(oneOf(words[it as 'daily']))));
-    if (frequency) said.repeat = { frequency };
-  }
-
-  const at = `(?:${oneOf(words.at)}\\s+)?`;
+  const repeat = repeatIn(take);
+  const at = `(?:${oneOf(words.at)}\\s+){0,2}`;
   const to = `\\s*(?:[-–—]|${oneOf(words.to)})\\s*`;
-  const day = dayOf(take, at, days, today);
-  if (day && isDay(day)) said.day = dayAfter(day, 0);
+  if (repeat) {
+    const until = take(whole(`${oneOf(words.to)}\\s+${at}(${anyDate()})`));
+    const on = repeat.frequency === 'weekly' ? take(whole(`(?:${oneOf(words.every)}\\s+)?${at}(${weekdayList()})`)) : null;
+    if (on) repeat.days = [...on[1]!.matchAll(new RegExp(whole(weekday()), 'giu'))].map(([name]) => DAYS[numberOf(weekdays(), name)!]!);
+    // Beside weekdays a date is the first one only if a word says so.
+    const first = take(whole(`${repeat.days ? `(?=${oneOf(words.at)}\\s)` : ''}${at}(${anyDay()})`));
+    const from = first ? dayOf(first[1]!, today) : undefined;
+    said.day = repeat.days?.map((it) => next(DAYS.indexOf(it), from ?? today)).sort()[0] ?? from;
+    said.repeat = { ...repeat, days: repeat.days && repeat.days.length > 1 ? repeat.days : [], until: (until && dayOf(until[1]!, said.day ?? today)) || '' };
+  } else {
+    // "Jan 26–28" and "26–28 Jan" name their month once.
+    rest = rest.replace(whole(`(${month()})\\s+(\\d{1,2})${to}(\\d{1,2})(?![:.]\\d|\\s*[ap]m)`), (all, name, first, last, place) => (/\d\.?\s+$/.test(rest.slice(0, place)) ? all : `${name} ${first} - ${name} ${last}`));
+    rest = rest.replace(whole(`(\\d{1,2})\\.?${to}(\\d{1,2})\\.?\\s+(?:de\\s+)?(${month()})(?!\\s+\\d)`), '$1 $3 - $2 $3');
+    const days = take(whole(`${at}(${anyDay()})(?:${to}(${anyDay()}))?`));
+    said.day = days ? dayOf(days[1]!, today) : undefined;
+    if (said.day && days?.[2]) said.lastDay = dayOf(days[2], said.day);
+  }
 
   const range = take(whole(`${at}${TIME}${to}${TIME}`));
   const single = range ?? take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole('(\\d{1,2})[:.](\\d\\d)\\s*(am|pm|h|uhr)?')) ?? take(whole('(\\d{1,2})()\\s*(am|pm|uhr)'));
@@ -117,25 +113,45 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   return said;
 }
 
-function dayOf(take: (pattern: RegExp) => RegExpMatchArray | null, at: string, days: string, today: string): string | null {
-  const iso = take(/(?<!\d)(\d{4}-\d\d-\d\d)(?!\d)/);
-  if (iso) return iso[1]!;
-  if (take(whole(at + oneOf(words.tomorrow)))) return dayAfter(today);
-  if (take(whole(at + oneOf(words.today)))) return today;
-  const named = oneOf([...months().keys()]);
-  const dayMonth = take(whole(`${at}(\\d{1,2})\\.?\\s+(${named})`));
-  const monthDay = dayMonth ? null : take(whole(`${at}(${named})\\s+(\\d{1,2})`));
-  const written = dayMonth ? [dayMonth[2]!, dayMonth[1]!] : monthDay ? [monthDay[1]!, monthDay[2]!] : null;
-  if (written) return coming(months().get(written[0]!.toLowerCase())! + 1, Number(written[1]), today);
-  // 9.30 is a time; 9.3. and 9/3 are days.
-  const numbers = take(/(?<=\s)(\d{1,2})(?:\/(\d{1,2})|\.(\d{1,2})\.)(?:\/?(\d{4}))?(?=\s)/);
-  if (numbers) {
-    const [first, second] = [Number(numbers[1]), Number(numbers[2] ?? numbers[3])];
-    const [month, day] = (isMonthFirst() && first <= 12) || second > 12 ? [first, second] : [second, first];
-    return coming(month, day, numbers[4] ? `${numbers[4]}-01-01` : today);
+// Patterns without groups of their own.
+const weekday = () => oneOf([...weekdays().keys()]);
+const month = () => oneOf([...months().keys()]);
+const weekdayList = () => `${weekday()}(?:\\s*(?:[,/&+]|${oneOf(words.and)})\\s*${weekday()})*`;
+/** 9.30 is a time; 9.3. and 9/3 are days. In "9-10 Jan 5" the 10 is no day. */
+const anyDate = () =>
+  String.raw`\d{4}-\d\d-\d\d|(?:(?<![-–:])\d{1,2}\.?\s+(?:de\s+)?${month()}|${month()}\.?\s+\d{1,2}(?:st|nd|rd|th)?)(?:,?\s+20\d\d)?|\d{1,2}(?:/\d{1,2}|\.\d{1,2}\.)(?:/?\d{4})?`;
+const anyDay = () => `(?:${weekday()}[.,]?\\s+)?(?:${anyDate()})|${oneOf([...words.today, ...words.tomorrow])}|${weekday()}\\.?`;
+
+/** The number of the last of these names in a text. */
+const numberOf = (names: Map<string, number>, text: string) => text.toLowerCase().match(/\p{L}+/gu)?.map((it) => names.get(it)).filter((it) => it !== undefined).at(-1);
+
+/** How often. Weekdays stay in the text. */
+function repeatIn(take: (pattern: RegExp) => RegExpMatchArray | null): Partial<Form['repeat']> | null {
+  const [every, other] = [oneOf(words.every), oneOf(words.everyOther)];
+  if (take(whole(oneOf(words.workdays)))) return { frequency: 'weekly', days: DAYS.slice(1, 6) };
+  for (const frequency of FREQUENCIES) {
+    // "Every other week" names one of them.
+    const often = take(whole(`(?:${every}\\s+(\\d{1,2})|${other})\\s+${t.event.units[frequency]}?`));
+    if (often) return { frequency, interval: Number(often[1] ?? 2) };
+    if (take(whole(oneOf(words[frequency])))) return { frequency };
   }
-  const weekday = take(whole(`${at}(${days})\\.?`));
-  return weekday ? next(weekdays().get(weekday[1]!.toLowerCase())!, today) : null;
+  const onDays = take(whole(`(?:(${other})|${every})(?=\\s+${weekday()}(?!\\p{L}))`));
+  return onDays && { frequency: 'weekly', interval: onDays[1] ? 2 : 1 };
+}
+
+/** The day that `anyDay` found: the next such from this one on. */
+function dayOf(text: string, from: string): string | undefined {
+  const numbers = (text.match(/\d+/g) ?? []).map(Number);
+  const [year, [first, second]] = [numbers.find((it) => it > 999), numbers.filter((it) => it < 100)];
+  if (first === undefined) {
+    const named = numberOf(weekdays(), text);
+    return named === undefined ? dayAfter(from, words.tomorrow.includes(text.toLowerCase()) ? 1 : 0) : next(named, from);
+  }
+  const [month, day] =
+    second === undefined ? [numberOf(months(), text)! + 1, first]
+    : numbers[0] === year || (isMonthFirst() && first <= 12) || second > 12 ? [first, second] : [second, first];
+  const found = coming(month, day, year ? `${year}-01-01` : from);
+  return isDay(found) ? dayAfter(found, 0) : undefined;
 }
 
 /** The next such weekday; today is one. */
@@ -168,6 +184,7 @@ export function filled(form: Form, said: Understood): Form {
   let [endDay, endTime] = said.end === undefined ? [hour.slice(0, 10), hour.slice(11, 16)] : [startDay, said.end];
   if (endDay === startDay && endTime < startTime) endDay = dayAfter(startDay);
   if (isWholeDays) endDay = startDay;
+  if (said.lastDay && said.lastDay > startDay) endDay = said.lastDay;
   const repeat = { ...form.repeat, ...said.repeat };
   return { ...form, title: said.title, isWholeDays, startDay, startTime, endDay, endTime, repeat, calendar: said.calendar ?? form.calendar };
 }

@@ -3,7 +3,7 @@
 
 import { replacing } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, unwall, wall } from '../lib/time';
+import { DAY, format, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 
 export type Frequency = 'daily' | 'weekly' | 'monthly' | 'yearly';
@@ -19,6 +19,7 @@ export interface Repeat {
 
 const FREQUENCIES: readonly string[] = ['daily', 'weekly', 'monthly', 'yearly'];
 export const DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa'];
+export const weekdayName = (day: string) => format({ weekday: 'short' }).format(Date.UTC(2023, 0, 1 + DAYS.indexOf(day)));
 
 export const isSeries = (event: CalendarEvent): boolean => (event.recurrenceRules ?? []).length > 0;
 
@@ -64,9 +65,10 @@ export class UnmovableSeries extends Error {
 
 /**
  * What moves a whole series by so many milliseconds: its start, the days and ends that its rules name, and what
- * was said of single occurrences, which goes by when they begin.
+ * was said of single occurrences, which goes by when they begin. One that was given a time of its own keeps it, unless the
+ * series is `held` by it.
  */
-export function shifted(event: CalendarEvent, by: number): JsonObject {
+export function shifted(event: CalendarEvent, by: number, held: string | null): JsonObject {
   const patch: JsonObject = { start: moved(event.start ?? '', by) };
   if (by === 0 || !isSeries(event)) return patch;
   const days = Math.floor(wall(String(patch.start)) / DAY) - Math.floor(wall(event.start ?? '') / DAY);
@@ -77,7 +79,7 @@ export function shifted(event: CalendarEvent, by: number): JsonObject {
     const changes: JsonObject = {};
     for (const [id, override] of overrides) {
       const changed = { ...override };
-      if (typeof override.start === 'string') changed.start = moved(override.start, by);
+      if (typeof override.start === 'string' && (id === held || override.start === id)) changed.start = moved(override.start, by);
       changes[moved(id, by)] = changed;
     }
     patch.recurrenceOverrides = replacing(event.recurrenceOverrides, changes);

@@ -1,4 +1,4 @@
-// "This and following": the series ends before an occurrence, and another one begins there.
+// Parts of a series that go their own way: one occurrence, or one and all that follow.
 
 import { Problem, explain, get, isPassing, withQuery } from '../lib/api';
 import { notices, type Undo } from '../lib/notices.svelte';
@@ -6,7 +6,7 @@ import { t } from '../lib/texts';
 import { unwall, wall } from '../lib/time';
 import type { Agenda, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { sameNow } from './where';
-import { book, change, create, look, release, remove, roomsOf, seenOf } from './writes';
+import { book, bookAgain, change, create, look, release, remove, roomsOf, seenOf } from './writes';
 
 /** Members that are the old series' own. */
 const OWN = ['uid', 'created', 'updated', 'fasti:icalendar', 'recurrenceOverrides'];
@@ -18,6 +18,15 @@ function isAdded(master: CalendarEvent, id: string): boolean {
 }
 
 const overridesFrom = ({ master, recurrence_id }: Occurrence) => Object.entries(master.recurrenceOverrides ?? {}).filter(([id]) => id >= recurrence_id!);
+
+/** If the old series can't let go of its part, the new event would be a double. */
+const orRemove = (uid: string) => async (error: unknown) => {
+  if (isPassing(error)) throw error;
+  await remove(uid);
+  throw new Error(explain(error));
+};
+
+export const leaveOut = (it: Occurrence): JsonObject => ({ recurrenceOverrides: { [it.recurrence_id!]: { excluded: true } } });
 
 /** The patch that ends a series before this one. */
 export function endBefore(it: Occurrence): JsonObject {
@@ -53,11 +62,7 @@ export async function split(seen: Occurrence, uid: string): Promise<{ first: Occ
   const end = endBefore(it);
   const [master, rooms] = await Promise.all([begun?.event ?? beginWith(it), roomsOf(it.uid)]);
   const made = await create(uid, master, '');
-  const ended = await change(it.uid, seenOf(it), end).catch(async (error: unknown) => {
-    if (isPassing(error)) throw error;
-    await remove(uid);
-    throw new Error(explain(error));
-  });
+  const ended = await change(it.uid, seenOf(it), end).catch(orRemove(uid));
   const otherwise = (then: (error: unknown) => unknown) => (error: unknown) => (isPassing(error) ? Promise.reject(error) : then(error));
   for (const room of rooms) {
     // The old series lets go first, or it would be in the new one's way. With nothing left to come it can't be booked.
@@ -81,4 +86,15 @@ async function countBefore({ uid, master, recurrence_id }: Occurrence): Promise<
   const { occurrences } = await get<Agenda>(withQuery('/v1/events', query));
   const there = occurrences.filter((it) => it.uid === uid).map((it) => it.recurrence_id!);
   return [...new Set([...there, ...Object.keys(master.recurrenceOverrides ?? {})])].filter((it) => it < recurrence_id! && !isAdded(master, it)).length;
+}
+
+/** Makes one of a series an event of its own, with this uid and in this room: a series has one room for all of it. */
+export async function detach(seen: Occurrence, uid: string, room: string) {
+  const isOut = (await look(seen.uid)).event.recurrenceOverrides?.[seen.recurrence_id!]?.excluded === true;
+  const it = isOut ? seen : await sameNow(seen);
+  const event = Object.fromEntries(Object.entries(it.event).filter(([name]) => !OWN.includes(name) && !/recurrence|^fasti:added$/i.test(name)));
+  const made = await create(uid, event, room);
+  const left = await change(it.uid, seenOf(it), leaveOut(it)).catch(orRemove(uid));
+  const undo = async () => (await made.isUntouched()) && (await left.undo()) && (await made.undo()) && bookAgain(it.uid);
+  return { occurrence: { ...it, uid, recurrence_id: null, master: event, event }, bookings: made.bookings, undo };
 }

@@ -2,7 +2,7 @@
 // something else, and can be taken back as long as nobody has written the same since.
 
 import { Problem, ask, get, isPassing, post, segment, withQuery } from '../lib/api';
-import type { Undo } from '../lib/notices.svelte';
+import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, inverse, isSame, patched } from '../lib/patch';
 import { t } from '../lib/texts';
 import { readersZone } from '../lib/time';
@@ -92,6 +92,12 @@ const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(wi
 /** The rooms that an event has or waits for, as far as this office has a say in that. */
 export const roomsOf = async (uid: string) =>
   [...new Set((await bookingsOf(uid)).filter((it) => it.state !== 'cancelled' && it.may?.includes('cancel')).map((it) => it.resource))];
+
+/** Dates that come back into a series don't get their room back by themselves. */
+export async function bookAgain(uid: string): Promise<true> {
+  for (const room of await roomsOf(uid)) await book(room, uid).catch(notices.fail);
+  return true;
+}
 
 /** Gives an event another room: first the new one, so that nobody ends without any. */
 export async function changeRoom(uid: string, before: string, after: string): Promise<{ bookings: Booking[]; undo: Undo }> {

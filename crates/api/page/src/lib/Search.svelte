@@ -8,7 +8,7 @@
   import type { CalendarEvent } from './types';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent };
+  type Found = { uid: string; event: CalendarEvent; id?: string };
   const PAUSE_MS = 150;
 
   let words = $state('');
@@ -21,7 +21,7 @@
     const stop = new AbortController();
     const timer = setTimeout(() => {
       get<{ events: Found[] }>(withQuery('/v1/search', { words: asked }), stop.signal)
-        .then((it) => (found = it.events))
+        .then((it) => (found = it.events.map((one) => meant(one, asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)))))
         .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
     }, PAUSE_MS);
     return () => {
@@ -30,10 +30,19 @@
     };
   });
 
-  const to = ({ uid, event }: Found) => {
+  const isDeleted = (it: Found) => it.event.status === 'cancelled';
+
+  /** Of a series the one that says the words, if the others don't. */
+  function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string): Found {
+    const says = (it: CalendarEvent) => asked.toLowerCase().split(/\s+/).every((word) => `${it.title} ${it.description}`.toLowerCase().includes(word));
+    const each = Object.entries(recurrenceOverrides).map(([id, own]) => ({ uid, id, event: { ...event, recurrenceRules: [], start: id, ...own } }));
+    return (!says(event) && each.find((it) => says(it.event))) || { uid, event };
+  }
+
+  const to = ({ uid, event, id }: Found) => {
     const policy = event['fasti:policy']?.id;
     if (policy !== undefined) return href('policies', policy);
-    return eventHref(uid, event);
+    return id ? href('calendar', 'day', event.start!.slice(0, 10), uid, id) : eventHref(uid, event);
   };
 
   /** Arrows go from the field through what was found. */
@@ -54,7 +63,7 @@
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each found ?? [] as it (it.uid)}
-      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={it.event.status === 'cancelled'}><span class="what">{it.event.title ?? it.uid}</span> <span class="quiet">{it.event['fasti:policy'] ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{it.event['fasti:policy'] ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
     {/each}
   </ul>
 </Dialog>

@@ -24,8 +24,8 @@
   const monthName = format({ month: 'short' });
   const heads = $derived(Array.from({ length: months }, (_, at) => Date.UTC(Number(today.slice(0, 4)), Number(today.slice(5, 7)) - 1 + at, 1)));
 
-  const spanOf = ({ content }: Policy) => {
-    const { start, end } = datesOf(content);
+  const spanOf = ({ content, approved }: Policy) => {
+    const { start, end } = datesOf(approved[0]?.content ?? content);
     return { start, end, from: place(wall(start)), to: end === '' ? 100 : place(wall(end) + DAY) };
   };
   /** What is neither in force nor asked for, and has no day to come, stands back. */

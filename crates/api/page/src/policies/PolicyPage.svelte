@@ -2,16 +2,16 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import { Contested, change, type Seen } from '../calendar/writes';
-  import { Problem, ask, segment, withQuery } from '../lib/api';
+  import { Problem, ask, inTurn, segment, withQuery } from '../lib/api';
   import { forGood, notices } from '../lib/notices.svelte';
-  import { isSame } from '../lib/patch';
+  import { isSame, replacing } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
-  import type { Edit, Member, Policy, Status } from '../lib/types';
+  import type { Edit, JsonObject, Member, Policy, Status } from '../lib/types';
   import { said, signer } from '../views/said';
   import { changes as patchOf, formOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
@@ -32,6 +32,11 @@
   const changes = $derived(policy.value && approved && policy.value.changed ? differences(approved.content, policy.value.content) : []);
   /** Who else is asked: what is signed already waits for nobody. */
   const approvers = $derived((status.value?.members ?? []).filter((it: Member) => it.roles.includes('approver')).map((it) => it.name));
+  const officeApproves = $derived(status.value?.members.some((it) => it.self && it.roles.includes('approver')));
+  /** A request is over once its change is dropped. */
+  const asked = $derived(policy.value?.state === 'approved' && !policy.value.changed ? [] : (policy.value?.proposed ?? []));
+  /** An office that approves ends all of a policy; others end their own request. */
+  const endsPolicy = $derived(officeApproves && approved !== undefined);
   let isBusy = $state(false);
   /** A change that is being written: of which version, and what somebody else has made of the same since. */
   const draft = typed<{ seen: Seen; form: Form; theirs?: string; over?: Seen } | null>(path, null);
@@ -50,8 +55,9 @@
     });
 
   async function say(word: 'propose' | 'approve' | 'withdraw', { title, etag }: Policy) {
-    const about = { propose: t.policies.proposing, approve: t.policies.signing, withdraw: t.policies.withdrawing }[word];
-    const done = { propose: t.policies.proposed, approve: t.policies.signed, withdraw: t.policies.withdrawn }[word];
+    if (word === 'withdraw' && endsPolicy && !confirm(t.policies.sure(title))) return;
+    const about = { propose: t.policies.proposing, approve: t.policies.signing, withdraw: officeApproves ? t.policies.withdrawing : () => `${t.policies.takeBack}…` }[word];
+    const done = { propose: t.policies.proposed, approve: t.policies.signed, withdraw: officeApproves ? t.policies.withdrawn : t.frame.undone }[word];
     isBusy = true;
     await forGood(about(title), () => decide(word, word === 'withdraw' ? undefined : etag), done(title));
     isBusy = false;
@@ -71,6 +77,12 @@
     isBusy = true;
     await forGood(t.policies.proposing(form.title), write, t.policies.proposed(form.title));
     isBusy = false;
+  }
+
+  /** Lets it say again what was approved. */
+  function dropChange({ uid, etag, content }: Policy) {
+    const patch = replacing(content, approved!.content) as JsonObject;
+    inTurn(async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch)).undo)).catch(notices.fail);
   }
 
   function discard() {
@@ -106,8 +118,8 @@
           </div>
         </form>
       {:else}
-        <p class="quiet">{now.policy}</p>
-        <h1 id="title">{now.title}</h1>
+        <p class="quiet">{now.policy}{now.changed ? ` · ${t.policies.asProposed}` : ''}</p>
+        <h1 id="title" tabindex="-1" {@attach (it) => it.focus()}>{now.title}</h1>
         <p class="days">{daysOf(content)}</p>
         {#if changes.length > 0}
           <section class="changes" aria-labelledby="changes">
@@ -138,7 +150,7 @@
         {#if now.superseded_by}<p>{t.policies.replacedBy} <a href={href('policies', now.superseded_by)}>{now.superseded_by}</a></p>{/if}
         <ul class="signed">
           {#each now.approved.flatMap((it) => it.by) as by (by.entry)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}
-          {#each now.proposed.flatMap((it) => it.by) as by (by.entry)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
+          {#each asked.flatMap((it) => it.by) as by (by.entry)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
         </ul>
         {#if now.may?.includes('approve') && !isEditing && (now.state !== 'approved' || now.changed)}
           {#if read !== undefined && read !== now.version}
@@ -148,14 +160,16 @@
             <p class="quiet">{t.policies.signs}</p>
             <button type="button" class="primary" disabled={isBusy || read === undefined} onclick={() => say('approve', now)}>{t.policies.sign}</button>
           {/if}
-        {:else if now.proposed.length > 0 && approvers.length > 0}
+        {:else if asked.length > 0 && approvers.length > 0}
           <p>{t.policies.waitsFor(approvers.join(', '))}</p>
+          {#if officeApproves && login.now?.role === 'approver'}<p class="quiet">{t.problems['four-eyes']}</p>{/if}
         {/if}
         {#if !isEditing && login.mayEdit}
           <div class="buttons">
             {#if now.may?.includes('propose') && now.proposed.length === 0 && !now.may.includes('approve')}<button type="button" disabled={isBusy} onclick={() => say('propose', now)}>{t.policies.propose}</button>{/if}
             <button type="button" onclick={() => (draft.now = { seen: { etag: now.etag, event: content }, form: formOf(content) })}>{t.policies.change}</button>
-            {#if now.may?.includes('withdraw')}<button type="button" class="danger" disabled={isBusy} onclick={() => say('withdraw', now)}>{t.policies.withdraw}</button>{/if}
+            {#if now.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(now)}>{t.policies.drop}</button>{/if}
+            {#if now.may?.includes('withdraw') && status.value}<button type="button" class="danger" disabled={isBusy} onclick={() => say('withdraw', now)}>{endsPolicy ? t.policies.withdraw : now.may.includes('approve') ? t.policies.decline : t.policies.takeBack}</button>{/if}
           </div>
         {/if}
       </section>

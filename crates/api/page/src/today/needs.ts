@@ -84,7 +84,7 @@ export function needOf(conflict: Conflict): Need {
       const lost = conflict.values.at(-1)!;
       const holder = conflict.values.length > 1 ? conflict.values[0]! : null;
       const wanted = lost.value as Booked;
-      const free = conflict.choices.filter((it) => it.may && String(it.keep) > new Date().toISOString() && it.keep !== 'cancel').slice(0, 2).map((it) => keep(when(String(it.keep)), it.keep));
+      const free = conflict.choices.filter((it) => it.may && String(it.keep) > new Date().toISOString() && it.keep !== 'cancel').slice(0, 2).map((it) => keep(t.needs.moveTo(when(String(it.keep))), it.keep));
       const other: Choice = { label: t.needs.otherRoom, href: href('calendar', 'day', localAt(wanted.start).slice(0, 10), uid) };
       const text = holder ? t.needs.booking(t.needs.holder((holder.value as Booked).title, holder.name), resource, when(wanted.start), title) : t.needs.taken(resource, title);
       return need(text, [...free, other, ...named('cancel', t.needs.giveUp)]);

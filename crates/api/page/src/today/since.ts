@@ -42,6 +42,12 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
   const last = theirs.at(-1);
   if (!last) return null;
   const fields = new Set(theirs.flatMap((it) => it.fields));
+  if (event['fasti:policy']) {
+    const what = last.decision ? t.policies.decisions[last.decision] : fields.has('@type') ? t.policies.publishedIt : t.policies.wrote;
+    return { uid, time: last.time, href: href('policies', uid), text: `${event.title ?? uid}: ${signer(last)} ${what}` };
+  }
+  // It came and went unseen.
+  if (fields.has('@type') && event.status === 'cancelled') return null;
   const { did } = t.today;
   const isMoved = fields.has('start') && !fields.has('@type');
   const what =
@@ -49,9 +55,8 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
     : fields.has('@type') ? did.added
     : isMoved ? did.moved
     : fields.has('title') ? did.renamed
-    : last.decision && last.decision !== 'proposed' ? did.approved
     : did.edited;
   const start = event.start ? rezoned(event.start, event.timeZone ?? readersZone, readersZone) : '';
   const to = what === did.moved ? ` ${t.today.movedTo(event.showWithoutTime ? atDay(start) : `${atDay(start)}, ${atHour(start)}`)}` : '';
-  return { uid, time: last.time, href: event['fasti:policy'] ? href('policies', uid) : eventHref(uid, event), text: t.today.changed(signer(last), event.title ?? uid, what) + to };
+  return { uid, time: last.time, href: eventHref(uid, event), text: t.today.changed(signer(last), event.title ?? uid, what) + to };
 }

@@ -36,7 +36,10 @@ export class Waiting {
       if ([this.#conflicts, this.#policies, directory.status].some((it) => it.askedAt === 0)) return;
       const fresh = this.#all.filter((it) => known?.has(it.id) === false);
       known = new Set(this.#all.map((it) => it.id));
-      untrack(() => fresh[0] && this.#notify(fresh[0]));
+      untrack(() => {
+        for (const told of notices.all) if (told.href && !this.#all.some((it) => it.text === told.text)) notices.dismiss(told);
+        if (fresh[0]) this.#notify(fresh[0]);
+      });
     });
   }
 

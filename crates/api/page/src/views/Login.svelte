@@ -1,6 +1,6 @@
 <!-- Logging in: with an app password, with the node's token, or by a link that is good once. -->
 <script lang="ts">
-  import { explain } from '../lib/api';
+  import { Problem, explain } from '../lib/api';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -18,7 +18,7 @@
     try {
       await login.begin(shown);
     } catch (error) {
-      problem = explain(error);
+      problem = error instanceof Problem && error.status === 401 && 'password' in shown ? t.login.wrong : explain(error);
     } finally {
       isBusy = false;
     }

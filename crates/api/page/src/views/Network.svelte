@@ -36,7 +36,7 @@
   {@const now = status.value}
   <dl class="facts">
     <div><dt>{t.network.offices}</dt><dd>{now.members.length.toLocaleString()}</dd></div>
-    <div><dt>{t.network.connected}</dt><dd>{now.members.filter((it) => it.connected && !it.self).length.toLocaleString()}</dd></div>
+    <div><dt>{t.network.connected}</dt><dd>{now.members.filter((it) => it.connected || it.self).length.toLocaleString()}</dd></div>
     <div><dt>{t.network.haveAll}</dt><dd>{now.members.filter((it) => it.acknowledged).length.toLocaleString()}</dd></div>
     <div><dt>{t.network.events}</dt><dd>{now.events.toLocaleString()}</dd></div>
   </dl>

@@ -2,22 +2,23 @@
 <script lang="ts">
   import { withQuery } from '../lib/api';
   import { reading } from '../lib/read.svelte';
-  import { href } from '../lib/route.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { atMoment } from '../lib/time';
-  import type { PolicyReport, Report } from '../lib/types';
+  import { atMoment, dayAfter, isDay, momentIn, readersZone } from '../lib/time';
+  import type { Policy, PolicyReport, Report } from '../lib/types';
   import PolicyState from '../policies/PolicyState.svelte';
   import { daysOf, detailsOf, textOf } from '../policies/text';
   import { signer } from './said';
 
-  let policy = $state('');
-  let asOf = $state('');
-  // While somebody types 2026, the field says 0002, 0020 and 0202.
-  const query = $derived({ policy: policy.trim(), as_of: asOf < '1970' ? '' : asOf });
+  const asOf = $derived(isDay(route.parts[1]) ? route.parts[1] : '');
+  const policy = $derived(route.parts[2] ?? '');
+  const show = (day: string, policy: string) => route.replace('report', day || 'now', ...(policy ? [policy] : []));
+  // The day ends where its reader is.
+  const query = $derived({ policy, as_of: asOf && new Date(momentIn(readersZone, dayAfter(asOf)) - 1).toISOString() });
+  const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
   const report = reading(() => withQuery('/v1/report', query), (it: Report) => it);
   let isApprovedOnly = $state(false);
   const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
-  const dayOf = (moment: number) => new Date(moment).toISOString().slice(0, 10);
   const download = (format: string) => withQuery('/v1/report', { ...query, format });
 
   const content = (it: PolicyReport) => it.approved[0]?.content ?? it.content;
@@ -36,9 +37,12 @@
 <h1>{t.report.title}</h1>
 <div class="inline screen">
   <label for="policy">{t.report.policy}</label>
-  <input id="policy" bind:value={policy} placeholder={t.report.all} autocomplete="off" />
+  <select id="policy" bind:value={() => policy, (it) => show(asOf, it)}>
+    <option value="">{t.report.all}</option>
+    {#each policies.value ?? [] as it (it.uid)}<option value={it.policy}>{it.title} ({it.policy})</option>{/each}
+  </select>
   <label for="as-of">{t.report.asOf}</label>
-  <input id="as-of" type="date" bind:value={asOf} />
+  <input id="as-of" type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && show(value, policy)} />
   <label><input type="checkbox" bind:checked={isApprovedOnly} /> {t.systems.approved}</label>
   <button type="button" class="primary" onclick={() => print()}>{t.report.print}</button>
   <a href={download('csv')} download="fasti-report.csv">CSV</a>
@@ -48,7 +52,7 @@
 {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
 {#if report.value}
   {@const now = report.value}
-  <p>{t.report.intro(now.name, now.as_of !== 'now' && 'time' in now.as_of ? dayOf(now.as_of.time) : '', atMoment(now.made))}</p>
+  <p>{t.report.intro(now.name, now.as_of !== 'now' && 'time' in now.as_of ? `${atMoment(now.as_of.time)} (${readersZone})` : '', atMoment(now.made))}</p>
   {#if now.policies.length === 0}<p>{t.report.none}</p>
   {:else}
     <nav class="contents" aria-label={t.report.contents}>

@@ -97,6 +97,7 @@
 {#if elsewhere.length > 0}
   <section aria-labelledby="elsewhere">
     <h2 id="elsewhere">{t.systems.elsewhere}</h2>
+    <p class="quiet">{t.systems.theirs}</p>
     <div class="scroll" {@attach scrolls}>
       <table>
         <thead><tr><th scope="col">{t.systems.system}</th><th scope="col">{t.systems.state}</th><th scope="col">{t.systems.waits}</th></tr></thead>
