@@ -22,9 +22,9 @@ test('the demo’s week', async ({ browser }) => {
   const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
   await core.logIn();
-  await core.page.locator('.need').nth(2).waitFor();
+  for (const name of ['Budget round', 'Equipment Grants']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
-  await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 600 } });
+  await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 500 } });
   await core.calendar('Week', dayFromToday(1));
   await core.event('is taken').waitFor();
   await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();

@@ -572,7 +572,8 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await expect(crm.getByRole('listitem')).toHaveCount(10);
     await crm.getByRole('button', { name: 'Show all' }).click();
     await expect(crm.getByRole('listitem').filter({ hasText: 'Owed' })).toBeVisible();
-    isDown = false;
+    // Not before the click: the node tries again by itself too, and the button would be gone.
+    await page.route('**/v1/subscriptions/CRM', (route) => ((isDown = false), route.continue()));
     await crm.getByRole('button', { name: 'Deliver now' }).click();
     await expect(crm).toContainText('Nothing waits');
     await expect(crm.getByRole('button', { name: 'Deliver now' })).toBeHidden();
