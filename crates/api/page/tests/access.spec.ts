@@ -212,3 +212,19 @@ test('edges can be seen, on all grounds', async ({ browser }) => {
   }
   await core.close();
 });
+
+test('what is held waits for whoever needs more time', async ({ browser }) => {
+  const core = await open(browser);
+  const { page } = core;
+  await page.clock.install();
+  await core.logIn();
+  await core.go('systems');
+  await page.keyboard.press('?');
+  await page.getByLabel('after ten seconds').uncheck();
+  await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Remove' }).click();
+  await page.clock.fastForward(60_000);
+  await core.undo('Removing CRM');
+  expect((await core.get('/v1/subscriptions')).subscriptions).toHaveLength(1);
+  await core.close();
+});

@@ -13,6 +13,8 @@
     <button type="button" onclick={() => go(localNow().slice(0, 10))}>{t.calendar.today}</button>
     <button type="button" class="arrow" aria-label={t.calendar.after} onclick={() => go(dayAfter(day))}>›</button>
   </div>
-  <input type="date" aria-label={t.calendar.day} value={day} onchange={({ currentTarget: { value } }) => isDay(value) && go(value)} />
+  <!-- Enter must not add the event in whose form this stands. -->
+  <input type="date" onkeydown={(event) => event.key === 'Enter' && event.preventDefault()}
+    aria-label={t.calendar.day} value={day} onchange={({ currentTarget: { value } }) => isDay(value) && go(value)} />
   <strong aria-live="polite">{name.format(wall(day))}</strong>
 </div>

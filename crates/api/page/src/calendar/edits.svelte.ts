@@ -190,7 +190,7 @@ export class Edit {
     this.alone = null;
     await inTurn(async () => {
       this.isBusy = true;
-      for (const undo of undos) await undo();
+      for (const undo of undos) if (!(await undo())) throw new Error(t.frame.notUndone);
       this.occurrence = await sameNow(this.occurrence);
       this.before = before;
     }).catch(notices.fail);
