@@ -146,7 +146,10 @@ test('a series keeps its room when it is changed from some day on, and when that
 });
 
 test('who changes one of a series and then says "all" is asked, and gets all', async () => {
-  await core.post('/v1/events', event('Swim', 170, '09:00', daily(3)));
+  await core.post('/v1/events', event('Swim', 170, '09:00', { uid: 'swim', ...daily(3) }));
+  // An address that names a day and a series opens that day's.
+  await core.go(`calendar/list/${dayFromToday(171)}/swim`);
+  await expect(core.panel.getByLabel('Begins', { exact: true })).toHaveValue(dayFromToday(171));
   await core.calendar('List', dayFromToday(170));
   await core.event('Swim').nth(1).click();
   await core.enter('Begins at', '10:00');

@@ -522,10 +522,10 @@ test('events and policies are found from anywhere', async () => {
 });
 
 test('the page speaks the reader’s language', async ({ browser }) => {
-  for (const [locale, words, invite] of [
-    ['de-DE', 'Für Sie zu tun', 'Amt einladen'],
-    ['es-ES', 'Le espera', 'Invitar a una oficina'],
-    ['fr-FR', 'Vous attend', 'Inviter un bureau'],
+  for (const [locale, words, invite, line] of [
+    ['de-DE', 'Für Sie zu tun', 'Amt einladen', 'Yoga jeden Dienstag und Donnerstag um 10 bis 28. Februar'],
+    ['es-ES', 'Le espera', 'Invitar a una oficina', 'Yoga cada martes y jueves a las 10 hasta el 28 de febrero'],
+    ['fr-FR', 'Vous attend', 'Inviter un bureau', 'Yoga chaque mardi et jeudi à 10h jusqu’au 28 février'],
   ] as const) {
     const office = await Office.open(browser, core.node, { locale });
     const { path } = await core.post('/v1/session/link', {});
@@ -533,6 +533,8 @@ test('the page speaks the reader’s language', async ({ browser }) => {
     await expect(office.page.getByRole('heading', { name: words })).toBeVisible();
     await office.calendar('Week', '2027-01-06');
     await expect(office.shown.locator('.head').first()).toHaveText(/^(Mo|lun)\.? 4$/);
+    await office.page.locator('.quick input').fill(line);
+    await expect(office.page.locator('.chips button')).toContainText([/^Yoga$/, '10:00 – 11:00', /^(Di|mar)\.?, (Do|jue|jeu)/, /28\.? f/i]);
     await office.go('start');
     await expect(office.page.getByRole('heading', { name: invite })).toBeVisible();
     await office.close();

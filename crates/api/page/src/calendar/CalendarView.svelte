@@ -76,7 +76,7 @@
 
   async function seek(id: string) {
     try {
-      const { day, ...found } = await whereIs(route.parts[3]!, route.parts[4] ?? null);
+      const { day, ...found } = await whereIs(route.parts[3]!, route.parts[4] ?? null, date);
       // Whoever is typing stays with what they type in.
       if (id === openId && !edits.open?.isDirty) route.replace('calendar', view, near(day), ...addressOf(found));
     } catch (error) {

@@ -24,15 +24,15 @@ export async function sameNow(it: Occurrence): Promise<Occurrence> {
   return now;
 }
 
-/** Of a series: this one if it was moved; else the next from its day on, or from today; else the first. */
-export async function whereIs(uid: string, id: string | null): Promise<{ uid: string; recurrence_id: string | null; day: string }> {
+/** Of a series: this one if it was moved; else the next from its day on, or from `day`; else the first. */
+export async function whereIs(uid: string, id: string | null, day: string): Promise<{ uid: string; recurrence_id: string | null; day: string }> {
   const { event } = await look(uid);
   const dayOf = (local: string) => rezoned(local, event.timeZone ?? readersZone, readersZone).slice(0, 10);
   const start = event.start ?? event.due ?? localNow();
   const moved = event.recurrenceOverrides?.[id ?? '']?.start;
   if (typeof moved === 'string') return { uid, recurrence_id: id, day: dayOf(moved) };
   if (!isSeries(event)) return { uid, recurrence_id: null, day: dayOf(start) };
-  const from = id === null ? localNow().slice(0, 10) : dayOf(id);
+  const from = id === null ? day : dayOf(id);
   const [next] = await occurrencesFrom(uid, from, AHEAD_DAYS);
   return { uid, recurrence_id: next?.recurrence_id ?? start, day: next?.start.slice(0, 10) ?? dayOf(start) };
 }

@@ -30,7 +30,7 @@ class Directory {
 
   approved = $derived.by(() => this.#approved.value ?? []);
   rooms = $derived.by(() => this.#rooms.value ?? []);
-  offices = $derived.by(() => this.status.value?.members ?? []);
+  offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 
   /** Those that events can be in. */
   calendars = $derived.by(() => {
