@@ -1,6 +1,6 @@
 // An office as a test sees it: its page in a browser, and its node's API beside that.
 
-import { expect, request, type APIRequestContext, type Browser, type BrowserContext, type Page } from '@playwright/test';
+import { expect, request, test, type APIRequestContext, type Browser, type BrowserContext, type Page } from '@playwright/test';
 
 export interface Node {
   name: string;
@@ -29,6 +29,14 @@ function keepColours(browser: Browser) {
     method === 'emulation.setMediaFeaturesOverride' ? {} : send.call(session, method, params);
 }
 
+/** "Tomorrow" has to be the same day from a story's first line to its last. */
+async function notAtMidnight() {
+  const MINUTE = 60_000;
+  if (dayFromToday(0) === dayFromToday(MINUTE / 86_400_000)) return;
+  test.setTimeout(test.info().timeout + MINUTE);
+  await new Promise((done) => setTimeout(done, MINUTE));
+}
+
 export class Office {
   /** What the page complained of: none of it may be there in the end. */
   readonly complaints: string[] = [];
@@ -41,6 +49,7 @@ export class Office {
   ) {}
 
   static async open(browser: Browser, node: Node, options: Parameters<Browser['newContext']>[0] = {}): Promise<Office> {
+    await notAtMidnight();
     if (browser.browserType().name() === 'firefox') keepColours(browser);
     const context = await browser.newContext({ baseURL: node.http, ...options });
     // Whoever works on the page tries what was built just now, in nodes that have it from before.
@@ -54,7 +63,7 @@ export class Office {
     const office = new Office(node, page, api, context);
     // A refusal that a test provokes is no complaint of the page's.
     const complain = (text: string) => {
-      if (!/^(Failed to load resource|Firefox can’t establish a connection)/.test(text)) office.complaints.push(text);
+      if (!/^(Failed to load resource|An unknown error occurred when fetching the script|Firefox can’t establish a connection)/.test(text)) office.complaints.push(text);
     };
     // Whoever is asked whether to leave the page does.
     page.on('dialog', (dialog) => void dialog.accept().catch(() => {}));

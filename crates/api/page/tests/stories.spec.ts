@@ -253,6 +253,7 @@ test('what is typed outlives a session, a lost connection and a reload', async (
   await core.event('Kept').click();
   const { page, panel } = core;
   const context = page.context();
+  await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   await context.setOffline(true);
   await expect(page.getByText('No connection.')).toBeVisible();
   await expect(core.event('Kept')).toBeVisible();
