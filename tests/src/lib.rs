@@ -21,11 +21,16 @@ pub use mail::MailServers;
 pub use radicale::Radicale;
 pub use servers::{DavServer, Service, StandIn};
 
+/// The repository's `tests` directory, which holds fixtures and server scripts.
+pub fn tests_dir() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
 /// The binary under test, which cargo puts beside the folder of the tests that were built with it.
 pub fn fasti() -> Fasti {
     let test = std::env::current_exe().unwrap_or_default();
     let folder = test.ancestors().nth(2).unwrap_or(Path::new("."));
-    Fasti::new(folder.join("fasti-under-test"))
+    Fasti::new(folder.join("fasti"))
 }
 
 /// The same, with nodes whose links can be cut, and whose core can be made to panic.

@@ -232,7 +232,7 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
     cluster.wait_until_equal().unwrap();
     let elsewhere = tempfile::tempdir().unwrap();
     let path = |name: &str| elsewhere.path().join(name).to_str().unwrap().to_owned();
-    let report = std::process::Command::new(env!("CARGO_BIN_EXE_fasti-under-test"))
+    let report = std::process::Command::new(env!("CARGO_BIN_EXE_fasti"))
         .args(["report", "--format", "bundle", "--policy", "YSP", "--dir"])
         .arg(&denver)
         .output()

@@ -11,7 +11,7 @@ use fasti_tests::{Cluster, Dav, MailServers, Node, Radicale, fasti, wait_for};
 
 /// A program of the Python environment that has them.
 fn app(name: &str) -> Command {
-    let requirements = Path::new(env!("CARGO_MANIFEST_DIR")).join("requirements.txt");
+    let requirements = fasti_tests::tests_dir().join("requirements.txt");
     let environment =
         fasti_python::environment(Path::new(env!("CARGO_TARGET_TMPDIR")), &requirements);
     let mut command = Command::new(environment.join("bin").join(name));
@@ -207,7 +207,7 @@ impl Drop for App {
 }
 
 fn script(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name)
+    fasti_tests::tests_dir().join("tests").join(name)
 }
 
 const MEETING: &str = "BEGIN:VCALENDAR

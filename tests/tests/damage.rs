@@ -105,7 +105,7 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
     let folder = tempfile::tempdir().unwrap();
     // Without this a file that is too large ends the process, which a full disk wouldn't.
     let wrapper = folder.path().join("fasti");
-    let binary = env!("CARGO_BIN_EXE_fasti-under-test");
+    let binary = env!("CARGO_BIN_EXE_fasti");
     fs::write(&wrapper, format!("#!/bin/sh\ntrap '' XFSZ\nexec {binary} \"$@\"\n")).unwrap();
     fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o700)).unwrap();
     let mut cluster = Cluster::of(&Fasti::new(&wrapper), &["Core", "Denver"]).unwrap();

@@ -192,7 +192,7 @@ fn uses(code: &str) -> BTreeSet<String> {
 #[test]
 fn modules_use_what_stands_below_them() {
     for &(name, layers) in LAYERS {
-        let mut modules = modules(&Path::new("../crates").join(name).join("src"));
+        let mut modules = modules(&Path::new("..").join(name).join("src"));
         let root = modules.remove("lib").unwrap();
         // What the crate gives to others is named without its module.
         let exported = |module: &str| {

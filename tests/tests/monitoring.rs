@@ -3,14 +3,14 @@
 
 use std::fs::{self, File};
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
 use fasti_tests::{Cluster, fasti, wait_for};
 use serde_json::{Value, json};
 
 fn docs() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs")
+    fasti_tests::tests_dir().join("../docs")
 }
 
 /// Whether there is a Prometheus here; a line that says so if not.

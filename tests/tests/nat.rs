@@ -29,7 +29,7 @@ impl Office {
     }
 
     fn command(&self, args: &[&str]) -> Command {
-        let mut command = inside(&self.namespace, env!("CARGO_BIN_EXE_fasti-under-test"));
+        let mut command = inside(&self.namespace, env!("CARGO_BIN_EXE_fasti"));
         command.args(args).arg("--dir").arg(&self.dir);
         command.env("FASTI_NO_MDNS", "1").env("NO_COLOR", "1");
         command

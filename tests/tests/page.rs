@@ -11,7 +11,7 @@ use fasti_tests::{Cluster, fasti, fasti_with_faults};
 use serde_json::{Value, json};
 
 fn page() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/api/page")
+    fasti_tests::tests_dir().join("../crates/api/page")
 }
 
 /// A tool of the page's, with what it needs installed as the lock file says.
@@ -65,7 +65,7 @@ fn tests(stories: &str) -> Command {
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("page").join(stories);
     let mut command = npx(&["playwright", "test", &format!("tests/{stories}.spec.ts")]);
     command
-        .env("FASTI_PROGRAM", env!("CARGO_BIN_EXE_fasti-under-test"))
+        .env("FASTI_PROGRAM", env!("CARGO_BIN_EXE_fasti"))
         .env("FASTI_PAGE_PICTURES", out.join("pictures"))
         .env("FASTI_PAGE_RESULTS", out.join("results"));
     command

@@ -21,7 +21,7 @@ const OF_THE_NETWORK: [&str; 6] = [
 const OF_THE_OFFICE: [&str; 2] = ["/v1/events", "/v1/subscriptions"];
 
 fn releases() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("releases")
+    fasti_tests::tests_dir().join("releases")
 }
 
 fn tar(how: &str, archive: &Path, folder: &Path, names: &[&str]) {

@@ -4,8 +4,7 @@
 #[allow(dead_code, unreachable_pub, reason = "stories of whole nodes use it as well")]
 #[path = "../../../tests/src/dav.rs"]
 mod client;
-#[allow(dead_code, reason = "the other tests use all of it")]
-mod common;
+use crate::common;
 #[path = "dav/scheduling.rs"]
 mod scheduling;
 

@@ -6,8 +6,7 @@
 
 #[path = "support/oracle.rs"]
 mod oracle;
-#[path = "support/rng.rs"]
-mod rng;
+use crate::rng;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,8 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "support/rng.rs"]
-mod rng;
+use crate::rng;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,7 +1,7 @@
 //! What takes place when: asked again as events change, and at other nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::command::{AgendaQuery, AgendaView, Object, OccurrenceView};

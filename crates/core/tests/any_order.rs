@@ -2,7 +2,7 @@
 //! order it comes, with restarts between: all nodes show the same, and the same as one that folds every event anew.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 //! once, and every node says the same of them.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::mallory::Mallory;
 use common::{World, signer};

@@ -1,7 +1,7 @@
 //! Stories of rooms that offices book, each at its own node.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::command::{

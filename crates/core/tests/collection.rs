@@ -1,7 +1,7 @@
 //! Calendars as apps see them: what two people change at once, what has changed, what left, and who did it.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 #[path = "collection/invited.rs"]
 mod invited;
 

@@ -2,7 +2,7 @@
 //! office is decided at all.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use common::mallory::Mallory;

@@ -1,7 +1,7 @@
 //! Erasing: what was said of an event is gone at every office once all have heard of it, and not before.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 

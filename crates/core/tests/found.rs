@@ -1,7 +1,7 @@
 //! Bugs that the simulator found, each told small: what happened must not happen again.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::message::{Line, Message, Part};

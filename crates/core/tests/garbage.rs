@@ -2,7 +2,7 @@
 //! panics a node or keeps it from going on. Seeded: a failure names what replays it.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use common::mallory::{Mallory, Rng, shown};

@@ -2,7 +2,7 @@
 //! stops neither the others nor its own good entries.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::mallory::{Mallory, shown};
 use common::{World, signer};

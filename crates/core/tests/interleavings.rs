@@ -2,7 +2,7 @@
 //! in the end every node shows the same, and goes on to do so however it comes by it.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::mallory::Rng;
 use common::{World, signer};

@@ -2,7 +2,7 @@
 //! without knowing.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::collection::Place;

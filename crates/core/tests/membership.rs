@@ -1,7 +1,7 @@
 //! What a member may do to membership, and what it may not.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::{World, signer};
 use fasti_core::command::Members;

@@ -1,7 +1,7 @@
 //! Stories of external systems, and what they are told.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 

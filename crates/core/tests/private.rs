@@ -1,7 +1,7 @@
 //! What is private at one office, others don't learn: not from entries, nor from what a newcomer is shown, nor by editing.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::collection::Place;

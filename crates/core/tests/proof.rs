@@ -1,7 +1,7 @@
 //! Bundles: a report that proves itself to whoever holds nothing else.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::history::History;
 use common::mallory::Mallory;

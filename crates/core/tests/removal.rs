@@ -1,7 +1,7 @@
 //! Removing members: what counts of what they wrote, and that every node finds the same.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 

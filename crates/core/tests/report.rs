@@ -1,7 +1,7 @@
 //! What was approved, who wrote it, and who held it: now, at a moment, and as far as some entries say.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::command::{

@@ -1,7 +1,7 @@
 //! Who may ask for what: the core does what the table of requests says, and so does the documentation.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::collections::BTreeSet;
 

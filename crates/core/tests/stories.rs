@@ -1,7 +1,7 @@
 //! What offices live through, told with a core each.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::{World, signer};
 use fasti_core::command::{Cancel, Condition, EventsQuery, Resolve};

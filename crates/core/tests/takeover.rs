@@ -1,7 +1,7 @@
 //! What external systems say of events: written as this office's edits, beside what they didn't know of.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_calendar::ical;

@@ -1,7 +1,7 @@
 //! Stories of faults in deliveries that the simulator found.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use common::systems::{answer, confirm_all, sent, taken};

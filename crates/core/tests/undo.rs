@@ -1,7 +1,7 @@
 //! What somebody did is taken back by new edits, at every office; what others did since stays.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::World;
 use fasti_core::command::{

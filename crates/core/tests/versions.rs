@@ -2,7 +2,7 @@
 //! on, and its own work goes on; once upgraded, it reads again what it held.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::mallory::{Mallory, shown};
 use common::{World, signer};

@@ -2,7 +2,7 @@
 #![cfg(feature = "brokers")]
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::net::TcpStream;
 use std::process::Command;

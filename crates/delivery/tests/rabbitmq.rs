@@ -2,7 +2,7 @@
 #![cfg(feature = "brokers")]
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::fs;
 use std::io::{Read as _, Write as _};

@@ -1,7 +1,7 @@
 //! Backups: all of a store is in one, and nothing that was damaged or cut short passes for one.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::io::{self, Read, Write as _};
 use std::path::Path;

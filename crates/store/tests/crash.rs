@@ -2,7 +2,7 @@
 //! what was under way is there wholly or not at all.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::error::Error;
 

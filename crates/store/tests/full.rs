@@ -2,7 +2,7 @@
 //! is room.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use common::disk::{Disk, Fault};
 use common::model::{Act, Model};

@@ -1,7 +1,7 @@
 //! What a node does with its store, on a real disk.
 #![allow(clippy::unwrap_used)]
 
-mod common;
+use crate::common;
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
@@ -226,7 +226,7 @@ fn two_processes_can_t_have_one_folder() {
     let folder = tempfile::tempdir().unwrap();
     let store = denver(folder.path());
     let other = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "two_processes_can_t_have_one_folder"])
+        .args(["--exact", "store::two_processes_can_t_have_one_folder"])
         .env(FOLDER, folder.path())
         .output()
         .unwrap();
@@ -350,7 +350,7 @@ fn a_store_goes_on_in_a_new_file_without_what_was_deleted() {
 #[test]
 fn a_process_that_is_killed_while_its_store_is_renewed_loses_nothing() {
     const FOLDER: &str = "FASTI_TEST_RENEWED";
-    const NAME: &str = "a_process_that_is_killed_while_its_store_is_renewed_loses_nothing";
+    const NAME: &str = "store::a_process_that_is_killed_while_its_store_is_renewed_loses_nothing";
     let count = |store: &Store| Model::of(store).unwrap().count(Table::Entries) as u64;
     if let Some(folder) = std::env::var_os(FOLDER) {
         // This is the process.

@@ -1,7 +1,6 @@
 //! The same stories at the stand-ins for Google and for Microsoft 365.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::process::Command;
 
 use fasti_tests::{Cluster, Node, Service, StandIn, fasti, refuses};
@@ -51,7 +50,7 @@ fn tell(service: Service, story: fn(&Node, &StandIn)) {
 }
 
 fn the_official_client_takes_the_stand_in(_: &Node, there: &StandIn) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("standins");
+    let folder = fasti_tests::tests_dir().join("standins");
     let python = fasti_python::environment(&tmp().join("official"), &folder.join("clients.txt"));
     let mut prove = Command::new(python.join("bin/python"));
     prove.arg("-B").arg(folder.join("prove.py")).arg(format!("{:?}", there.service).to_lowercase());

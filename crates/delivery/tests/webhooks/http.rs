@@ -11,8 +11,8 @@ use hyper::Version;
 use serde_json::json;
 use tokio::net::TcpListener;
 
-use crate::sent::{UID, confirmed, deliver, failure, secret, subscription};
-use crate::server::{Asked, Server, answer, endless};
+use super::sent::{UID, confirmed, deliver, failure, secret, subscription};
+use super::server::{Asked, Server, answer, endless};
 
 fn now() -> i64 {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap();

@@ -11,9 +11,9 @@ use fasti_core::Memory;
 use fasti_delivery::{Deliverer, Reach};
 use serde_json::json;
 
+use super::sent::{UID, confirmed, deliver, failure, secret, subscription};
+use super::server::PATIENCE;
 use crate::common::{free_port, python, wait_for};
-use crate::sent::{UID, confirmed, deliver, failure, secret, subscription};
-use crate::server::PATIENCE;
 
 /// The program, running.
 struct Python {

@@ -4,8 +4,8 @@ use fasti_core::outbox::{Outcome, Target};
 use fasti_delivery::{Reach, check, shown};
 use serde_json::{Value, json};
 
-use crate::sent::{confirmed, deliver, deliver_within, subscription};
-use crate::server::{Server, answer};
+use super::sent::{confirmed, deliver, deliver_within, subscription};
+use super::server::{Server, answer};
 
 #[tokio::test]
 async fn this_machine_is_not_public_however_it_is_written() {

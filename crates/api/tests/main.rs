@@ -1,0 +1,11 @@
+//! Integration tests, in one binary so that the crate is linked once.
+
+mod common;
+
+mod api;
+mod dav;
+mod description;
+mod guard;
+mod sessions;
+mod sign_on;
+mod stream;

@@ -1,0 +1,29 @@
+//! Integration tests, in one binary so that the crate is linked once.
+
+mod common;
+
+mod agenda;
+mod any_order;
+mod approval;
+mod bookings;
+mod collection;
+mod conflicts;
+mod erasing;
+mod found;
+mod garbage;
+mod hostile;
+mod interleavings;
+mod lost;
+mod membership;
+mod outbox;
+mod private;
+mod proof;
+mod removal;
+mod report;
+mod rights;
+mod stories;
+mod takeover;
+mod told;
+mod undo;
+mod vectors;
+mod versions;

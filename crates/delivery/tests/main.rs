@@ -1,0 +1,13 @@
+//! Integration tests, in one binary so that the crate is linked once.
+
+mod common;
+
+mod absent;
+#[path = "caldav/main.rs"]
+mod caldav;
+mod folder;
+mod kafka;
+mod nats;
+mod rabbitmq;
+#[path = "webhooks/main.rs"]
+mod webhooks;

@@ -1,0 +1,8 @@
+//! Integration tests, in one binary so that the crate is linked once.
+
+mod common;
+
+mod backup;
+mod crash;
+mod full;
+mod store;

@@ -1,7 +1,0 @@
-//! `fasti`, for the tests beside it.
-
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    fasti_node::main()
-}
