@@ -43,6 +43,9 @@ mod webhook;
 
 pub use deliverer::{Deliverer, Notified};
 pub use http::Http;
+#[cfg(feature = "fuzzing")]
+#[doc(hidden)]
+pub use mail::apply_mail_reply;
 pub use reach::Reach;
 pub use report::Report;
 pub use system::{body, check, is_read_only, shown};

@@ -26,6 +26,8 @@ use serde_json::{Value, json};
 
 use self::invitation::{Invitation, Method};
 pub(crate) use self::replies::Replies;
+#[cfg(feature = "fuzzing")]
+pub use self::replies::apply_mail_reply;
 use crate::address::Address;
 use crate::http::causes;
 use crate::import::Obstacle;

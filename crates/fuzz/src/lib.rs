@@ -10,6 +10,8 @@
 //! | `rows` | rows of a damaged disk | a core opens on them or says why not |
 //! | `bundle` | reports that prove themselves, as files and as records | what is taken says the same as the sound one |
 //! | `event` | JSCalendar and publications | fields make the event again; an edit made twice is an edit made once |
+//! | `icalendar` | iCalendar files | expansion is bounded; exported events can be imported again |
+//! | `mail_reply` | iMIP replies, as MIME messages | a reply changes only the participation of invited addresses |
 //! | `node_file` | `node.json` | as for encodings |
 //! | `http` | requests | no request is answered with an error of ours, and what was written loads again |
 //! | `guard` | signed entries of members | see `guard` |
@@ -22,6 +24,8 @@ mod frames;
 mod guard;
 mod history;
 mod http;
+mod icalendar;
+mod mail_reply;
 pub mod mutations;
 mod network;
 mod node;
@@ -39,7 +43,9 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("frames", frames::frames),
     ("guard", guard::guard),
     ("http", http::http),
+    ("icalendar", icalendar::icalendar),
     ("join", codecs::join),
+    ("mail_reply", mail_reply::mail_reply),
     ("message", codecs::message),
     ("node_file", codecs::node_file),
     ("notice", codecs::notice),

@@ -227,15 +227,7 @@ impl Replies {
         let (Some(agreed), Some(before)) = (agreed, event.map(|it| it.event)) else {
             return Ok(Fate::Done);
         };
-        let all = reply.get("participants").and_then(Value::as_object).into_iter().flatten();
-        let mut event = before.clone();
-        for (id, attendee) in all {
-            // Only who was asked has something to say, and only of himself.
-            let address = address_of(attendee).filter(|it| is_among(it, &receipt.to));
-            if let Some(address) = address {
-                note(&mut event, &reply, (id, attendee), &address);
-            }
-        }
+        let event = with_reply(&before, &reply, &receipt.to);
         // What is approved changes by no answer.
         if event == before || before.contains_key("fasti:policy") {
             return Ok(Fate::Done);
@@ -302,6 +294,30 @@ fn reply_in(message: &[u8]) -> Option<Object> {
     };
     let found = texts.filter(is_reply).find_map(|text| ical::read(text).events.pop());
     found.map(|it| it.1)
+}
+
+/// The event with the participation statuses that a reply gives for invited addresses.
+fn with_reply(before: &Object, reply: &Object, invited: &BTreeSet<String>) -> Object {
+    let all = reply.get("participants").and_then(Value::as_object).into_iter().flatten();
+    let mut event = before.clone();
+    for (id, attendee) in all {
+        // Only who was asked has something to say, and only of himself.
+        let address = address_of(attendee).filter(|it| is_among(it, invited));
+        if let Some(address) = address {
+            note(&mut event, reply, (id, attendee), &address);
+        }
+    }
+    event
+}
+
+/// Parses a mail message and applies it to an event. Returns `None` if it is not an iMIP reply.
+#[cfg(feature = "fuzzing")]
+pub fn apply_mail_reply(
+    event: &Object,
+    message: &[u8],
+    invited: &BTreeSet<String>,
+) -> Option<Object> {
+    Some(with_reply(event, &reply_in(message)?, invited))
 }
 
 fn is_among(address: &str, all: &BTreeSet<String>) -> bool {
