@@ -1,6 +1,6 @@
 //! A member that floods the others with all that a member can send: they stay small, and work on.
 //!
-//! FASTI_SOAK_SECONDS=600 cargo nextest run -p fasti-tests --test flood --no-capture
+//! FASTI_SOAK_SECONDS=600 .ci/test --test flood --no-capture
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -182,7 +182,9 @@ fn a_flooding_member_harms_nobody_but_itself() {
     let start = Instant::now();
     let mut slowest = Duration::ZERO;
     let mut published = 0;
-    while start.elapsed() < Duration::from_secs(seconds) {
+    // A slow machine takes longer to send a flood's worth of data.
+    let is_too_little = || sent.load(Relaxed) <= 16 << 20 && !thread.is_finished();
+    while start.elapsed() < Duration::from_secs(seconds) || is_too_little() {
         published += 1;
         let policy = format!("P{published}");
         let began = Instant::now();

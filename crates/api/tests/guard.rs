@@ -319,18 +319,48 @@ fn every_answer_carries_what_browsers_need_to_know() {
 /// More than there are places: they say nothing, and nobody waits for them.
 #[test]
 fn those_who_connect_and_say_nothing_lock_nobody_out() {
+    request_past_idle_connections();
+}
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_to_respond_past_idle_connections() {
+    let took = request_past_idle_connections();
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(5));
+}
+
+fn request_past_idle_connections() -> Duration {
     let node = TestNode::start();
     let silent: Vec<TcpStream> =
         (0..600).map(|_| TcpStream::connect(node.address).unwrap()).collect();
     let start = Instant::now();
     assert_eq!(send(&node, "GET /v1/status", &[], "").status, 200);
-    assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
-    drop(silent);
+    let took = start.elapsed();
+    let is_open = |stream: &&TcpStream| {
+        stream.set_nonblocking(true).unwrap();
+        stream.peek(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    };
+    let open = silent.iter().filter(is_open).count();
+    assert!(open > silent.len() / 2, "the response waited for idle connections to time out");
+    took
 }
 
 /// A server with TLS: those who connect and say nothing, or nonsense, are let go.
 #[test]
 fn whoever_is_slow_at_tls_is_let_go() {
+    stall_tls_handshakes();
+}
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_to_drop_a_stalled_tls_handshake() {
+    let took = stall_tls_handshakes();
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(30));
+}
+
+fn stall_tls_handshakes() -> Duration {
     let rcgen::CertifiedKey { cert, signing_key } =
         rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(signing_key.serialize_der().into());
@@ -351,12 +381,17 @@ fn whoever_is_slow_at_tls_is_let_go() {
     let start = Instant::now();
     write!(plain, "GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();
     let mut answer = Vec::new();
-    let _ = plain.read_to_end(&mut answer);
+    let assert_closed = |result: std::io::Result<usize>| {
+        if let Err(error) = result {
+            assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset, "still open");
+        }
+    };
+    assert_closed(plain.read_to_end(&mut answer));
     assert!(!answer.starts_with(b"HTTP"), "answered in clear");
     // A record that is never finished.
     silent.write_all(&[0x16, 3, 1]).unwrap();
-    let _ = silent.read_to_end(&mut answer);
-    assert!(start.elapsed() < Duration::from_secs(30), "{:?}", start.elapsed());
+    assert_closed(silent.read_to_end(&mut answer));
+    start.elapsed()
 }
 
 /// A request may take a minute to arrive. Whoever is shown the door meanwhile has done nothing more with it.

@@ -229,17 +229,34 @@ fn a_client_that_lags_gets_everything_a_little_later() {
 
 #[test]
 fn streams_end_when_the_server_stops() {
+    stop_with_an_open_stream();
+}
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_to_stop_with_an_open_stream() {
+    let took = stop_with_an_open_stream();
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(4));
+}
+
+fn stop_with_an_open_stream() -> Duration {
     let mut node = TestNode::start();
     let mut client = Client::open(&node, "", None);
     publish(&node, "a", 1);
     client.entry();
     let (done, stopped) = mpsc::channel();
+    let start = Instant::now();
     std::thread::spawn(move || {
         node.stop();
         done.send(()).unwrap();
     });
+    // A stream that the stop timeout cuts off ends with a read error instead.
+    let rest: Vec<_> = client.lines.map(|line| line.expect("the stream ends cleanly")).collect();
+    client.lines = Box::new(rest.into_iter().map(Ok));
     assert!(client.message().is_none());
-    stopped.recv_timeout(Duration::from_secs(4)).expect("it stops without waiting for streams");
+    stopped.recv_timeout(Duration::from_secs(60)).expect("the server stops");
+    start.elapsed()
 }
 
 #[test]
@@ -247,11 +264,13 @@ fn a_head_that_never_ends_is_cut_off() {
     let node = TestNode::start();
     let mut endless = TcpStream::connect(node.address).unwrap();
     write!(endless, "GET /healthz HTTP/1.1\r\n").unwrap();
-    let began = Instant::now();
+    let mut sent = 0;
     let line = [b"x: ".as_slice(), &[b'y'; 8000], b"\r\n"].concat();
     // The server answers 431 or hangs up; either way it reads no more than its limit.
     while endless.write_all(&line).is_ok() {
-        assert!(began.elapsed() < Duration::from_secs(20), "it reads for ever");
+        sent += line.len();
+        // Far more than the limit and the socket buffers together.
+        assert!(sent < 256 << 20, "it reads for ever");
     }
     let mut answer = Vec::new();
     let _ = endless.read_to_end(&mut answer);

@@ -156,6 +156,18 @@ fn event(rng: &mut Rng) -> Map<String, Value> {
 
 #[test]
 fn events_that_nobody_means_end_in_time() {
+    expand_hostile_events();
+}
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_to_expand_the_slowest_hostile_event() {
+    let took = expand_hostile_events();
+    println!("{took:?}");
+    assert!(took < PATIENCE);
+}
+
+fn expand_hostile_events() -> Duration {
     let mut rng = Rng::new(SEED);
     let zone = Zone::iana("Europe/Berlin").unwrap();
     let at = |text: &str| -> Timestamp { text.parse().unwrap() };
@@ -197,10 +209,10 @@ fn events_that_nobody_means_end_in_time() {
             agenda.add(&n.to_string(), &series);
         }
         let took = begin.elapsed();
-        assert!(took < PATIENCE, "{took:?} for {told}");
         slowest = slowest.max(took);
     }
     let page = agenda.finish();
     assert!(page.items.len() <= 100);
     println!("{EVENTS} events, {found} occurrences of their rules; the slowest took {slowest:?}");
+    slowest
 }

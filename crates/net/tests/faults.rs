@@ -64,7 +64,7 @@ async fn way(node: &Node) -> Way {
     Way { address, silent }
 }
 
-async fn noticed(mut a: Node, mut b: Node, way: Way, busy: bool) {
+async fn noticed(mut a: Node, mut b: Node, way: Way, busy: bool) -> Duration {
     a.know(&[(b.id, &[])]);
     b.know(&[(a.id, std::slice::from_ref(&way.address))]);
     linked(&mut a, &mut b).await;
@@ -79,9 +79,20 @@ async fn noticed(mut a: Node, mut b: Node, way: Way, busy: bool) {
     }
     let (at_a, at_b) = tokio::join!(a.disconnected(), b.disconnected());
     println!("noticed after {:?}: {at_a}; {at_b}", begun.elapsed());
-    assert!(begun.elapsed() < Duration::from_secs(10), "{:?}", begun.elapsed());
+    let took = begun.elapsed();
     way.silent.store(false, SeqCst);
     linked(&mut a, &mut b).await;
+    took
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "benchmark"]
+async fn measure_time_to_notice_a_silent_link() {
+    for busy in [false, true] {
+        let (a, b) = (Node::start(1, &[TCP]).await, Node::start(2, &[TCP]).await);
+        let way = way(&a).await;
+        assert!(noticed(a, b, way, busy).await < Duration::from_secs(10));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -188,6 +199,18 @@ async fn a_bomb_closes_the_connection_and_fills_no_memory() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_misbehaved_may_come_back_later() {
+    reconnect_after_a_ban().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "benchmark"]
+async fn measure_time_to_lift_a_ban() {
+    let took = reconnect_after_a_ban().await;
+    println!("{took:?}");
+    assert!(took > Duration::from_secs(1));
+}
+
+async fn reconnect_after_a_ban() -> Duration {
     let (mut node, mut raw) = rogue().await;
     let _push = raw.lane(PUSH).await;
     let mut sync = raw.lane(SYNC).await;
@@ -208,8 +231,9 @@ async fn a_peer_that_misbehaved_may_come_back_later() {
             break;
         }
     }
-    assert!(begun.elapsed() > Duration::from_secs(1), "{:?}", begun.elapsed());
+    let took = begun.elapsed();
     assert!(node.handle.counters().refused > 0);
+    took
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -45,6 +45,20 @@ async fn frames_arrive_in_order() {
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread")]
 async fn those_who_connect_and_say_nothing_lock_no_member_out() {
+    link_past_idle_connections().await;
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "benchmark"]
+async fn measure_time_to_link_past_idle_connections() {
+    let took = link_past_idle_connections().await;
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(7));
+}
+
+#[cfg(target_os = "linux")]
+async fn link_past_idle_connections() -> Duration {
     let mut a = Node::start(1, &[TCP]).await;
     let port = a.addresses[0].iter().find_map(|part| match part {
         Protocol::Tcp(port) => Some(port),
@@ -62,9 +76,16 @@ async fn those_who_connect_and_say_nothing_lock_no_member_out() {
     let start = Instant::now();
     b.know(&[(a.id, &a.addresses)]);
     linked(&mut a, &mut b).await;
-    // After 8 s the silent ones are let go.
-    assert!(start.elapsed() < Duration::from_secs(7), "{:?}", start.elapsed());
+    let took = start.elapsed();
     assert!(silent.iter().all(Result::is_ok));
+    let is_open = |stream: &tokio::net::TcpStream| {
+        stream.try_read(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    };
+    assert!(
+        silent.iter().flatten().any(is_open),
+        "the link waited for idle connections to time out"
+    );
+    took
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -124,13 +145,26 @@ async fn members_find_each_other_on_a_lan() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_removed_member_is_disconnected_at_once() {
-    let (mut a, mut b) = pair().await;
+    remove_a_member().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "benchmark"]
+async fn measure_time_to_disconnect_a_removed_member() {
+    let took = remove_a_member().await;
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(2));
+}
+
+async fn remove_a_member() -> Duration {
+    let (mut a, mut b) = pair_without_ping_timeout().await;
     let begun = Instant::now();
     a.know(&[]);
     assert_eq!(a.disconnected().await, DownReason::NotAdmitted);
     b.disconnected().await;
-    assert!(begun.elapsed() < Duration::from_secs(2), "{:?}", begun.elapsed());
+    let took = begun.elapsed();
     assert!(matches!(a.handle.sync(b.id, Bytes::new()).await, Err(SendError::Gone(_))));
+    took
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -283,9 +317,31 @@ async fn a_port_in_use_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shutdown_says_goodbye() {
-    let (a, mut b) = pair().await;
+    shut_down_a_peer().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "benchmark"]
+async fn measure_time_to_notice_a_shutdown() {
+    let took = shut_down_a_peer().await;
+    println!("{took:?}");
+    assert!(took < Duration::from_secs(2));
+}
+
+async fn shut_down_a_peer() -> Duration {
+    let (a, mut b) = pair_without_ping_timeout().await;
     let begun = Instant::now();
     a.handle.shutdown().await;
     b.disconnected().await;
-    assert!(begun.elapsed() < Duration::from_secs(2), "not by time-out: {:?}", begun.elapsed());
+    begun.elapsed()
+}
+
+/// Two linked nodes whose disconnection cannot be the result of a timeout.
+async fn pair_without_ping_timeout() -> (Node, Node) {
+    let patient = |seed| Config { ping_timeout: Duration::from_secs(3600), ..config(seed, &[TCP]) };
+    let (mut a, mut b) = (Node::with(patient(1)).await, Node::with(patient(2)).await);
+    a.know(&[(b.id, &[])]);
+    b.know(&[(a.id, &a.addresses)]);
+    linked(&mut a, &mut b).await;
+    (a, b)
 }
