@@ -45,6 +45,10 @@ fn run(command: &mut Command) {
 
 /// Runs one file of stories in this browser, with these offices' nodes.
 fn tell(browser: &str, stories: &str, offices: &[&str]) {
+    run_with_nodes(tests(stories).env("FASTI_PAGE_BROWSER", browser), offices);
+}
+
+fn run_with_nodes(playwright: &mut Command, offices: &[&str]) {
     let fasti = fasti_with_faults();
     let cluster = Cluster::of(&fasti, offices).unwrap();
     let nodes: Vec<Value> = cluster
@@ -56,9 +60,7 @@ fn tell(browser: &str, stories: &str, offices: &[&str]) {
             json!({ "name": name, "http": http, "token": token, "office": office, "dir": dir })
         })
         .collect();
-    run(tests(stories)
-        .env("FASTI_PAGE_BROWSER", browser)
-        .env("FASTI_NODES", json!(nodes).to_string()));
+    run(playwright.env("FASTI_NODES", json!(nodes).to_string()));
 }
 
 fn tests(stories: &str) -> Command {
@@ -66,7 +68,6 @@ fn tests(stories: &str) -> Command {
     let mut command = npx(&["playwright", "test", &format!("tests/{stories}.spec.ts")]);
     command
         .env("FASTI_PROGRAM", env!("CARGO_BIN_EXE_fasti"))
-        .env("FASTI_PAGE_PICTURES", out.join("pictures"))
         .env("FASTI_PAGE_RESULTS", out.join("results"));
     command
 }
@@ -92,11 +93,15 @@ fn people_use_the_page_in_firefox() {
 }
 
 #[test]
-#[ignore = "needs Node.js, Chromium and Firefox: .ci/test installs them"]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn mishaps_lose_nothing() {
-    for browser in ["chromium", "firefox"] {
-        tell(browser, "mishaps", &["Core"]);
-    }
+    tell("chromium", "mishaps", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Firefox: .ci/test installs them"]
+fn mishaps_lose_nothing_in_firefox() {
+    tell("firefox", "mishaps", &["Core"]);
 }
 
 #[test]
@@ -109,6 +114,12 @@ fn everyone_can_use_it() {
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn it_can_be_used_soon_with_many_events() {
     tell("chromium", "speed", &["Core"]);
+}
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_to_use_the_page_with_many_events() {
+    run_with_nodes(tests("speed").env("FASTI_PAGE_BENCHMARK", "1"), &["Core"]);
 }
 
 #[test]

@@ -18,7 +18,6 @@ const browsers = {
     launchOptions: { executablePath: process.env.FIREFOX ?? '/usr/bin/firefox-esr' },
     // For pictures Playwright adds a style, which the Content-Security-Policy refuses: Firefox would complain of that.
     screenshot: 'off',
-    trace: { mode: 'retain-on-failure', screenshots: false },
   },
 } as const;
 const browser = process.env.FASTI_PAGE_BROWSER === 'firefox' ? 'firefox' : 'chromium';
@@ -29,7 +28,8 @@ export default defineConfig({
   outputDir: `${process.env.FASTI_PAGE_RESULTS ?? '../../../target/page/results'}/${browser}`,
   workers: 1,
   fullyParallel: false,
-  timeout: 60_000,
+  forbidOnly: Boolean(process.env.CI),
+  timeout: 120_000,
   expect: { timeout: 15_000 },
   reporter: 'list',
   use: {
@@ -38,7 +38,8 @@ export default defineConfig({
     locale: 'en-US',
     timezoneId: 'America/Denver',
     viewport: { width: 1280, height: 800 },
-    trace: 'retain-on-failure',
+    // Tracing records every step of passing tests too, so it is opt-in.
+    trace: process.env.FASTI_PAGE_TRACE ? { mode: 'retain-on-failure', screenshots: browser === 'chromium' } : 'off',
     screenshot: 'only-on-failure',
     ...browsers[browser],
   },

@@ -1,5 +1,5 @@
 // For everyone: axe finds nothing against WCAG 2.2 AA in any view, in both schemes, nor do the rules of pa11y. Pictures of every view are
-// made to be looked at: at three widths, and with empty, full and failing data.
+// saved if FASTI_PAGE_PICTURES names a directory: at three widths, and with empty, full and failing data.
 
 import AxeBuilder from '@axe-core/playwright';
 import { readFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ const EMPTY = {
 const CALENDARS = ['Month', 'Week', 'Day', 'List'] as const;
 const WIDTHS = [320, 800, 1280];
 const WCAG = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
-const PICTURES = process.env.FASTI_PAGE_PICTURES ?? '../../../target/page/pictures';
+const PICTURES = process.env.FASTI_PAGE_PICTURES;
 
 /** What pa11y calls errors. It would bring a browser of its own: so its rules run in ours, where somebody is logged in. */
 async function errorsOfPa11y(page: Page): Promise<string[]> {
@@ -54,7 +54,9 @@ async function look(page: Page, name: string, asksRules = false) {
     await page.setViewportSize({ width, height: 760 });
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png` });
+      // Let the new size and scheme render before anything is checked.
+      await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+      if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png` });
       // Colours don't depend on the width, and what is there at all differs between the narrowest and the widest.
       if (!asksRules || !(width === 1280 || (width === 320 && colorScheme === 'light'))) continue;
       const { violations } = await new AxeBuilder({ page }).setLegacyMode().options({ rules: { 'target-size': { enabled: true } } }).analyze();

@@ -14,7 +14,7 @@ export interface Node {
 /** The nodes that were started for these tests: Core, Denver. */
 export function nodes(): Node[] {
   const told = process.env.FASTI_NODES;
-  if (!told) throw new Error('FASTI_NODES is missing: run these tests with cargo nextest run -p fasti-tests --test page');
+  if (!told) throw new Error('FASTI_NODES is missing: run these tests with .ci/test --test page');
   return JSON.parse(told) as Node[];
 }
 

@@ -24,10 +24,10 @@ test('the demo’s week', async ({ browser }) => {
   await core.logIn();
   for (const name of ['Budget round', 'Equipment Grants']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
-  await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 560 } });
+  if (folder) await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 560 } });
   await core.calendar('Week', dayFromToday(1));
   await core.event('is taken').waitFor();
   await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();
-  await core.page.screenshot({ path: `${folder}/week.png` });
+  if (folder) await core.page.screenshot({ path: `${folder}/week.png` });
   await core.close();
 });

@@ -6,6 +6,8 @@ import { Office, dayFromToday, nodes } from './office';
 // What is recorded for failures would be measured as well.
 test.use({ trace: 'off', screenshot: 'off' });
 
+/** Without this, each step runs once and only has to complete. */
+const IS_BENCHMARK = Boolean(process.env.FASTI_PAGE_BENCHMARK);
 const EVENTS = 50_000;
 const LATENCY_MS = 400;
 const SLOWED = 4;
@@ -59,8 +61,9 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
   await page.addInitScript(stopwatch);
   await devtools.send('Network.enable');
   await devtools.send('Network.emulateNetworkConditions', { offline: false, latency: LATENCY_MS, downloadThroughput: -1, uploadThroughput: -1 });
-  await devtools.send('Emulation.setCPUThrottlingRate', { rate: SLOWED });
+  if (IS_BENCHMARK) await devtools.send('Emulation.setCPUThrottlingRate', { rate: SLOWED });
   const measure = async (name: keyof typeof BARS, runs: number, run: () => Promise<number>) => {
+    if (!IS_BENCHMARK) return void (await run());
     const all: number[] = [];
     while (all.length < runs) {
       all.push(Math.round(await run()));
@@ -90,5 +93,6 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
     title.value += '!';
     for (const kind of ['input', 'change']) title.dispatchEvent(new Event(kind, { bubbles: true }));
   })));
+  await expect(core.event('Event').first()).toContainText('!');
   await core.close();
 });
