@@ -113,7 +113,7 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
     core.api().publish("P0", "2024-04-01", "before").unwrap();
     let size = fs::metadata(core.dir().join("fasti.redb")).unwrap().len();
     if !bound_files(core, Some(size)) {
-        println!("skipped: prlimit (util-linux) can't bound the node's files here");
+        println!("SKIPPED: prlimit (util-linux) can't bound the node's files here");
         return;
     }
     let mut answered = Vec::new();

@@ -51,7 +51,9 @@ fn source_of(package: &str) -> PathBuf {
     if !folder.exists() {
         let fetched = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         let mut pip = Command::new("python3");
-        pip.args(["-m", "pip", "download", "--quiet", "--no-deps", "--no-binary=:all:", "--dest"]);
+        // With `:all:`, pip would also build the package's build tools from source.
+        let (name, _) = package.split_once("==").unwrap();
+        pip.args(["-m", "pip", "download", "--quiet", "--no-deps", "--no-binary", name, "--dest"]);
         run(pip.arg(fetched.path()).arg(package));
         let archive = std::fs::read_dir(fetched.path()).unwrap().next().unwrap().unwrap().path();
         run(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(fetched.path()));

@@ -287,7 +287,7 @@ fn assert_cut(history: &History, rows: &[Row]) -> usize {
     cut
 }
 
-/// `FASTI_SEEDS=100000 cargo nextest run -p fasti-core --test any_order` for more of them.
+/// `FASTI_SEEDS=100000 .ci/test -p fasti-core --test any_order` for more of them.
 #[test]
 fn any_history_comes_to_the_same_in_any_order() {
     let worlds = Worlds::new();

@@ -218,7 +218,7 @@ fn play(seed: u64) -> usize {
     done
 }
 
-/// `FASTI_SEEDS=5000 cargo nextest run -p fasti-core --test interleavings` for more of them.
+/// `FASTI_SEEDS=5000 .ci/test -p fasti-core --test interleavings` for more of them.
 #[test]
 fn any_interleaving_shows_the_same_everywhere() {
     let seeds = std::env::var("FASTI_SEEDS").map_or(60, |seeds| seeds.parse().unwrap());

@@ -6,10 +6,13 @@ use std::path::{Path, PathBuf};
 
 use fasti_sim::{Mutation, Options, Scenario, Sweep, sweep};
 
-fn holds(name: &str, seeds: u64) {
+/// Seeds of each scenario in the fast suite. The module `remaining` runs the rest, in `.ci/full`.
+const FAST_SEEDS: u64 = 3;
+
+fn holds(name: &str, from: u64, seeds: u64) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(name);
     let scenario = Scenario::load(&path).unwrap();
-    let plan = Sweep { scenarios: vec![(path, scenario)], from: 1, seeds, jobs: 1 };
+    let plan = Sweep { scenarios: vec![(path, scenario)], from, seeds, jobs: 1 };
     let failures = sweep(&plan, Options::default(), || false, |_, _, _| {});
     let told: Vec<String> = failures
         .iter()
@@ -28,9 +31,19 @@ macro_rules! scenarios {
         $(
             #[test]
             fn $name() {
-                holds(concat!(stringify!($name), ".toml"), $seeds);
+                holds(concat!(stringify!($name), ".toml"), 1, FAST_SEEDS);
             }
         )*
+
+        mod remaining {
+            use super::{FAST_SEEDS, holds};
+            $(
+                #[test]
+                fn $name() {
+                    holds(concat!(stringify!($name), ".toml"), 1 + FAST_SEEDS, $seeds - FAST_SEEDS);
+                }
+            )*
+        }
 
         #[test]
         fn every_scenario_file_is_run() {
