@@ -39,6 +39,18 @@ pub struct Written {
     /// Whether it is new.
     #[serde(skip)]
     pub created: bool,
+    /// Probable mistakes in the request, which was applied regardless.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Whether this is the result of an earlier request with the same idempotency key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replayed: bool,
+}
+
+impl Written {
+    pub(crate) fn new(uid: &str, entry: EntryHash, etag: String, created: bool) -> Self {
+        Self { uid: uid.into(), entry, etag, created, warnings: Vec::new(), replayed: false }
+    }
 }
 
 /// Why a command was not carried out. The texts say what is so. What helps is for those to say who were asked, each in its own

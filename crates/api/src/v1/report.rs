@@ -194,8 +194,13 @@ fn field_name(path: &str) -> Option<&str> {
     let name = path.strip_prefix("fasti:policy/payload/").or(path.strip_prefix("fasti:policy/"));
     let is_form = matches!(
         path,
-        "@type" | "showWithoutTime" | "fasti:calendar" | "fasti:policy/id" | "fasti:policy/type"
-    );
+        "@type"
+            | "showWithoutTime"
+            | "fasti:calendar"
+            | "fasti:policy/id"
+            | "fasti:policy/type"
+            | "fasti:name"
+    ) || path.starts_with("fasti:policy/verbatim/");
     (!is_form).then(|| name.unwrap_or(path))
 }
 

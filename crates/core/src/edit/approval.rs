@@ -102,7 +102,7 @@ impl Ledger {
         if !is_approved && said.is_none_or(|it| it.proposals.is_empty()) {
             return Err(CommandError::NotAllowed(format!(
                 "there is nothing to withdraw: policy {:?} is neither proposed nor approved",
-                policy::id_of(uid).unwrap_or(uid)
+                self.policy_id(uid).unwrap_or(uid)
             )));
         }
         Ok(())

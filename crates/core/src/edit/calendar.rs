@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::error::{CommandError, Condition, Object, Written};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{REMOVED, is_calendar};
-use crate::events::policy::PolicyEvent;
+use crate::events::policy::{PolicyEvent, is_verbatim};
 use crate::ledger::lost::{drop_lost, mark_added};
 use crate::ledger::{Ledger, complete};
 use crate::model::EventView;
@@ -56,8 +56,15 @@ impl Ledger {
     ) -> Result<Written, CommandError> {
         let uid = policy.uid();
         let present = self.present(&uid);
+        check_condition(&policy.condition, present.view.as_ref())?;
         let patch = policy.patch(present.view.as_ref().map(|view| &view.event))?;
-        self.apply(time, &uid, &present, |flat| event::merge_patch(flat, &patch))
+        let written = self.apply(time, &uid, &present, |flat| {
+            let edits = event::merge_patch(flat, &patch)?;
+            // Another spelling of the same content must not require a new approval.
+            let is_change = edits.keys().any(|path| !is_verbatim(path));
+            Ok(if is_change { edits } else { FieldEdits::new() })
+        })?;
+        Ok(Written { warnings: policy.warnings.clone(), ..written })
     }
 
     pub(crate) fn put(
@@ -184,7 +191,7 @@ impl Ledger {
             && edits.is_empty()
         {
             let entry = self.last_entry(uid);
-            return Ok(Written { uid: uid.into(), entry, etag: view.etag.clone(), created: false });
+            return Ok(Written::new(uid, entry, view.etag.clone(), false));
         }
         // What takes place again is in its calendar again.
         let takes_place = !present.is_calendar && !event::takes_no_place(&shown);
@@ -203,7 +210,7 @@ impl Ledger {
         self.move_bookings(time, uid, before, &shown)?;
         if may_differ {
             let etag = self.event(uid).map(|view| view.etag).unwrap_or_default();
-            return Ok(Written { uid: uid.into(), entry, etag, created });
+            return Ok(Written::new(uid, entry, etag, created));
         }
         complete(
             &mut shown,
@@ -212,7 +219,7 @@ impl Ledger {
             time,
         );
         let etag = event::etag(&shown);
-        Ok(Written { uid: uid.into(), entry, etag, created })
+        Ok(Written::new(uid, entry, etag, created))
     }
 
     /// Whatever an event was edited by: who cancels gives up what was booked. Who edits one that somebody else had cancelled

@@ -196,11 +196,7 @@ impl Ledger {
     /// What became of a write about this event: our last entry.
     fn written(&mut self, uid: &str) -> Written {
         let last = self.writer.own.and_then(|log| self.graph.last(&log)).map(|node| node.hash);
-        Written {
-            uid: uid.to_owned(),
-            entry: last.unwrap_or(EntryHash([0; 32])),
-            etag: self.event(uid).map(|view| view.etag).unwrap_or_default(),
-            created: false,
-        }
+        let etag = self.event(uid).map(|view| view.etag).unwrap_or_default();
+        Written::new(uid, last.unwrap_or(EntryHash([0; 32])), etag, false)
     }
 }

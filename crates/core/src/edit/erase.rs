@@ -6,7 +6,6 @@ use crate::approvals::What;
 use crate::edit::calendar::invalid;
 use crate::error::CommandError;
 use crate::events::event::FieldEdits;
-use crate::events::policy;
 use crate::gossip::Gossip;
 use crate::ledger::Ledger;
 use crate::log::entry::{About, BODY_BYTES_MAX};
@@ -75,7 +74,7 @@ impl Ledger {
         match old {
             None => Ok(()),
             Some((old, _)) => {
-                let (old, new) = (name(old), name(uid));
+                let [old, new] = [old, uid].map(|uid| self.policy_id(uid).unwrap_or(uid));
                 Err(CommandError::NotAllowed(format!(
                     "policy {new} took the place of {old}, which would stand again: withdraw {old} first"
                 )))
@@ -105,8 +104,4 @@ impl Ledger {
         all.sort_by_key(|it| (it.by.time, it.by.entry));
         all
     }
-}
-
-fn name(uid: &str) -> &str {
-    policy::id_of(uid).unwrap_or(uid)
 }

@@ -2,13 +2,23 @@
 //! event of the calendar, `policy-<ID>`, which every publication about it changes field by field, so
 //! that two offices that publish different things about it at once keep both.
 
+mod id;
+mod payload;
+
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use crate::error::{CommandError, Object};
+use self::id::ID_BYTES_MAX;
+pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+pub(crate) use self::payload::{is_verbatim, payload, published};
+use crate::error::{CommandError, Condition, Object};
+use crate::events::place::NAME;
 
 /// The calendar that policies are in.
 pub const POLICIES: &str = "policies";
+
+/// The end date that databases use for "no end".
+const NO_END: &str = "9999-12-31";
 
 /// What happened to the policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +77,15 @@ pub struct PolicyEvent {
     pub title: Option<String>,
     /// Whatever else the publisher says; kept as it is.
     pub data: Object,
+    /// Whether the publisher said that the policy has no end, which removes an earlier end date.
+    pub open_ended: bool,
+    /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
+    /// placeholders back as they were published.
+    pub verbatim: Object,
+    /// Probable mistakes that do not prevent the publication.
+    pub warnings: Vec<String>,
+    /// The precondition on the policy's event.
+    pub condition: Condition,
 }
 
 impl PolicyEvent {
@@ -111,18 +130,42 @@ impl PolicyEvent {
     ///
     /// # Errors
     /// [`CommandError::Invalid`] naming the field.
-    pub fn new(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
+    pub fn new(kind: PolicyKind, payload: Object) -> Result<Self, CommandError> {
+        let misses = payload::near_misses(&payload);
+        let mut parsed = Self::parse(kind, payload);
+        for (expected, found) in misses {
+            match &mut parsed {
+                Ok(event) => event.warnings.push(format!(
+                    "{found:?} was stored as a custom field and has no effect on the calendar. Did you mean {expected:?}?"
+                )),
+                Err(CommandError::Invalid { path, problem }) if path == expected => {
+                    problem.push_str(&format!("; rename {found:?} to {expected:?}"));
+                }
+                Err(_) => {}
+            }
+        }
+        parsed
+    }
+
+    fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
+        let mut verbatim = payload::null_marks(&payload);
         let policy = match payload.shift_remove("policy_id") {
-            Some(Value::String(id)) if is_policy_id(&id) => id,
+            Some(Value::String(id)) if id::is_valid(&id) => id,
             Some(_) => {
                 return Err(invalid(
                     "policy_id",
-                    "expected 1 to 200 letters, digits, '-', '_', '.' or ':'".into(),
+                    format!(
+                        "expected a string of 1 to {ID_BYTES_MAX} bytes, without control characters or surrounding spaces"
+                    ),
                 ));
             }
             None => return Err(invalid("policy_id", "missing; for example \"YSP-2024\"".into())),
         };
         let start = take_date(&mut payload, "start_date")?;
+        let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
+        if open_ended {
+            verbatim.extend(payload.shift_remove_entry("end_date"));
+        }
         let end = take_date(&mut payload, "end_date")?;
         let title = match payload.shift_remove("title") {
             None | Some(Value::Null) => None,
@@ -135,7 +178,7 @@ impl PolicyEvent {
                 "missing: a policy_start needs the day, such as \"2024-04-01\"".into(),
             ));
         }
-        if kind == PolicyKind::End && end.is_none() {
+        if kind == PolicyKind::End && end.is_none() && !open_ended {
             return Err(invalid(
                 "end_date",
                 "missing: a policy_end needs the day, such as \"2024-12-31\"".into(),
@@ -146,7 +189,26 @@ impl PolicyEvent {
         {
             return Err(invalid("end_date", format!("{end} is before the start, {start}")));
         }
-        Ok(Self { kind, policy, start, end, title, data: payload })
+        if title.as_ref() == Some(&policy) {
+            verbatim.insert("title".into(), json!(policy));
+        }
+        let mut warnings = Vec::new();
+        if kind == PolicyKind::End && open_ended {
+            warnings.push("this policy_end has an end_date that means \"no end\", so the policy stays in effect".into());
+        }
+        let (data, condition) = (payload, Condition::Always);
+        Ok(Self {
+            kind,
+            policy,
+            start,
+            end,
+            title,
+            data,
+            open_ended,
+            verbatim,
+            warnings,
+            condition,
+        })
     }
 
     /// The event that it is about.
@@ -170,6 +232,8 @@ impl PolicyEvent {
                 patch.insert("title".into(), json!(self.title.as_deref().unwrap_or(&self.policy)));
                 patch.insert("showWithoutTime".into(), json!(true));
                 patch.insert("fasti:calendar".into(), json!(POLICIES));
+                patch
+                    .extend(id::resource_name(&self.policy).map(|name| (NAME.into(), json!(name))));
             }
             Some(_) => {
                 if let Some(title) = &self.title {
@@ -183,7 +247,7 @@ impl PolicyEvent {
                 .and_then(|day| day.parse::<Date>().ok())
         };
         let start = self.start.or_else(|| known("start"));
-        let end = self.end.or_else(|| known("end"));
+        let end = self.end.or_else(|| known("end").filter(|_| !self.open_ended));
         let mut policy = Object::new();
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
@@ -191,8 +255,11 @@ impl PolicyEvent {
             policy.insert("start".into(), json!(start.to_string()));
             patch.insert("start".into(), json!(format!("{start}T00:00:00")));
         }
-        if let Some(end) = self.end {
-            policy.insert("end".into(), json!(end.to_string()));
+        if self.end.is_some() || self.open_ended {
+            policy.insert("end".into(), json!(self.end.map(|end| end.to_string())));
+        }
+        if !self.verbatim.is_empty() {
+            policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
         }
         if let Some(start) = start {
             patch.insert("duration".into(), json!(days(start, end)?));
@@ -210,32 +277,9 @@ impl PolicyEvent {
     }
 }
 
-/// What publishers said of a policy, in the words of a publication: the way back from [`PolicyEvent::patch`].
-pub(crate) fn published(policy: &Object, event: &Object) -> Object {
-    let mut said = Object::new();
-    for (name, of) in [("policy_id", "id"), ("start_date", "start"), ("end_date", "end")] {
-        said.extend(policy.get(of).map(|it| (name.to_owned(), it.clone())));
-    }
-    said.extend(event.get("title").map(|it| ("title".to_owned(), it.clone())));
-    for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
-        said.entry(name).or_insert_with(|| value.clone());
-    }
-    said
-}
-
-/// The event of a policy with this number.
-pub(crate) fn uid(id: &str) -> String {
-    format!("policy-{id}")
-}
-
-/// The number of a policy, by its event.
-pub(crate) fn id_of(uid: &str) -> Option<&str> {
-    uid.strip_prefix("policy-").filter(|id| is_policy_id(id))
-}
-
 /// The duration of whole days from the first to the last, which counts; one day if there is no end.
 fn days(start: Date, end: Option<Date>) -> Result<String, CommandError> {
-    let Some(end) = end else { return Ok("P1D".into()) };
+    let Some(end) = end.filter(|end| *end != Date::MAX) else { return Ok("P1D".into()) };
     if end < start {
         return Err(invalid(
             "end_date",
@@ -244,11 +288,6 @@ fn days(start: Date, end: Option<Date>) -> Result<String, CommandError> {
     }
     let days = start.until(end).map_or(0, |span| span.get_days());
     Ok(format!("P{}D", days + 1))
-}
-
-fn is_policy_id(id: &str) -> bool {
-    (1..=200).contains(&id.len())
-        && id.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | ':'))
 }
 
 fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandError> {

@@ -77,7 +77,7 @@ pub(crate) fn check(name: &str) -> Result<(), CommandError> {
 
 /// How many letters have to be put in, taken out or changed to make one name of the other (Levenshtein's distance). Upper and
 /// lower case are the same.
-fn typos(one: &str, other: &str) -> usize {
+pub(super) fn typos(one: &str, other: &str) -> usize {
     let other: Vec<char> = other.to_lowercase().chars().collect();
     let mut row: Vec<usize> = (0..=other.len()).collect();
     for (at, letter) in one.to_lowercase().chars().enumerate() {

@@ -166,7 +166,7 @@ impl Ledger {
             return true;
         }
         // Calendars and policies that are there are everybody's, whatever somebody writes into them.
-        let may_be = !is_calendar(uid) && policy::id_of(uid).is_none()
+        let may_be = !is_calendar(uid) && !policy::is_policy(uid, before)
             || before.is_empty()
             || edits.contains_key(PRIVACY)
             || edits.contains_key(CALENDAR);
@@ -200,7 +200,7 @@ impl Ledger {
             && !edits.contains_key(CALENDAR);
         // Whatever they call it, that keeps nobody from editing it.
         if !is_others {
-            self.check_privacy(uid, privacy, shared.is_empty())?;
+            self.check_privacy(uid, &after, privacy, shared.is_empty())?;
         }
         let told = match privacy {
             Privacy::Public => after.clone(),
@@ -252,14 +252,20 @@ impl Ledger {
         at.map_or(EntryHash([0; 32]), |at| self.graph.node(at).hash)
     }
 
-    fn check_privacy(&self, uid: &str, privacy: Privacy, is_new: bool) -> Result<(), CommandError> {
+    fn check_privacy(
+        &self,
+        uid: &str,
+        fields: &Flat,
+        privacy: Privacy,
+        is_new: bool,
+    ) -> Result<(), CommandError> {
         let refused = |problem: &str| {
             Err(CommandError::Invalid { path: PRIVACY.into(), problem: problem.into() })
         };
         if privacy == Privacy::Public {
             return Ok(());
         }
-        if policy::id_of(uid).is_some() {
+        if policy::is_policy(uid, fields) || self.policy_id(uid).is_some() {
             return refused("a policy is for the whole network: it can't be private");
         }
         if let Some(calendar) = uid.strip_prefix(CALENDAR_UIDS) {

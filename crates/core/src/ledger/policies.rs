@@ -28,6 +28,19 @@ impl Ledger {
         }
     }
 
+    /// The policy ID of an event, or `None` for an ordinary event. Approved content counts too,
+    /// because a report bundle contains a successor's approval but not its edits.
+    pub(crate) fn policy_id<'a>(&self, uid: &'a str) -> Option<&'a str> {
+        policy::candidate_id(uid)?;
+        let approved = || {
+            self.approvals.policies.get(uid)?.said.values().find_map(|said| match &said.what {
+                What::Approved(content) => policy::id_in(uid, &object(content)),
+                _ => None,
+            })
+        };
+        policy::id_of(uid).or_else(approved).or_else(|| policy::id_in(uid, &self.event(uid)?.event))
+    }
+
     /// A policy as it stands, by its event; what was written must have been applied.
     pub(crate) fn policy_now(&self, uid: &str) -> Option<PolicyView> {
         self.event(uid).map(|event| self.policy_view(&event))
@@ -51,7 +64,7 @@ impl Ledger {
         let decision = |at: &Index| match &policy.said[at].what {
             What::Withdrawn => Some((*at, "withdrawn".to_owned())),
             What::Superseded(by) => {
-                Some((*at, format!("superseded by {}", policy::id_of(by).unwrap_or(by))))
+                Some((*at, format!("superseded by {}", self.policy_id(by).unwrap_or(by))))
             }
             What::Proposed(_) | What::Approved(_) | What::TakenBack => None,
         };
@@ -89,9 +102,10 @@ impl Ledger {
         self.pages.each(Table::Views, policy::uid("").as_bytes(), |uid, _| {
             let uid = String::from_utf8_lossy(uid).into_owned();
             let is_policy = uid.starts_with(&policy::uid(""));
-            published.extend(Some(uid).filter(|uid| policy::id_of(uid).is_some()));
+            published.push(uid);
             is_policy
         });
+        published.retain(|uid| self.policy_id(uid).is_some());
         let said = self.approvals.policies.iter();
         let said = said.filter(|(_, policy)| policy.said.keys().any(|at| has(*at)));
         published.into_iter().chain(said.map(|(uid, _)| uid.clone())).collect()
@@ -123,7 +137,7 @@ impl Ledger {
         });
         let superseded_by = superseding
             .min_by_key(|(node, _)| (node.time, node.hash))
-            .map(|(_, by)| policy::id_of(by).unwrap_or(by).to_owned());
+            .map(|(_, by)| self.policy_id(by).unwrap_or(by).to_owned());
         let withdrawn = decided(|what| matches!(what, What::Withdrawn));
         let taken_back = policy.said.values().any(|it| matches!(it.what, What::TakenBack));
         let ended = withdrawn || policy.decisions.is_empty() && taken_back;
@@ -140,7 +154,10 @@ impl Ledger {
         approved.sort_by(|a, b| a.version.cmp(&b.version));
         let is_current = |view: &ApprovalView| view.version == version(current);
         PolicyView {
-            policy: policy::id_of(uid).unwrap_or(uid).to_owned(),
+            policy: policy::id_in(uid, event)
+                .or_else(|| self.policy_id(uid))
+                .unwrap_or(uid)
+                .to_owned(),
             uid: uid.to_owned(),
             title: event.get("title").and_then(Value::as_str).unwrap_or_default().to_owned(),
             etag: etag.to_owned(),

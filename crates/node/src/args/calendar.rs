@@ -74,7 +74,7 @@ pub struct PublishArgs {
     /// Its first day, such as 2024-04-01; needed for policy_start
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub start: Option<Date>,
-    /// Its last day; needed for policy_end
+    /// Its last day, or 9999-12-31 for no end; required for policy_end
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub end: Option<Date>,
     /// What people call it
@@ -83,6 +83,9 @@ pub struct PublishArgs {
     /// Whatever else there is to say: a JSON object
     #[arg(long, value_parser = object, value_name = "JSON")]
     pub data: Option<Object>,
+    /// Publish only if the policy still has this ETag, as shown by `fasti policy show`
+    #[arg(long, value_name = "ETAG")]
+    pub if_match: Option<String>,
 }
 
 /// `fasti event`

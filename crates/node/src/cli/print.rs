@@ -107,7 +107,10 @@ pub(crate) fn written(answer: &Value, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(answer));
     }
-    let Written { uid, entry, .. } = read(answer)?;
+    let Written { uid, entry, warnings, .. } = read(answer)?;
+    for warning in warnings {
+        anstream::eprintln!("{YELLOW}warning:{YELLOW:#} {}", clean(&warning));
+    }
     Ok(format!("{} written in entry {entry}\n", clean(&uid)))
 }
 

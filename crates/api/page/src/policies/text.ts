@@ -34,8 +34,8 @@ export function datesOf(content: CalendarEvent): { start: string; end: string } 
 
 /** All that a signature covers besides title, days and text; but for what says those once more, or is so in every policy. */
 export function detailsOf(content: CalendarEvent): Part[] {
-  const { 'fasti:policy': policy = {}, title, description: _, ...event } = content;
-  const { id, payload, ...more } = policy;
+  const { 'fasti:policy': policy = {}, title, description: _, 'fasti:name': _name, ...event } = content;
+  const { id, payload, verbatim: _verbatim, ...more } = policy;
   const { start, end } = datesOf(content);
   const days = start && { start: `${start}T00:00:00`, duration: duration(wall(dayAfter(end || start)) - wall(start), true) };
   const usual = { '@type': 'Event', 'fasti:calendar': 'policies', showWithoutTime: true, status: 'confirmed', ...days };

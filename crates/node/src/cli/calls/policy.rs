@@ -61,7 +61,8 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
         }
     }
     let event = json!({ "type": args.kind.as_str(), "payload": payload });
-    written(&client.post("/v1/publish", &event)?, json)
+    let (answer, _) = client.ask("POST", "/v1/publish", args.if_match.as_deref(), Some(&event))?;
+    written(&answer, json)
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
