@@ -55,6 +55,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "views",
             "outbox",
             "edit",
+            "idempotency",
             "reader",
             "report",
             "machine",

@@ -13,22 +13,15 @@ use crate::guard::{audit, auth, browser};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::{
-    backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, login,
-    members, passwords, policies, probes, publish, records, report, retention, sign_on, stream,
-    subscriptions, undo, users,
+    backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
+    login, members, passwords, policies, probes, publish, records, report, retention, sign_on,
+    stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
 /// A request that is answered.
 pub(crate) struct Route {
     /// In capitals.
-    #[cfg_attr(
-        not(test),
-        expect(
-            dead_code,
-            reason = "`to` knows it; tests compare the table with what is documented"
-        )
-    )]
     pub(crate) method: String,
     pub(crate) path: &'static str,
     /// What people need for it, at least; none where strangers may ask.
@@ -160,10 +153,14 @@ pub(crate) fn router(app: AppState) -> Router {
         let router = paths.iter().fold(Router::new(), add);
         router.route_layer(apps.clone()).route_layer(from_fn(caldav::introduce))
     };
-    let api = routes().into_iter().fold(Router::new(), |router, Route { path, role, to, .. }| {
-        let guard = |role| from_fn_with_state((app.clone(), role), auth::require);
-        router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
-    });
+    let api =
+        routes().into_iter().fold(Router::new(), |router, Route { method, path, role, mut to }| {
+            if method == "POST" && idempotency::SECRET_ROUTES.contains(&path) {
+                to = to.route_layer(from_fn_with_state(app.clone(), idempotency::at_most_once));
+            }
+            let guard = |role| from_fn_with_state((app.clone(), role), auth::require);
+            router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
+        });
     api.merge(of_apps(|| any(caldav::serve), &APPS))
         // What iOS asks there, whatever it was told.
         .merge(of_apps(|| any(caldav::elsewhere), &["/principals", "/principals/"]))

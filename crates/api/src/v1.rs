@@ -10,6 +10,7 @@ pub(crate) mod erasures;
 pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feeds;
+pub(crate) mod idempotency;
 pub(crate) mod login;
 pub(crate) mod members;
 pub(crate) mod passwords;

@@ -3,12 +3,14 @@
 
 #[macro_use]
 mod table;
+mod once;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
 
+pub use self::once::{IdempotencyKey, Once};
 pub use crate::approvals::FourEyes;
 pub use crate::error::{CommandError, Condition, Object, Written};
 use crate::events::place::Place;
@@ -459,6 +461,20 @@ requests! {
         Unconfirmed {
             /// Its name or key.
             office: String,
+        } for Anyone;
+    }
+
+    /// Whether the caller now holds the key. False if an identical request claimed it earlier.
+    Claimed(bool) {
+        /// Record an idempotency key for work that is not a single command.
+        ClaimKey {
+            /// The request's key.
+            key: IdempotencyKey,
+        } for Anyone;
+        /// Forget a claimed idempotency key, because the work failed.
+        ReleaseKey {
+            /// The request's key.
+            key: IdempotencyKey,
         } for Anyone;
     }
 }

@@ -144,6 +144,14 @@ pub enum CommandError {
     /// The node is going down or too busy.
     #[error("the node is not available: {0}")]
     Unavailable(String),
+    /// The idempotency key belongs to another request.
+    #[error("this Idempotency-Key was already used for a different request")]
+    IdempotencyKeyReused,
+    /// The request is a retry, and its result is a secret or no longer exists.
+    #[error(
+        "a request with this Idempotency-Key was already processed, and its result cannot be returned again"
+    )]
+    AlreadyProcessed,
 }
 
 /// Those who may do what not everybody may.

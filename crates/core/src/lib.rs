@@ -36,6 +36,7 @@
 //! | `views` | answers, which change nothing |
 //! | `outbox` | what external systems are told, when, and what came of it |
 //! | `edit` | requests that write: events, calendars, bookings, approvals, conflicts, edits made in other systems |
+//! | `idempotency` | the record of completed requests, which makes retries harmless |
 //! | `reader` | what people read of events, beside the core |
 //! | `report` | what was approved and who held it, and the proof of that |
 //! | `machine` | the machine: inputs in, steps out |
@@ -55,6 +56,7 @@ mod evidence;
 #[cfg(test)]
 mod faults;
 mod gossip;
+mod idempotency;
 pub mod ids;
 mod ledger;
 pub mod log;

@@ -5,7 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::command::{CancelBooking, Command, Erase, Event, History, Reach, Reply, Request as _};
+use crate::command::{
+    Answer, CancelBooking, Command, Erase, Event, History, IdempotencyKey, Reach, Reply,
+    Request as _,
+};
 use crate::disk::{Disk, DiskError, Pages, Table};
 use crate::edit::follow::Following;
 use crate::edit::keep::Walk;
@@ -13,6 +16,7 @@ use crate::error::{CommandError, Condition, apart};
 use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::{Gossip, Load};
+use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Digest, Incarnation, LogId, NetworkId, OfficeId, TicketId};
 use crate::ledger::projection::{MAY_WRITE, NUMBERING, OFFICE_NAME};
 use crate::ledger::{Ledger, Limits};
@@ -114,6 +118,8 @@ pub struct Core {
     /// When others may be told of external systems again, if there is something to tell.
     systems_due: Instant,
     systems_news: bool,
+    /// When to delete expired idempotency keys.
+    keys_expire: Instant,
     bootstrap: BTreeMap<OfficeId, Vec<String>>,
     replies: Vec<(RequestId, Reply)>,
     /// What waits to be answered: writes, until it is known which log to write them to.
@@ -201,6 +207,7 @@ impl Core {
             notices_seen: u64::MAX,
             systems_due: now.monotonic,
             systems_news: true,
+            keys_expire: now.monotonic.after(idempotency::EXPIRE_EVERY),
             gossip,
             bootstrap,
             replies: Vec::new(),
@@ -405,6 +412,9 @@ impl Core {
         }
         self.connections(now, &mut effects);
         self.check_clock();
+        if self.keys_expire <= now.monotonic && !self.is_stopped() {
+            self.keys_expire = idempotency::expire(&mut self.ledger.pages, now);
+        }
         effects.extend(std::mem::take(&mut self.ledger.alarms).into_iter().map(Effect::Alarm));
         let may_write = self.ledger.may_write();
         if self.may_write_said.replace(may_write) != Some(may_write) {
@@ -635,6 +645,14 @@ impl Core {
                 self.ledger.person = None;
                 answer
             }
+            Command::Once { key, command } => self.answer_once(now, &key, *command),
+            Command::ClaimKey(claim) => {
+                idempotency::claim(&mut ledger.pages, time, &claim.key).map(Answer::Claimed)
+            }
+            Command::ReleaseKey(release) => {
+                idempotency::release(&mut ledger.pages, &release.key);
+                Ok(Answer::Claimed(false))
+            }
             Command::Publish(it) => it.reply(|it| ledger.publish(time, &it)),
             Command::Put(it) => it.reply(|it| ledger.put(time, &it.uid, it.event, &it.condition)),
             Command::Patch(it) => {
@@ -747,6 +765,24 @@ impl Core {
                 it.reply(|it| outbox::reach::unconfirmed(ledger, gossip, &it.office))
             }
         }
+    }
+
+    fn answer_once(&mut self, now: Now, key: &IdempotencyKey, command: Command) -> Reply {
+        let Lookup { created, reused } = idempotency::look_up(&self.ledger.pages, key)?;
+        let mut answer = match created {
+            Some(created) => {
+                created.reply(&mut self.ledger, &self.gossip, &self.outbox, now.wall)?
+            }
+            None => {
+                let answer = self.answer(now, command)?;
+                idempotency::record(&mut self.ledger.pages, now.wall, key, Created::of(&answer));
+                answer
+            }
+        };
+        if reused && let Answer::Written(written) = &mut answer {
+            written.warnings.push(idempotency::REUSED_ID.into());
+        }
+        Ok(answer)
     }
 
     /// Writes what an external system says, unless that doesn't know yet what it is told.

@@ -68,8 +68,12 @@ pub(crate) async fn parsed<T: DeserializeOwned>(
     headers: &HeaderMap,
     body: Body,
 ) -> Result<T, Problem> {
-    let object = read_object(headers, body, &["application/json"]).await?;
-    serde_json::from_value(Value::Object(object)).map_err(|error| {
+    typed(Value::Object(read_object(headers, body, &["application/json"]).await?))
+}
+
+/// Converts a parsed body to the handler's type.
+pub(crate) fn typed<T: DeserializeOwned>(value: Value) -> Result<T, Problem> {
+    serde_json::from_value(value).map_err(|error| {
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
     })
 }

@@ -134,6 +134,10 @@ impl From<CommandError> for Problem {
             CommandError::NotYetMember(_) => (StatusCode::SERVICE_UNAVAILABLE, "not-yet-member"),
             CommandError::Clock { .. } => (StatusCode::SERVICE_UNAVAILABLE, "clock"),
             CommandError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
+            CommandError::IdempotencyKeyReused => {
+                (StatusCode::UNPROCESSABLE_ENTITY, "idempotency-key-reused")
+            }
+            CommandError::AlreadyProcessed => (StatusCode::CONFLICT, "already-processed"),
         };
         let problem = Self { hint: hint(&error), ..Self::new(status, name, error.to_string()) };
         match error {
@@ -185,6 +189,12 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::Clock { .. } => "set it, best with NTP; the node needs no restart",
         CommandError::Storage(_) => {
             "free some space or repair the disk, and look before you repeat: it may have been written all the same"
+        }
+        CommandError::IdempotencyKeyReused => {
+            "use a new key for each request, and the same key only to retry it"
+        }
+        CommandError::AlreadyProcessed => {
+            "secrets are shown only once; remove what the first request created, then use a new key"
         }
         CommandError::Invalid { .. }
         | CommandError::NotAllowed(_)

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use fasti_core::CommandError;
-use fasti_core::command::{Request, Written};
+use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Request, Written};
 use serde_json::Value;
 
 use crate::http::problem::Problem;
@@ -14,12 +14,20 @@ use crate::state::AppState;
 /// error of the core is told.
 pub(crate) async fn write<R: Request<Answer = Written>>(
     app: &AppState,
+    key: Option<IdempotencyKey>,
     items: Vec<Result<R, Problem>>,
     refused: fn(CommandError) -> Problem,
 ) -> Result<Response, Problem> {
+    if let Some(key) = key {
+        // Refuses a different batch as a whole. A retry goes on, to finish an interrupted batch.
+        app.handle.ask(ClaimKey { key }).await?;
+    }
+    let items = items.into_iter().enumerate().map(|(index, item)| {
+        item.map(|request| Once { key: key.map(|key| key.item(index)), request })
+    });
     let mut requests = Vec::with_capacity(items.len());
     let unread: Vec<Result<(), Problem>> =
-        items.into_iter().map(|item| item.map(|request| requests.push(request))).collect();
+        items.map(|item| item.map(|request| requests.push(request))).collect();
     let mut answers = app.handle.ask_all(requests).await.into_iter();
     let answer = |item: Result<(), Problem>| {
         item.and_then(|()| answers.next().ok_or_else(Problem::unexpected)?.map_err(refused))

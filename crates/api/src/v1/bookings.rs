@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, StatusCode, Uri};
 use fasti_core::OfficeId;
 use fasti_core::command::{
     BookRequest, BookingState, BookingsQuery, CancelBooking, EditResource, Free, FreeView,
-    NewResource, Object, ResourceEdit, ResourceView, Resources,
+    NewResource, Object, Once, ResourceEdit, ResourceView, Resources,
 };
 use fasti_core::resource::{Description, ResourceKind, Terms};
 use jiff::Timestamp;
@@ -19,6 +19,7 @@ use crate::http::extract::{Id, query};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::events::random_uid;
+use crate::v1::idempotency;
 
 /// Bookings in an answer.
 const BOOKINGS: usize = 1000;
@@ -132,7 +133,7 @@ pub(crate) async fn add(
     headers: HeaderMap,
     body: Body,
 ) -> Result<(StatusCode, Json<ResourceView>), Problem> {
-    let wanted: Wanted = body::parsed(&headers, body).await?;
+    let (key, wanted): (_, Wanted) = idempotency::parsed(&headers, "/v1/resources", body).await?;
     let terms = Terms {
         capacity: wanted.capacity.unwrap_or(1),
         before: wanted.before_s.unwrap_or(0),
@@ -143,7 +144,7 @@ pub(crate) async fn add(
         description: Description { name: wanted.name, kind, terms },
         owner: owner(wanted.owner)?,
     };
-    Ok((StatusCode::CREATED, Json(app.handle.ask(new).await?)))
+    Ok((StatusCode::CREATED, Json(app.handle.ask(Once { key, request: new }).await?)))
 }
 
 pub(crate) async fn edit(
@@ -208,14 +209,16 @@ pub(crate) async fn book(
     headers: HeaderMap,
     body: Body,
 ) -> Result<(StatusCode, Json<Value>), Problem> {
-    let Booking { resource, uid, event, zone } = body::parsed(&headers, body).await?;
+    let (key, Booking { resource, uid, event, zone }) =
+        idempotency::parsed(&headers, "/v1/bookings", body).await?;
     let said = event.as_ref().and_then(|event| event.get("uid")?.as_str());
     let uid = match uid.or_else(|| said.map(str::to_owned)) {
         Some(uid) => uid,
         None if event.is_some() => random_uid()?,
         None => return Err(invalid("event", "missing: the event to book for, or its uid")),
     };
-    let request = BookRequest { resource, uid, event, slots: Vec::new(), zone };
+    let request =
+        Once { key, request: BookRequest { resource, uid, event, slots: Vec::new(), zone } };
     Ok((StatusCode::CREATED, Json(json!({ "bookings": app.handle.ask(request).await? }))))
 }
 

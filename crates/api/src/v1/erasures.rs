@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{Erase, Erasures};
+use fasti_core::command::{Erase, Erasures, Once};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -15,6 +15,7 @@ use crate::guard::audit;
 use crate::http::body;
 use crate::http::problem::Problem;
 use crate::state::AppState;
+use crate::v1::idempotency;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -37,6 +38,7 @@ pub(crate) async fn add(
     let (uids, keep) = (asked.events, asked.keep_present);
     // Not which: that would outlive them.
     let done = audit::did(format!("erased {} events", uids.len()));
-    let erasure = app.handle.ask(Erase { uids, keep }).await?;
+    let key = idempotency::key(&headers, "/v1/erasures", &json!([uids, keep]))?;
+    let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await?;
     Ok((StatusCode::ACCEPTED, done, Json(erasure)).into_response())
 }

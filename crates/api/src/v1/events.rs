@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use fasti_core::command::{
-    AgendaQuery, Cancel, Condition, EventText, EventView, EventsQuery, History, Patch, Put,
+    AgendaQuery, Cancel, Condition, EventText, EventView, EventsQuery, History, Once, Patch, Put,
     Request, Restore, Written,
 };
 use fasti_core::{CommandError, Reader};
@@ -19,6 +19,7 @@ use crate::http::extract::{Id, path_segment, query};
 use crate::http::problem::Problem;
 use crate::http::{body, conditions};
 use crate::state::AppState;
+use crate::v1::idempotency;
 use crate::v1::{batch, report};
 
 /// RFC 8984, section 6; a plain `application/json` is taken as well.
@@ -131,14 +132,17 @@ pub(crate) async fn create(
     body: Body,
 ) -> Result<Response, Problem> {
     body::require_media_type(&headers, WHOLE)?;
-    let event = match body::read_one_or_many(body).await? {
+    let value = body::read_one_or_many(body).await?;
+    let key = idempotency::key(&headers, "/v1/events", &value)?;
+    let event = match value {
         Value::Array(events) => {
             let all = events.into_iter().map(creation).collect();
-            return batch::write(&app, all, not_created).await;
+            return batch::write(&app, key, all, not_created).await;
         }
         event => event,
     };
-    let written = app.handle.ask(creation(event)?).await.map_err(not_created)?;
+    let written =
+        app.handle.ask(Once { key, request: creation(event)? }).await.map_err(not_created)?;
     let mut response = answer(&written)?;
     let location = format!("/v1/events/{}", path_segment(&written.uid));
     if let Ok(location) = HeaderValue::try_from(location) {

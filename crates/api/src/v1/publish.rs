@@ -6,13 +6,15 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use fasti_core::command::{Condition, IdempotencyKey, Once};
 use fasti_core::policy::PolicyEvent;
+use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
 use crate::http::problem::Problem;
 use crate::http::{body, conditions};
 use crate::state::AppState;
-use crate::v1::batch;
+use crate::v1::{batch, idempotency};
 
 const ONE: &str = "application/cloudevents+json";
 const BATCH: &str = "application/cloudevents-batch+json";
@@ -23,35 +25,48 @@ pub(crate) async fn publish(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    if headers.contains_key("ce-specversion") {
-        body::require_media_type(&headers, &[JSON])?;
-        let data = body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?)?;
-        return publish_one(&app, from_binary_mode(&headers, data)?).await;
-    }
-    body::require_media_type(&headers, &[JSON, ONE, BATCH])?;
-    let media_type = body::media_type(&headers);
-    if media_type == ONE {
-        let event = body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?)?;
-        return publish_one(&app, event).await;
-    }
-    match body::read_one_or_many(body).await? {
-        Value::Array(items) => publish_batch(&app, items).await,
-        _ if media_type == BATCH => {
-            Err(Problem::malformed("a batch is a JSON array: [{...}, ...]"))
+    let condition = conditions::of_write(&headers)?;
+    let value = read(&headers, body).await?;
+    let key = idempotency::key(&headers, "/v1/publish", &value)?;
+    match value {
+        Value::Array(items) if body::media_type(&headers) != ONE => {
+            if condition != Condition::Always {
+                return Err(Problem::malformed(
+                    "If-Match and If-None-Match apply to one policy; send the publication by itself, not in a batch",
+                ));
+            }
+            let items = items.into_iter().map(|item| publication(item, Condition::Always));
+            batch::write(&app, key, items.collect(), Problem::from).await
         }
-        value => publish_one(&app, value).await,
+        value => {
+            let request = publication(value, condition)?;
+            let written = app.handle.ask(Once { key, request }).await?;
+            let etag = conditions::etag(&written.etag)?;
+            Ok((StatusCode::CREATED, etag, Json(written)).into_response())
+        }
     }
 }
 
-async fn publish_one(app: &AppState, value: Value) -> Result<Response, Problem> {
-    let written = app.handle.ask(PolicyEvent::from_json(value)?).await?;
-    let etag = conditions::etag(&written.etag)?;
-    Ok((StatusCode::CREATED, etag, Json(written)).into_response())
+/// Reads one publication or a batch, in any content mode.
+async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
+    if headers.contains_key("ce-specversion") {
+        return from_binary_mode(headers, body::asked(headers, body).await?);
+    }
+    body::require_media_type(headers, &[JSON, ONE, BATCH])?;
+    let media_type = body::media_type(headers);
+    if media_type == ONE {
+        return body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?);
+    }
+    let value = body::read_one_or_many(body).await?;
+    if media_type == BATCH && !value.is_array() {
+        return Err(Problem::malformed("a batch is a JSON array: [{...}, ...]"));
+    }
+    Ok(value)
 }
 
-async fn publish_batch(app: &AppState, items: Vec<Value>) -> Result<Response, Problem> {
-    let read = |item| Ok(PolicyEvent::from_json(item)?);
-    batch::write(app, items.into_iter().map(read).collect(), Problem::from).await
+fn publication(value: Value, condition: Condition) -> Result<Once<PolicyEvent>, Problem> {
+    let key = IdempotencyKey::of_cloud_event(&value);
+    Ok(Once { key, request: PolicyEvent { condition, ..PolicyEvent::from_json(value)? } })
 }
 
 /// The event of a request in binary mode, whose attributes are `ce-` headers and whose body is `data`.
@@ -62,6 +77,8 @@ fn from_binary_mode(headers: &HeaderMap, data: Value) -> Result<Value, Problem> 
             let text = value.to_str().map_err(|_| {
                 Problem::malformed(format!("the header ce-{attribute} is not ASCII text"))
             })?;
+            // The HTTP binding percent-encodes header values.
+            let text = percent_decode_str(text).decode_utf8().unwrap_or(text.into());
             event.insert(attribute.into(), text.into());
         }
     }

@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::IntoResponse;
 use fasti_core::command::{
-    self, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription, Replay, Replayed,
+    self, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription, Once, Replay, Replayed,
     SubscriptionView, Subscriptions, Unconfirmed, Unsubscribe,
 };
 use fasti_core::ids::ResourceId;
@@ -31,6 +31,7 @@ use crate::http::extract::{Id, query};
 use crate::http::problem::Problem;
 use crate::listing::text;
 use crate::state::AppState;
+use crate::v1::idempotency;
 
 /// After a rotation the secret before is good for so long: until all receivers have the new one.
 const ROTATION: Duration = Duration::from_secs(24 * 3600);
@@ -134,6 +135,7 @@ pub(crate) async fn add(
     headers: HeaderMap,
     body: Body,
 ) -> Result<impl IntoResponse, Problem> {
+    let (key, wanted) = idempotency::parsed(&headers, "/v1/subscriptions", body).await?;
     let Wanted {
         name,
         callback_url,
@@ -145,7 +147,7 @@ pub(crate) async fn add(
         room,
         start,
         secret,
-    } = body::parsed(&headers, body).await?;
+    } = wanted;
     let target = target(&app, callback_url, &options)?;
     let room = match room {
         Some(named) => Some(resource(&app, named).await?),
@@ -157,7 +159,6 @@ pub(crate) async fn add(
         Some(text) => Key::from_text(&text).map_err(|it| invalid("secret", it.to_string()))?,
         None => new_secret()?,
     };
-    let text = secret.to_text();
     let done = audit::did(format!("added system {name:?}"));
     let new = NewSubscription {
         name,
@@ -166,7 +167,10 @@ pub(crate) async fn add(
         start: start.map_or(Ok(Start::Now), |text| begin(&text))?,
         secret: Secret(secret.into_bytes()),
     };
-    let view = app.handle.ask(new).await?;
+    let view = app.handle.ask(Once { key, request: new }).await?;
+    // On a retry, the stored secret is not the one generated above.
+    let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
+    let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
     let mut shown = shown(&app, &view);
     shown["secret"] = json!(text);
     Ok((StatusCode::CREATED, done, Json(shown)))

@@ -22,6 +22,13 @@ macro_rules! requests {
                 command: Box<Command>,
             },
             $($($(#[doc = $about])* $name(type_of!($name $($type)?)),)*)*
+            /// A command that is carried out at most once: see [`Once`].
+            Once {
+                /// Identifies the command across retries.
+                key: IdempotencyKey,
+                /// The command.
+                command: Box<Command>,
+            },
         }
 
         /// What was found or done.
@@ -57,7 +64,7 @@ macro_rules! requests {
             /// Which role it takes.
             pub fn right(&self) -> Right {
                 match self {
-                    Self::By { command, .. } => command.right(),
+                    Self::By { command, .. } | Self::Once { command, .. } => command.right(),
                     $($(Self::$name(_) => Right::$right,)*)*
                 }
             }

@@ -1,0 +1,87 @@
+//! Requests that are safe to retry.
+
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use super::{Answer, Command, CommandError, Reply, Request};
+use crate::events::event::canonical;
+
+/// Identifies a request across retries. A node remembers it for at least seven days.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct IdempotencyKey {
+    pub(crate) name: [u8; 16],
+    pub(crate) body: [u8; 16],
+    /// Whether reuse with a different body is an error rather than a warning.
+    pub(crate) is_strict: bool,
+}
+
+impl IdempotencyKey {
+    /// A client's key for one operation. Reuse with another operation or body is an error.
+    /// Bodies are compared as JSON, so whitespace and member order do not matter.
+    pub fn new(key: &str, operation: &str, body: &Value) -> Self {
+        Self {
+            name: hash(&[b"key", key.as_bytes()]),
+            body: hash(&[operation.as_bytes(), &canonical(body)]),
+            is_strict: true,
+        }
+    }
+
+    /// The key of a CloudEvent, from its `source` and `id`; `None` for other values. Only `type`
+    /// and `data` are compared, because SDKs set `time` and tracing attributes on each attempt.
+    pub fn of_cloud_event(event: &Value) -> Option<Self> {
+        let text = |name: &str| event[name].as_str().map(str::as_bytes);
+        text("specversion")?;
+        Some(Self {
+            name: hash(&[b"event", text("source")?, text("id")?]),
+            body: hash(&[text("type")?, &canonical(&event["data"])]),
+            is_strict: false,
+        })
+    }
+
+    /// The key of one item in a batch, which may be committed in several transactions.
+    #[must_use]
+    pub fn item(self, index: usize) -> Self {
+        Self { name: hash(&[b"item", &self.name, &(index as u64).to_be_bytes()]), ..self }
+    }
+}
+
+/// A request that is carried out at most once per key. Failed requests are not remembered.
+#[derive(Clone, Debug)]
+pub struct Once<R> {
+    /// Without a key, the request is always carried out.
+    pub key: Option<IdempotencyKey>,
+    /// A request that creates something.
+    pub request: R,
+}
+
+impl<R: Request> From<Once<R>> for Command {
+    fn from(Once { key, request }: Once<R>) -> Self {
+        match key {
+            Some(key) => Self::Once { key, command: Box::new(request.into()) },
+            None => request.into(),
+        }
+    }
+}
+
+impl<R: Request> Request for Once<R> {
+    type Answer = R::Answer;
+
+    fn answer(answer: Self::Answer) -> Answer {
+        R::answer(answer)
+    }
+
+    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
+        R::from_reply(reply)
+    }
+}
+
+fn hash(parts: &[&[u8]]) -> [u8; 16] {
+    let mut hasher = Sha256::new();
+    for part in parts {
+        hasher.update((part.len() as u64).to_be_bytes());
+        hasher.update(part);
+    }
+    let mut hash = [0; 16];
+    hash.copy_from_slice(&hasher.finalize()[..16]);
+    hash
+}
