@@ -4,7 +4,7 @@
 use crate::disk::{Disk, DiskError, Table, Write};
 use crate::ledger::projection::NUMBERING;
 use crate::log::writer::INCARNATION;
-use crate::systems::{Backlog, Subscription};
+use crate::systems::{Backlog, PROGRESS_ROWS, Subscription};
 
 /// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would
 /// fork it; and what its numbers stand for.
@@ -21,6 +21,7 @@ const OF_ONE_NODE: [&str; 2] = [INCARNATION, NUMBERING];
 pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
     Ok(match table {
         Table::Meta if OF_ONE_NODE.iter().any(|name| name.as_bytes() == key) => None,
+        Table::Meta if key.starts_with(PROGRESS_ROWS) => None,
         Table::Owed | Table::Confirmed | Table::Agreed | Table::Watched | Table::Held => None,
         Table::Subscriptions => {
             let it = Subscription::decode(value).map_err(|_| DiskError::damaged(table))?;

@@ -201,8 +201,8 @@ impl Core {
             return Err(error.into());
         }
         Ok(Self {
+            outbox: Outbox::new(outbox, ledger.graph.len(), outbox_seed, now),
             ledger,
-            outbox: Outbox::new(outbox, outbox_seed, now),
             // As they may say more than was looked at before.
             notices_seen: u64::MAX,
             systems_due: now.monotonic,
@@ -254,7 +254,7 @@ impl Core {
             },
             Input::Congested(peer) => gossip.congested(ledger, peer),
             Input::Listening(addresses) => gossip.listening(ledger, now, addresses),
-            Input::Tried(tried) => self.outbox.tried(now, tried),
+            Input::Tried(tried) => self.outbox.tried(&mut ledger.pages, now, tried),
             Input::Tick => {}
         }
         self.gossip.tick(&mut self.ledger, now);

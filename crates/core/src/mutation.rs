@@ -31,6 +31,8 @@ pub enum Mutation {
     DestroyAtOnce,
     /// A newer state is sent to an external system while the older one is on its way.
     Overtake,
+    /// Type filters see only the last publication of a policy.
+    LastTypeOnly,
 }
 
 #[cfg(any(test, feature = "mutations"))]

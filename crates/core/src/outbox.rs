@@ -10,32 +10,38 @@
 mod answers;
 mod delivery;
 mod finality;
+mod progress;
 pub(crate) mod reach;
 mod rows;
+mod selection;
 mod status;
+mod transitions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub(crate) use self::delivery::Concern;
 use self::delivery::Current;
 use self::finality::Finality;
+use self::progress::Progress;
 pub(crate) use self::rows::{Row, Stored};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
+pub(crate) use self::selection::Concern;
+use self::selection::{Selector, cursor_at};
 use crate::disk::Pages;
 use crate::error::CommandError;
 use crate::events::place::is_calendar;
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, LogId, ResourceId};
 use crate::ledger::Ledger;
+use crate::log::graph::Index;
 use crate::model::{Appended, ImportEdit};
 use crate::mutation::{Mutation, is};
 use crate::systems::owed::{Breaker, GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
 pub(crate) use crate::systems::status::name_of;
 pub use crate::systems::{
-    Agreed, Attempt, Backlog, Confirmed, Delivery, DeliveryState, Filter, NewSubscription, Outcome,
-    Owed, Pause, RoomTaken, SUBSCRIPTIONS_MAX, Secret, Start, Subscription, SubscriptionEdit,
-    SubscriptionId, System, SystemState, Systems, Target, Tried,
+    Agreed, Attempt, Backlog, Confirmed, Delivery, DeliveryState, Filter, Format, NewSubscription,
+    Outcome, Owed, Pause, RoomTaken, SUBSCRIPTIONS_MAX, Secret, Start, Subscription,
+    SubscriptionEdit, SubscriptionId, System, SystemState, Systems, Target, Tried,
 };
 use crate::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 
@@ -68,6 +74,8 @@ struct Flight {
     version: u64,
     kind: String,
     state: DeliveryState,
+    /// Where a confirmation moves the event's cursor.
+    cursor: Option<Index>,
 }
 
 /// A subscription with what is owed to it.
@@ -90,6 +98,8 @@ struct Line {
 
 pub(crate) struct Outbox {
     lines: BTreeMap<SubscriptionId, Line>,
+    /// The number of entries before this step.
+    entries: Index,
     version: u64,
     /// Events that were told of and are not final, as they were told to be.
     watched: BTreeMap<String, DeliveryState>,
@@ -160,11 +170,11 @@ impl Line {
     }
 
     /// An event's state is on its way.
-    fn launch(&mut self, number: u64, delivery: &Delivery) {
+    fn launch(&mut self, number: u64, delivery: &Delivery, cursor: Option<Index>) {
         if let Some(slot) = self.slots.get_mut(&delivery.uid) {
             let Delivery { version, kind, state, .. } = delivery;
             let (version, kind, state) = (*version, kind.clone(), *state);
-            slot.flying = Some(Flight { number, version, kind, state });
+            slot.flying = Some(Flight { number, version, kind, state, cursor });
             self.flying += 1;
         }
     }
@@ -182,10 +192,11 @@ impl Line {
 }
 
 impl Outbox {
-    pub(crate) fn new(stored: Stored, seed: u64, now: Now) -> Self {
+    pub(crate) fn new(stored: Stored, entries: Index, seed: u64, now: Now) -> Self {
         let line = |it: Subscription| (it.id, Line::new(it));
         let mut outbox = Self {
             lines: stored.subscriptions.into_iter().map(line).collect(),
+            entries,
             version: stored.version,
             watched: stored.watched.into_iter().collect(),
             held: stored.held.into_iter().collect(),
@@ -224,8 +235,16 @@ impl Outbox {
         appended: &[Appended],
     ) -> Vec<Attempt> {
         let decided = ledger.approvals.take_decided();
+        let entries = std::mem::replace(&mut self.entries, ledger.graph.len());
         if self.lines.is_empty() {
             return Vec::new();
+        }
+        if self.changed {
+            for (id, line) in &self.lines {
+                let backlog = line.subscription.backlog.as_ref();
+                let wants_all = backlog.is_some_and(|backlog| backlog.since == i64::MIN);
+                Progress(*id).begin(&mut ledger.pages, if wants_all { 0 } else { entries });
+            }
         }
         // What others hear of systems says how far it goes.
         self.news |= !appended.is_empty();
@@ -290,21 +309,30 @@ impl Outbox {
     }
 
     /// An event has a new state: it is owed to all who want it.
-    fn tell(&mut self, ledger: &Ledger, now: Now, uid: &str, state: DeliveryState, decided: bool) {
+    fn tell(
+        &mut self,
+        ledger: &mut Ledger,
+        now: Now,
+        uid: &str,
+        state: DeliveryState,
+        decided: bool,
+    ) {
         let current = Current::of(ledger, uid, state);
-        let facts = current.facts(decided);
+        let selector = Selector::new(&current, decided);
         let version = self.next_version(now);
         let mut wanted = false;
         for (id, line) in &mut self.lines {
             let before = line.slots.get(uid).map(|slot| &slot.owed);
-            let mut owed = Owed::new(version, facts.kind, now.wall);
-            if let Some(before) = before {
-                owed.since = before.since;
+            let mut owed = match (selector.select(ledger, &line.subscription), before) {
+                (Some(kind), _) => Owed::new(version, kind, now.wall),
                 // What made it due still does, and its newest state is told.
-                if !line.subscription.filter.matches(&facts) {
-                    (owed.kind, owed.dead) = (before.kind.clone(), before.dead);
+                (None, Some(before)) => {
+                    Owed { dead: before.dead, ..Owed::new(version, &before.kind, now.wall) }
                 }
-            } else if !line.subscription.filter.matches(&facts) {
+                (None, None) => continue,
+            };
+            owed.since = before.map_or(owed.since, |before| before.since);
+            if !note_revision(ledger, &line.subscription, &current) {
                 continue;
             }
             wanted = true;
@@ -353,11 +381,15 @@ impl Outbox {
                 let state = watched.unwrap_or_else(|| finality.of(ledger, uid));
                 let current = Current::of(ledger, uid, state);
                 let line = &self.lines[&id];
-                let is_wanted = current.changed >= backlog.since
-                    && !line.slots.contains_key(uid)
-                    && line.subscription.filter.matches(&current.facts(true));
-                if is_wanted {
-                    self.owe(id, uid, &current, now);
+                if current.changed < backlog.since || line.slots.contains_key(uid) {
+                    continue;
+                }
+                let cursor = || cursor_at(ledger, uid, backlog.since);
+                if Selector::new(&current, true)
+                    .select_from(ledger, &line.subscription, cursor)
+                    .is_some()
+                {
+                    self.owe(ledger, id, &current, backlog.since, now);
                 }
             }
             let Some(line) = self.lines.get_mut(&id) else { continue };
@@ -368,10 +400,26 @@ impl Outbox {
         }
     }
 
-    /// Owes a state to one system.
-    fn owe(&mut self, id: SubscriptionId, uid: &str, current: &Current, now: Now) {
+    /// Queues an event for one subscription, as if it had missed the changes since this time.
+    fn owe(
+        &mut self,
+        ledger: &mut Ledger,
+        id: SubscriptionId,
+        current: &Current,
+        since: i64,
+        now: Now,
+    ) {
+        let Some(Line { subscription, .. }) = self.lines.get(&id) else { return };
+        let uid = current.uid.as_str();
+        if current.tracks_history(&subscription.filter) {
+            let cursor = cursor_at(ledger, uid, since);
+            Progress(id).set_cursor(&mut ledger.pages, uid, cursor);
+        }
+        note_revision(ledger, subscription, current);
+        let selected = Selector::new(current, true).select(ledger, subscription);
+        let kind = selected.unwrap_or_else(|| current.kind_for(&subscription.filter));
         self.version = self.next_version(now);
-        let owed = Owed::new(self.version, &current.kind, now.wall);
+        let owed = Owed::new(self.version, kind, now.wall);
         self.writes.push(Row::Version(self.version));
         self.writes.push(Row::Owed(id, uid.to_owned(), Some(owed.clone())));
         if let Some(line) = self.lines.get_mut(&id) {
@@ -384,6 +432,9 @@ impl Outbox {
             let version = self.version;
             for (other, line) in self.lines.iter_mut().filter(|it| *it.0 != id) {
                 let Some(slot) = line.slots.get(uid) else { continue };
+                if line.subscription.target.format() == Format::Plain {
+                    continue;
+                }
                 let (owed, due) = (Owed { version, ..slot.owed.clone() }, slot.due);
                 self.writes.push(Row::Owed(*other, uid.to_owned(), Some(owed.clone())));
                 line.put(uid, owed, due);
@@ -419,9 +470,14 @@ impl Outbox {
                 let current = Current::of(ledger, &uid, state);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let delivery = current.delivery(ledger, &subscription, &uid, &slot.owed);
+                let selected = Selector::new(&current, true).select(ledger, &subscription);
+                let delivery = current.delivery(ledger, &subscription, &slot.owed, selected);
                 let number = self.rng.next();
-                line.launch(number, &delivery);
+                // A CloudEvents receiver may wait for the settled state, so the transition stays open.
+                let is_last = delivery.state != DeliveryState::Tentative
+                    || subscription.target.format() == Format::Plain;
+                let advances = is_last && current.tracks_history(&subscription.filter);
+                line.launch(number, &delivery, advances.then(|| ledger.graph.len()));
                 // What was approved is not what was said last, and nobody keeps what was known then.
                 let is_latest = !subscription.filter.approved || current.is_approved_as_is();
                 let heads = if is_latest { ledger.latest_of(&uid) } else { Vec::new() };
@@ -432,14 +488,19 @@ impl Outbox {
     }
 
     /// Takes what came of an attempt.
-    pub(crate) fn tried(&mut self, now: Now, tried: Tried) {
+    pub(crate) fn tried(&mut self, pages: &mut Pages, now: Now, tried: Tried) {
         let Tried { number, subscription: id, uid, heads, outcome } = tried;
         let Some(line) = self.lines.get_mut(&id) else { return };
         let Some(slot) = line.slots.get_mut(&uid) else { return };
         // Whatever came of attempts from before the core was opened again, the same is tried again.
         let Some(flight) = slot.flying.take_if(|it| it.number == number) else { return };
         line.flying -= 1;
-        let Flight { version, kind, state, .. } = flight;
+        let Flight { version, kind, state, cursor, .. } = flight;
+        let outcome = outcome.behind(version).map_or(outcome, |reason| {
+            // The receiver is up, so this must not hold back other events.
+            line.breaker.succeeded();
+            Outcome::Failed { reason, retry_after: None }
+        });
         let (mut owed, is_newest) = (slot.owed.clone(), slot.owed.version == version);
         let mut due = now.monotonic;
         match outcome {
@@ -447,6 +508,9 @@ impl Outbox {
                 line.breaker.succeeded();
                 line.problem.clear();
                 line.confirmed += 1;
+                if let Some(cursor) = cursor {
+                    Progress(id).set_cursor(pages, &uid, cursor);
+                }
                 let attempts = owed.attempts + 1;
                 let applied = applied.map(|it| shortened(it, PROBLEM_BYTES_MAX));
                 let row = Confirmed { version, kind, state, at: now.wall, attempts, applied };
@@ -545,6 +609,20 @@ impl Outbox {
         self.changed |= self.writes.iter().any(of_them);
         std::mem::take(&mut self.writes).into_iter().for_each(|row| row.put(pages));
     }
+}
+
+/// Records the revision that is queued for a plain subscription. Returns false if it is a repeat.
+fn note_revision(ledger: &mut Ledger, subscription: &Subscription, current: &Current) -> bool {
+    if subscription.target.format() != Format::Plain {
+        return true;
+    }
+    let (progress, revision) =
+        (Progress(subscription.id), current.revision(ledger, &subscription.filter));
+    let is_new = progress.revision(&ledger.pages, &current.uid) != Some(revision);
+    if is_new {
+        progress.set_revision(&mut ledger.pages, &current.uid, revision);
+    }
+    is_new
 }
 
 fn gives_up(owed: &Owed, now: Now) -> bool {

@@ -10,6 +10,9 @@ pub use delivery::{Attempt, Delivery, RoomTaken, Tried};
 pub use owed::{Agreed, Confirmed, DeliveryState, Outcome, Owed};
 pub use status::{System, SystemState, Systems};
 pub use subscription::{
-    Backlog, Filter, NewSubscription, Pause, SUBSCRIPTIONS_MAX, Secret, Start, Subscription,
-    SubscriptionEdit, SubscriptionId, Target,
+    Backlog, Filter, Format, NewSubscription, Pause, SUBSCRIPTIONS_MAX, Secret, Start,
+    Subscription, SubscriptionEdit, SubscriptionId, Target,
 };
+
+/// The key prefix of the rows that track each subscription's progress.
+pub(crate) const PROGRESS_ROWS: &[u8] = b"progress/";

@@ -1,11 +1,29 @@
-//! A delivery as a CloudEvent (1.0, JSON), as all systems get it that have no format of their own.
+//! The JSON body of a delivery: a CloudEvent 1.0, or the plain format.
 
-use fasti_core::outbox::{Delivery, DeliveryState};
+use fasti_core::outbox::{Delivery, DeliveryState, Format};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 /// The content type of what is sent: the whole CloudEvent is in the body ("structured mode").
 pub(crate) const CONTENT_TYPE: &str = "application/cloudevents+json";
+
+/// Names in `data` that a publisher's field never takes, even when Fasti leaves them out.
+const RESERVED: [&str; 7] =
+    ["uid", "version", "state", "event", "approval", "fasti:payload", "fasti:conflict"];
+
+pub(crate) fn content_type(format: Format) -> &'static str {
+    match format {
+        Format::CloudEvents => CONTENT_TYPE,
+        Format::Plain => "application/json",
+    }
+}
+
+pub(crate) fn body(format: Format, delivery: &Delivery) -> String {
+    match format {
+        Format::CloudEvents => cloud_event(delivery).to_string(),
+        Format::Plain => plain(delivery).to_string(),
+    }
+}
 
 /// Names the message: the same at every attempt, and of a replay as well. Without dots, which part what is signed.
 pub(crate) fn id(delivery: &Delivery) -> String {
@@ -23,8 +41,13 @@ pub(crate) fn data(delivery: &Delivery) -> Map<String, Value> {
     if let Some(approval) = &delivery.approval {
         data.insert("approval".into(), approval.clone());
     }
-    for (name, value) in delivery.policy.iter().flatten() {
-        data.entry(name).or_insert_with(|| value.clone());
+    let fields = delivery.policy.clone().into_iter().flatten();
+    data.extend(fields.filter(|(name, _)| !RESERVED.contains(&name.as_str())));
+    if let Some(payload) = &delivery.payload {
+        data.insert("fasti:payload".into(), json!(payload));
+    }
+    if delivery.conflict {
+        data.insert("fasti:conflict".into(), json!(true));
     }
     data
 }
@@ -53,17 +76,38 @@ pub(crate) fn cancel(event: &mut Map<String, Value>) {
 
 /// The CloudEvent.
 pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
-    let (network, office) = delivery.source;
     json!({
         "specversion": "1.0",
         "id": id(delivery),
-        "source": format!("/fasti/{network}/{office}"),
+        "source": source(delivery),
         "type": delivery.kind,
         "subject": delivery.uid,
         "time": time(delivery.made),
         "datacontenttype": "application/json",
         "data": data(delivery),
     })
+}
+
+/// The shape that `POST /v1/publish` accepts, with metadata beside the payload.
+fn plain(delivery: &Delivery) -> Value {
+    json!({
+        "type": delivery.kind,
+        "payload": delivery.payload.as_ref().unwrap_or(&delivery.event),
+        "id": id(delivery),
+        "source": source(delivery),
+        "time": time(delivery.made),
+        "uid": delivery.uid,
+        "version": delivery.version,
+        "state": delivery.state.as_str(),
+        "conflict": delivery.conflict,
+        "approval": delivery.approval,
+        "event": delivery.event,
+    })
+}
+
+pub(crate) fn source(delivery: &Delivery) -> String {
+    let (network, office) = delivery.source;
+    format!("/fasti/{network}/{office}")
 }
 
 fn time(millis: i64) -> String {

@@ -112,7 +112,7 @@ fn put(path: &Path, delivery: &Delivery) -> Result<u64, String> {
     let folder = open(path)?;
     let name = file_name(&delivery.uid);
     let file = path.join(&name);
-    let source = source(delivery);
+    let source = envelope::source(delivery);
     if let Some(existing) = existing(&file).map_err(failed(&file))? {
         if existing.source.as_deref() != Some(&*source) {
             return Err(format!(
@@ -144,13 +144,8 @@ fn write(file: &Path, bytes: &[u8]) -> io::Result<()> {
     new.sync_all()
 }
 
-fn source(delivery: &Delivery) -> String {
-    let (network, office) = delivery.source;
-    format!("/fasti/{network}/{office}")
-}
-
 pub(crate) fn written(delivery: &Delivery) -> String {
-    let source = source(delivery);
+    let source = envelope::source(delivery);
     let text = ical::write(&[envelope::for_calendars(delivery)]);
     let (version, state) = (delivery.version, delivery.state.as_str());
     let id = envelope::id(delivery);

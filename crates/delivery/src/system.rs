@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use fasti_core::outbox::{Attempt, Delivery, Outcome, Subscription, Target};
+use fasti_core::outbox::{Attempt, Delivery, Format, Outcome, Subscription, Target};
 use fasti_core::{Disk, Memory};
 use serde_json::Value;
 use tokio::sync::mpsc;
@@ -38,6 +38,14 @@ impl System {
         reach: Reach,
         disk: &Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
+        let is_webhook =
+            matches!(target.scheme(), "http" | "https") && !published::is_published(target);
+        if target.format() == Format::Plain && !is_webhook {
+            return Err(TargetError::new(
+                "format",
+                "the plain format is available only for webhooks",
+            ));
+        }
         match target.scheme() {
             _ if published::is_published(target) => {
                 let published = Published::new(target, reach, Arc::clone(disk));
@@ -177,7 +185,7 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             ("text/calendar", mirror::written(delivery))
         }
         "file" => ("text/calendar", folder::written(delivery)),
-        _ => (envelope::CONTENT_TYPE, envelope::cloud_event(delivery).to_string()),
+        _ => (envelope::content_type(target.format()), envelope::body(target.format(), delivery)),
     }
 }
 

@@ -1,11 +1,11 @@
-//! Webhooks: a CloudEvent by POST, signed as Standard Webhooks has it. Any 2xx confirms it; 410 ends the subscription;
+//! Webhooks: a CloudEvent or a plain JSON body by POST, signed as Standard Webhooks has it. Any 2xx confirms it; 410 ends the subscription;
 //! all else is tried again.
 
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use fasti_core::outbox::{Attempt, Outcome, Secret, Subscription, Target};
+use fasti_core::outbox::{Attempt, Format, Outcome, Secret, Subscription, Target};
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, USER_AGENT};
@@ -32,11 +32,12 @@ struct Options {
     ca: Option<String>,
     /// To be sent as well; they may hold secrets.
     headers: BTreeMap<String, String>,
+    format: Format,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { timeout_s: TIMEOUT_S, ca: None, headers: BTreeMap::new() }
+        Self { timeout_s: TIMEOUT_S, ca: None, headers: BTreeMap::new(), format: Format::default() }
     }
 }
 
@@ -57,7 +58,8 @@ impl Webhook {
         if let Some(login) = login {
             headers.insert(AUTHORIZATION, login);
         }
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/cloudevents+json"));
+        headers
+            .insert(CONTENT_TYPE, HeaderValue::from_static(envelope::content_type(options.format)));
         headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
         let http = Http::new(reach, options.ca.as_deref(), timeout)?;
         Ok(Self { uri, options, headers, http })
@@ -70,7 +72,7 @@ impl Webhook {
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
         let Attempt { subscription, delivery, .. } = attempt;
-        let body = envelope::cloud_event(delivery).to_string();
+        let body = envelope::body(self.options.format, delivery);
         match self.post(subscription, &envelope::id(delivery), body).await {
             Ok(answer) => outcome(&answer),
             Err(reason) => Outcome::Failed { reason, retry_after: None },
@@ -81,7 +83,7 @@ impl Webhook {
     pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, String> {
         let now = now();
         let id = format!("test-{}-{now}", subscription.id);
-        let body = json!({
+        let mut body = json!({
             "specversion": "1.0",
             "id": id,
             "source": "/fasti/test",
@@ -90,6 +92,9 @@ impl Webhook {
             "datacontenttype": "application/json",
             "data": { "message": "A test: this system would be told of changes like this." },
         });
+        if self.options.format == Format::Plain {
+            body = json!({ "type": body["type"], "payload": body["data"], "id": id });
+        }
         let answer = self.post(subscription, &id, body.to_string()).await?;
         match outcome(&answer) {
             Outcome::Confirmed { .. } => Ok(answer.said()),

@@ -108,6 +108,17 @@ pub enum News {
 }
 
 impl Data {
+    /// A policy's fields exactly as published, including any that share a name with Fasti's own.
+    /// `None` for ordinary events, and for deliveries from Fasti 0.1.
+    pub fn payload(&self) -> Option<&Map<String, Value>> {
+        self.policy.get("fasti:payload")?.as_object()
+    }
+
+    /// Whether the event has an open conflict, so that a decision may still change it.
+    pub fn has_conflict(&self) -> bool {
+        self.policy.get("fasti:conflict") == Some(&Value::Bool(true))
+    }
+
     /// What this is to whoever holds that version of the event, or none. Ask and apply in one transaction, or two
     /// deliveries that come at once may both be new.
     pub fn news(&self, known: Option<u64>) -> News {

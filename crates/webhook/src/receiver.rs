@@ -95,6 +95,23 @@ impl Receiver {
         body: &[u8],
         now: i64,
     ) -> Result<Message, Refused> {
+        self.verify(header, body, now)?;
+        if serde_json::from_slice::<Kind<'_>>(body)?.kind == TEST {
+            return Ok(Message::Test);
+        }
+        Ok(Message::State(serde_json::from_slice(body)?))
+    }
+
+    /// Checks the signature and timestamp without parsing the body. Use it for the plain format.
+    ///
+    /// # Errors
+    /// [`Refused`]
+    pub fn verify<'h>(
+        &self,
+        header: impl Fn(&str) -> Option<&'h str>,
+        body: &[u8],
+        now: i64,
+    ) -> Result<(), Refused> {
         let value = |name: &'static str| header(name).ok_or(Refused::Missing(name));
         let id = value("webhook-id")?;
         let text = value("webhook-timestamp")?;
@@ -120,10 +137,7 @@ impl Receiver {
         if seconds > TOLERANCE_S.unsigned_abs() {
             return Err(Refused::Time { seconds });
         }
-        if serde_json::from_slice::<Kind<'_>>(body)?.kind == TEST {
-            return Ok(Message::Test);
-        }
-        Ok(Message::State(serde_json::from_slice(body)?))
+        Ok(())
     }
 }
 

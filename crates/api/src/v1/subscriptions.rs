@@ -14,8 +14,8 @@ use fasti_core::command::{
 };
 use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
-    Confirmed, Filter, NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId, Target,
-    confirmed, confirmed_after,
+    Confirmed, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId,
+    Target, confirmed, confirmed_after,
 };
 use fasti_core::{CommandError, OfficeId, Reader};
 use fasti_webhook::Secret as Key;
@@ -55,6 +55,7 @@ struct Wanted {
     offices: BTreeSet<OfficeId>,
     #[serde(default)]
     approved: bool,
+    format: Option<Format>,
     room: Option<String>,
     start: Option<String>,
     secret: Option<String>,
@@ -70,6 +71,7 @@ struct Edit {
     calendars: Option<BTreeSet<String>>,
     offices: Option<BTreeSet<OfficeId>>,
     approved: Option<bool>,
+    format: Option<Format>,
     paused: Option<bool>,
 }
 
@@ -115,6 +117,7 @@ fn shown(app: &AppState, view: &SubscriptionView) -> Value {
     let mut shown = json!(view);
     let node = app.handle.node();
     shown["options"] = node.target_shown(&target);
+    shown["format"] = json!(target.format());
     if view.problem.is_none() {
         shown["problem"] = json!(node.target_problem(view.id));
     }
@@ -144,11 +147,12 @@ pub(crate) async fn add(
         calendars,
         offices,
         approved,
+        format,
         room,
         start,
         secret,
     } = wanted;
-    let target = target(&app, callback_url, &options)?;
+    let target = target(&app, callback_url, options, format)?;
     let room = match room {
         Some(named) => Some(resource(&app, named).await?),
         None => None,
@@ -187,8 +191,16 @@ async fn resource(app: &AppState, named: String) -> Result<ResourceId, Problem> 
     }
 }
 
-fn target(app: &AppState, url: String, options: &Map<String, Value>) -> Result<Target, Problem> {
-    let target = Target { url, options: Value::Object(options.clone()).to_string() };
+fn target(
+    app: &AppState,
+    url: String,
+    mut options: Map<String, Value>,
+    format: Option<Format>,
+) -> Result<Target, Problem> {
+    options.extend(format.map(|format| ("format".to_owned(), json!(format))));
+    // Only webhooks have this option, so the default is not stored.
+    options.retain(|name, value| name != "format" || *value != json!(Format::default()));
+    let target = Target { url, options: Value::Object(options).to_string() };
     match app.handle.node().target_fault(&target) {
         Some((field, problem)) => Err(invalid(&field, problem)),
         None => Ok(target),
@@ -229,15 +241,16 @@ pub(crate) async fn edit(
 ) -> Result<Json<Value>, Problem> {
     let asked: Edit = body::parsed(&headers, body).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let target = match (asked.callback_url, asked.options) {
-        (None, None) => None,
-        (url, options) => {
+    let target = match (asked.callback_url, asked.options, asked.format) {
+        (None, None, None) => None,
+        (url, options, format) => {
             let url = url.unwrap_or_else(|| before.target.url.clone());
-            let options = match options {
+            let mut options = match options {
                 Some(options) => options,
                 None => serde_json::from_str(&before.target.options).unwrap_or_default(),
             };
-            Some(target(&app, url, &options)?)
+            options.entry("format").or_insert(json!(before.target.format()));
+            Some(target(&app, url, options, format)?)
         }
     };
     let filter = Filter {

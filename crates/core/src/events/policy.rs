@@ -34,7 +34,7 @@ pub enum PolicyKind {
 }
 
 impl PolicyKind {
-    const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
+    pub(crate) const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
 
     /// As publishers write it.
     pub fn as_str(self) -> &'static str {

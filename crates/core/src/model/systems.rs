@@ -85,6 +85,8 @@ pub enum DeliveryStatus {
     Confirmed,
     /// Given up, and waiting to be replayed.
     Dead,
+    /// Still being retried, because the system reported that it holds an older version.
+    Behind,
 }
 
 /// What an external system says of an event.

@@ -5,8 +5,8 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use super::{
-    Current, DeliveryState, Line, Outbox, Owed, Row, SUBSCRIPTIONS_MAX, Slot, Subscription,
-    SubscriptionId,
+    Current, DeliveryState, Line, Outbox, Owed, Row, SUBSCRIPTIONS_MAX, Selector, Slot,
+    Subscription, SubscriptionId,
 };
 use crate::error::CommandError;
 use crate::gossip::Gossip;
@@ -69,8 +69,8 @@ impl Outbox {
         let subscription = Subscription {
             id,
             name: new.name,
+            filter: new.filter.with_defaults_for(&new.target),
             target: new.target,
-            filter: new.filter,
             secrets: vec![new.secret],
             rotation_ends: 0,
             created: now.wall,
@@ -82,6 +82,7 @@ impl Outbox {
         let line = Line::new(subscription);
         let view = view(&line);
         self.lines.insert(id, line);
+        self.changed = true;
         Ok(view)
     }
 
@@ -118,7 +119,7 @@ impl Outbox {
         it.target = edit.target.unwrap_or_else(|| it.target.clone());
         let filter = edit.filter.unwrap_or_else(|| it.filter.clone());
         let told_anew = filter.approved != it.filter.approved || filter.room != it.filter.room;
-        it.filter = filter;
+        it.filter = filter.with_defaults_for(&it.target);
         it.pause = match edit.paused {
             Some(paused) => paused.then_some(Pause::Asked),
             None => it.pause.take(),
@@ -177,7 +178,7 @@ impl Outbox {
         let current = Current::of(ledger, &said.uid, DeliveryState::Tentative);
         let wants = |line: &Line| {
             !line.slots.contains_key(&said.uid)
-                && line.subscription.filter.matches(&current.facts(true))
+                && Selector::new(&current, true).select(ledger, &line.subscription).is_some()
         };
         if self.lines.get(&said.subscription).is_some_and(wants) {
             let (system, what) = (said.subscription.to_string(), Replayed::Event(said.uid.clone()));
@@ -214,7 +215,11 @@ impl Outbox {
                         None => self.look_at(ledger, gossip, &uids).of(ledger, &uid),
                     };
                     let current = Current::of(ledger, &uid, state);
-                    self.owe(id, &uid, &current, now);
+                    let filter = &self.lines[&id].subscription.filter;
+                    if filter.approved && !current.facts(filter, true).approved {
+                        return Ok(0);
+                    }
+                    self.owe(ledger, id, &current, i64::MIN, now);
                     self.acknowledged(now);
                 }
                 Ok(1)
@@ -260,7 +265,11 @@ impl Outbox {
             for (uid, slot) in line.slots.range::<str, _>((after, Bound::Unbounded)) {
                 let view = self.delivery(line, uid, slot);
                 let is_wanted = query.uid.as_ref().is_none_or(|it| it == uid)
-                    && query.status.is_none_or(|it| it == view.status);
+                    && query.status.is_none_or(|status| {
+                        status == view.status
+                            || (status, view.status)
+                                == (DeliveryStatus::Pending, DeliveryStatus::Behind)
+                    });
                 if is_wanted && page.len() == limit {
                     return Ok((page, true));
                 } else if is_wanted {
@@ -283,7 +292,8 @@ impl Outbox {
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
         let current = Current::of(ledger, uid, state);
-        let delivery = current.delivery(ledger, &line.subscription, uid, owed);
+        let selected = Selector::new(&current, true).select(ledger, &line.subscription);
+        let delivery = current.delivery(ledger, &line.subscription, owed, selected);
         Ok((Arc::clone(&line.subscription), delivery))
     }
 
@@ -296,13 +306,17 @@ impl Outbox {
             uid: uid.to_owned(),
             version: *version,
             kind: kind.clone(),
-            status: if is_dead { DeliveryStatus::Dead } else { DeliveryStatus::Pending },
+            status: match slot.owed.behind() {
+                _ if is_dead => DeliveryStatus::Dead,
+                Some(_) => DeliveryStatus::Behind,
+                None => DeliveryStatus::Pending,
+            },
             state: self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled),
             attempts: *attempts,
             since: Some(*since),
             next: (!is_dead).then_some(*next),
             confirmed_at: None,
-            applied: None,
+            applied: slot.owed.behind().map(str::to_owned),
             problem: (!problem.is_empty()).then(|| problem.clone()),
         }
     }

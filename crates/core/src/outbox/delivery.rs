@@ -1,173 +1,223 @@
-//! What a system is told: an event as it stands, what kind of change that is, and how final it is.
+//! The content of a delivery. Its event, payload and type all come from one version: the working
+//! copy, or the approved version for subscriptions that ask for it.
 
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use super::finality;
+use super::progress::Revision;
+use super::transitions::{is_canceled, kind_of};
+use crate::approvals::{What, object};
 use crate::error::Object;
-use crate::events::policy;
+use crate::events::event;
+use crate::events::policy::{self, PolicyKind};
 use crate::ids::{OfficeId, ResourceId};
 use crate::ledger::Ledger;
-use crate::log::graph::Index;
 use crate::model::PolicyState;
 use crate::systems::subscription::Facts;
-use crate::systems::{Delivery, DeliveryState, Owed, Subscription, System};
+use crate::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
 use crate::views;
 
-/// Whom an event concerns, as it stands.
-pub(crate) struct Concern {
-    /// The last entry that changed it, or decided on it.
-    pub(crate) entry: Index,
-    current: Current,
-}
-
-impl Concern {
-    /// None if there is no such event.
-    pub(crate) fn of(ledger: &Ledger, uid: &str) -> Option<Self> {
-        let entry = finality::last(ledger, uid)?;
-        Some(Self { entry, current: Current::of(ledger, uid, DeliveryState::Tentative) })
-    }
-
-    pub(crate) fn is_of(&self, system: &System) -> bool {
-        self.current.changed >= system.since && system.filter.matches(&self.current.facts(true))
-    }
-}
-
-/// An event as it is to be told, before it is known to whom.
+/// An event's current state, for any subscription.
 pub(super) struct Current {
-    pub(super) event: Object,
-    pub(super) kind: String,
+    pub(super) uid: String,
+    /// The working copy.
+    event: Object,
     pub(super) state: DeliveryState,
-    /// How final it is, cancelled or not.
+    /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
     awaits_booking: bool,
-    /// What it books, or did; and which of these it has given up.
+    /// The resources that it has booked, and those among them that it released.
     rooms: Vec<ResourceId>,
     rooms_left: Vec<ResourceId>,
-    /// Nobody who counts has changed it.
+    /// The event has no accepted edit: it was erased, or its author was removed.
     gone: bool,
-    /// Who changed it last.
+    /// The office that edited it last.
     office: OfficeId,
-    /// When it was changed last, by that office's clock.
+    /// The time of that edit, by that office's clock.
     pub(super) changed: i64,
-    policy: Option<Object>,
     approval: Option<Value>,
-    /// The version that was approved: for those who want nothing else.
-    approved: Option<Object>,
+    approved: Approved,
+}
+
+/// The version for subscriptions to approved content.
+struct Approved {
+    /// The last approved content, or a tombstone if there is none.
+    event: Object,
+    in_effect: bool,
+    /// Whether subscribers may have received an approval, even one that is void now.
+    was_granted: bool,
 }
 
 impl Current {
-    /// As it stands; so final it is unless it is cancelled. An event that was there and is not, as those who wrote it did not count, is cancelled.
     pub(super) fn of(ledger: &Ledger, uid: &str, finality: DeliveryState) -> Self {
-        let gone = || {
-            let gone = json!({ "@type": "Event", "uid": uid, "status": "cancelled" });
-            gone.as_object().cloned().unwrap_or_default()
-        };
-        let event = ledger.event(uid).map_or_else(gone, |it| it.event);
+        let event = ledger.event(uid).map_or_else(|| tombstone(uid), |view| view.event);
         let last = ledger.events.latest(&ledger.pages, &ledger.graph, uid).pop();
         let (office, changed) = last.map_or((ledger.office(), 0), |at| {
             (ledger.graph.author(at), ledger.graph.node(at).time)
         });
-        let gone = last.is_none();
-        let policy = event.get("fasti:policy").and_then(Value::as_object);
-        let kind = match (is_cancelled(&event), policy) {
-            (true, Some(_)) => "policy_cancel",
-            (true, None) => "event_cancel",
-            (false, Some(policy)) => text(policy, "type").unwrap_or("policy_update"),
-            (false, None) => "event_update",
-        };
-        let kind = kind.to_owned();
-        let policy = policy.map(|it| policy::published(it, &event));
-        let (approval, approved) = approval(ledger, uid);
-        let state = match is_cancelled(&event) {
-            true => DeliveryState::Cancelled,
-            false => finality,
-        };
+        let (approval, content) = approval(ledger, uid);
+        let state = if is_canceled(&event) { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(ledger, uid);
         let rooms: Vec<ResourceId> = ledger.bookings.of_event(uid).collect();
         let rooms_left =
-            rooms.iter().copied().filter(|it| !ledger.bookings.is_booked(it, uid)).collect();
+            rooms.iter().copied().filter(|room| !ledger.bookings.is_booked(room, uid)).collect();
         Self {
+            uid: uid.to_owned(),
             rooms,
             rooms_left,
             event,
-            kind,
             state,
             finality,
             awaits_booking,
-            gone,
+            gone: last.is_none(),
             office,
             changed,
-            policy,
             approval,
-            approved,
+            approved: Approved::new(ledger, uid, content),
         }
     }
 
-    pub(super) fn facts(&self, decided: bool) -> Facts<'_> {
-        let calendar = text(&self.event, "fasti:calendar").unwrap_or_default();
-        let decided = decided && self.approval.is_some();
-        let Self { kind, office, gone, rooms, .. } = self;
-        Facts { kind, calendar, office: *office, approved: decided, gone: *gone, rooms }
-    }
-
-    /// How final it is for one system: who wants what is approved is told that something is cancelled where that was
-    /// approved, or nothing is; the calendar of a room where the event takes place without it.
-    pub(super) fn state_for(&self, subscription: &Subscription) -> DeliveryState {
-        let has_left = subscription.filter.room.is_some_and(|it| self.rooms_left.contains(&it));
-        match &self.approved {
-            _ if has_left => DeliveryState::Cancelled,
-            _ if !subscription.filter.approved => self.state,
-            Some(approved) if !is_cancelled(approved) => self.finality,
-            _ => DeliveryState::Cancelled,
+    pub(super) fn facts(&self, filter: &Filter, decided: bool) -> Facts<'_> {
+        let calendar = self.event_for(filter).get("fasti:calendar").and_then(Value::as_str);
+        Facts {
+            kind: self.kind_for(filter),
+            calendar: calendar.unwrap_or_default(),
+            office: self.office,
+            approved: decided && self.approved.was_granted,
+            gone: self.gone,
+            rooms: &self.rooms,
         }
     }
 
-    /// Whether what was approved is what stands.
+    /// The type of the newest version.
+    pub(super) fn kind_for(&self, filter: &Filter) -> &'static str {
+        let event = self.event_for(filter);
+        let is_withdrawn = filter.approved && !self.approved.in_effect;
+        match kind_of(event) {
+            _ if is_withdrawn && self.is_policy() => PolicyKind::Cancel.as_str(),
+            Some(kind) => kind.as_str(),
+            None if is_withdrawn || is_canceled(event) => "event_cancel",
+            None => "event_update",
+        }
+    }
+
+    /// Whether the filter may match an earlier version of this event and not the newest.
+    pub(super) fn tracks_history(&self, filter: &Filter) -> bool {
+        self.is_policy() && !(filter.types.is_empty() && filter.offices.is_empty())
+    }
+
+    pub(super) fn is_approved(&self) -> bool {
+        self.approved.in_effect
+    }
+
+    /// Whether the working copy equals the approved version.
     pub(super) fn is_approved_as_is(&self) -> bool {
-        self.approval.as_ref().is_some_and(|it| it["changed"] == json!(false))
+        self.is_approved()
+            && self.approval.as_ref().is_some_and(|approval| approval["changed"] == false)
     }
 
-    /// For one system.
+    /// Changes with each publication or edit (for approved content, each decision), and when a
+    /// conflict opens or closes. It stays the same when the event settles.
+    pub(super) fn revision(&self, ledger: &Ledger, filter: &Filter) -> Revision {
+        let cause = if filter.approved {
+            json!(ledger.approvals.policies.get(&self.uid).map(|policy| &policy.decisions))
+        } else {
+            json!([ledger.latest_of(&self.uid), self.has_conflict(ledger)])
+        };
+        // Tentative and settled count as one state.
+        let state = self.state_for(filter).max(DeliveryState::Settled);
+        Sha256::digest(json!([cause, state, event::etag(self.event_for(filter))]).to_string())
+            .into()
+    }
+
+    /// `selected` is the type that the subscription's filter selects now, if any.
     pub(super) fn delivery(
         &self,
         ledger: &Ledger,
         subscription: &Subscription,
-        uid: &str,
         owed: &Owed,
+        selected: Option<&str>,
     ) -> Delivery {
-        let mut event = self.event.clone();
-        if let (true, Some(approved)) = (subscription.filter.approved, &self.approved) {
-            event = approved.clone();
-            event.insert("uid".into(), json!(uid));
-        }
+        let (filter, uid) = (&subscription.filter, &self.uid);
+        let event = self.event_for(filter);
+        // The queued type may predate the filter, and so may be unapproved.
+        let queued = if filter.approved { self.kind_for(filter) } else { &owed.kind };
+        let kind = selected.unwrap_or(queued);
+        let id_only = || {
+            let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
+            Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
+        };
+        let policy = event.get("fasti:policy").and_then(Value::as_object);
         Delivery {
             source: (ledger.network, ledger.office()),
-            uid: uid.to_owned(),
+            uid: uid.clone(),
             version: owed.version,
-            kind: owed.kind.clone(),
-            state: self.state_for(subscription),
+            kind: kind.to_owned(),
+            state: self.state_for(filter),
             awaits_booking: self.awaits_booking,
-            room_taken: subscription
-                .filter
+            room_taken: filter
                 .room
-                .and_then(|it| views::bookings::taken(ledger, uid, &it, owed.made / 1000)),
+                .and_then(|room| views::bookings::taken(ledger, uid, &room, owed.made / 1000)),
             made: owed.made,
             attempt: owed.attempts + 1,
-            event,
-            policy: self.policy.clone(),
+            event: event.clone(),
+            policy: policy.map(|policy| policy::published(policy, event)).or_else(id_only),
             approval: self.approval.clone(),
+            payload: policy::payload(event).or_else(id_only),
+            conflict: self.has_conflict(ledger),
         }
+    }
+
+    fn event_for(&self, filter: &Filter) -> &Object {
+        if filter.approved { &self.approved.event } else { &self.event }
+    }
+
+    /// A room's calendar sees an event as canceled when the event releases the room.
+    fn state_for(&self, filter: &Filter) -> DeliveryState {
+        let has_left = filter.room.is_some_and(|room| self.rooms_left.contains(&room));
+        let is_withdrawn = filter.approved && !self.approved.in_effect;
+        if has_left || is_withdrawn || is_canceled(self.event_for(filter)) {
+            DeliveryState::Cancelled
+        } else {
+            self.finality
+        }
+    }
+
+    fn is_policy(&self) -> bool {
+        kind_of(&self.event).or_else(|| kind_of(&self.approved.event)).is_some()
+    }
+
+    /// A change that only awaits approval does not count: `approval.changed` reports it.
+    fn has_conflict(&self, ledger: &Ledger) -> bool {
+        self.finality == DeliveryState::Displaced
+            || self.approval.as_ref().is_some_and(|approval| approval["disputed"] == true)
+            || ledger.has_conflicting_edits(&self.uid)
     }
 }
 
-fn text<'a>(object: &'a Object, name: &str) -> Option<&'a str> {
-    object.get(name)?.as_str()
+impl Approved {
+    fn new(ledger: &Ledger, uid: &str, in_effect: Option<Object>) -> Self {
+        let policy = ledger.approvals.policies.get(uid);
+        let last_approved = || {
+            policy?.said.values().rev().find_map(|statement| match &statement.what {
+                What::Approved(content) => Some(object(content)),
+                _ => None,
+            })
+        };
+        let mut statements = policy.into_iter().flat_map(|policy| policy.all.values());
+        let was_granted = statements.any(|statement| matches!(statement.what, What::Approved(_)));
+        let is_in_effect = in_effect.is_some();
+        let mut event = in_effect.or_else(last_approved).unwrap_or_else(|| tombstone(uid));
+        event.insert("uid".into(), json!(uid));
+        Self { event, in_effect: is_in_effect, was_granted }
+    }
 }
 
-fn is_cancelled(event: &Object) -> bool {
-    // Tasks have a progress instead of a status (RFC 8984, 5.2.5).
-    text(event, "status") == Some("cancelled") || text(event, "progress") == Some("cancelled")
+fn tombstone(uid: &str) -> Object {
+    let members = [("@type", "Event"), ("uid", uid), ("status", "cancelled")];
+    members.into_iter().map(|(name, value)| (name.to_owned(), json!(value))).collect()
 }
 
 fn approval(ledger: &Ledger, uid: &str) -> (Option<Value>, Option<Object>) {

@@ -2,6 +2,7 @@
 
 use serde::de::DeserializeOwned;
 
+use super::progress::Progress;
 use crate::codec::exactly;
 use crate::disk::{Disk, DiskError, Pages, Table, decoded, read};
 use crate::ids::LogId;
@@ -40,6 +41,7 @@ impl Row {
             }
             Self::Unsubscribed(id) => {
                 let of_it = id.0.to_be_bytes();
+                Progress(id).delete(pages);
                 pages.remove(Table::Subscriptions, &of_it);
                 for table in [Table::Owed, Table::Confirmed, Table::Agreed] {
                     pages.remove_all(table, &of_it);

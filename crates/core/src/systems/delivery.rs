@@ -36,6 +36,10 @@ pub struct Delivery {
     pub policy: Option<Object>,
     /// Of a policy: where its approval stands.
     pub approval: Option<Value>,
+    /// For a policy: the publisher's fields exactly as published, including nulls.
+    pub payload: Option<Object>,
+    /// Whether the event has an open conflict.
+    pub conflict: bool,
 }
 
 /// Others hold a room when an event wants it. Moments are in seconds since 1970.

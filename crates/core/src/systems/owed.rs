@@ -20,6 +20,9 @@ pub(crate) const GIVE_UP_AFTER: i64 = 5 * 86_400_000;
 /// Longest text that is kept of what a target said.
 pub(crate) const PROBLEM_BYTES_MAX: usize = 300;
 
+/// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
+const BEHIND: &str = "the receiver is behind: it reports applied version ";
+
 /// How final an event's state is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -69,6 +72,11 @@ pub struct Owed {
 }
 
 impl Owed {
+    /// The older version that the receiver reported in its last response, if it did.
+    pub(crate) fn behind(&self) -> Option<&str> {
+        self.problem.strip_prefix(BEHIND)?.split(',').next()
+    }
+
     pub(crate) fn new(version: u64, kind: &str, wall: i64) -> Self {
         let (kind, problem) = (kind.to_owned(), String::new());
         Self {
@@ -141,6 +149,15 @@ pub enum Outcome {
         /// Why, for people.
         reason: String,
     },
+}
+
+impl Outcome {
+    /// The problem with a confirmation that names a version older than the one sent.
+    pub(crate) fn behind(&self, sent: u64) -> Option<String> {
+        let Self::Confirmed { applied: Some(applied), .. } = self else { return None };
+        let applied = applied.parse::<u64>().ok().filter(|applied| *applied < sent)?;
+        Some(format!("{BEHIND}{applied}, but was sent {sent}"))
+    }
 }
 
 /// How long until the next attempt, after so many (exponential backoff with equal jitter: M. Brooker, "Exponential

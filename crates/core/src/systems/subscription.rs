@@ -7,6 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::error::CommandError;
+use crate::events::policy::PolicyKind;
 use crate::ids::{OfficeId, ResourceId};
 
 /// Most subscriptions of a node: as many as its status has room to tell of.
@@ -43,7 +44,18 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Where to, and how: opaque to the core.
+/// The body format of a webhook.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Format {
+    /// A CloudEvent, sent for each change and again when the change settles.
+    #[default]
+    CloudEvents,
+    /// `{"type", "payload"}`, sent once for each change.
+    Plain,
+}
+
+/// Where to, and how: opaque to the core, except for the `format` option.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
     /// A URL, whose scheme says what kind of system it is. It may hold a password.
@@ -59,6 +71,17 @@ impl fmt::Debug for Target {
 }
 
 impl Target {
+    /// The `format` option.
+    pub fn format(&self) -> Format {
+        #[derive(Deserialize)]
+        struct Options {
+            #[serde(default)]
+            format: Format,
+        }
+        serde_json::from_str::<Options>(&self.options)
+            .map_or(Format::CloudEvents, |options| options.format)
+    }
+
     /// The kind of system: the URL's scheme.
     pub fn scheme(&self) -> &str {
         self.url.split_once(':').map_or("", |it| it.0)
@@ -113,6 +136,14 @@ pub(crate) struct Facts<'a> {
 }
 
 impl Filter {
+    /// Plain callbacks expect a policy's payload, so they get other events only on request.
+    pub(crate) fn with_defaults_for(mut self, target: &Target) -> Self {
+        if self.types.is_empty() && target.format() == Format::Plain {
+            self.types = PolicyKind::ALL.map(|kind| kind.as_str().to_owned()).into();
+        }
+        self
+    }
+
     pub(crate) fn matches(&self, facts: &Facts<'_>) -> bool {
         let Self { types, calendars, offices, approved, room } = self;
         // Who was told of what is gone must hear that, and nobody knows any more what it was.

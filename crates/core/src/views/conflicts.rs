@@ -48,28 +48,8 @@ fn choice(keep: impl Into<Value>, does: impl Into<String>) -> ChoiceView {
 
 impl Ledger {
     pub(crate) fn open_conflicts(&self) -> impl Iterator<Item = Open> {
-        let of_events = self.conflicts.fields.iter().filter_map(|(uid, path)| {
-            let uid = uid.clone();
-            if let Some((resource, office)) = marked(path) {
-                let register = self.bookings.register(&resource)?;
-                self.moved_by_others(register, &uid, &office)?;
-                return Some(Open::Moved { uid, resource, office });
-            }
-            if let Some(id) = lost::marked(path) {
-                return Some(Open::Occurrence { uid, id: id.to_owned() });
-            }
-            if let Some(id) = path.strip_prefix(ends::MARK) {
-                return (!self.is_lost(&uid, id)).then(|| Open::Time { uid, id: id.to_owned() });
-            }
-            // First it has to be clear whether that takes place.
-            if lost::id_of(path).is_some_and(|id| self.is_lost(&uid, id)) {
-                return None;
-            }
-            Some(match path.as_str() {
-                "" => Open::Cancelled { uid },
-                path => Open::Field { uid, path: path.to_owned() },
-            })
-        });
+        let of_events =
+            self.conflicts.fields.iter().filter_map(|(uid, path)| self.open_conflict(uid, path));
         let policies = self.conflicts.policies.iter().map(|uid| Open::Policy { uid: uid.clone() });
         let bookings = self.bookings.registers().flat_map(move |register| {
             let resource = register.id;
@@ -84,6 +64,37 @@ impl Ledger {
         let forks = self.graph.forks().filter(|(log, seq)| self.is_open_fork(log, *seq));
         let forks = forks.map(|(log, seq)| Open::Fork { log, seq });
         of_events.chain(policies).chain(bookings).chain(forks)
+    }
+
+    /// Whether concurrent edits of an event await a decision.
+    pub(crate) fn has_conflicting_edits(&self, uid: &str) -> bool {
+        let fields = self.conflicts.fields.range((uid.to_owned(), String::new())..);
+        fields
+            .take_while(|(of, _)| of == uid)
+            .any(|(_, path)| self.open_conflict(uid, path).is_some())
+    }
+
+    fn open_conflict(&self, uid: &str, path: &str) -> Option<Open> {
+        let uid = uid.to_owned();
+        if let Some((resource, office)) = marked(path) {
+            let register = self.bookings.register(&resource)?;
+            self.moved_by_others(register, &uid, &office)?;
+            return Some(Open::Moved { uid, resource, office });
+        }
+        if let Some(id) = lost::marked(path) {
+            return Some(Open::Occurrence { uid, id: id.to_owned() });
+        }
+        if let Some(id) = path.strip_prefix(ends::MARK) {
+            return (!self.is_lost(&uid, id)).then(|| Open::Time { uid, id: id.to_owned() });
+        }
+        // First it has to be clear whether that takes place.
+        if lost::id_of(path).is_some_and(|id| self.is_lost(&uid, id)) {
+            return None;
+        }
+        Some(match path {
+            "" => Open::Cancelled { uid },
+            path => Open::Field { uid, path: path.to_owned() },
+        })
     }
 
     /// Whether nobody has looked into it. Whoever was removed is of no concern any more.

@@ -246,6 +246,8 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         state: DeliveryState::Settled,
         awaits_booking: false,
         room_taken: None,
+        payload: None,
+        conflict: false,
         made: 1_780_000_000_000,
         attempt: 1,
         event: event.as_object().expect("an object").clone(),

@@ -29,6 +29,8 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         state: DeliveryState::Settled,
         awaits_booking: false,
         room_taken: None,
+        payload: None,
+        conflict: false,
         made: 1_764_304_000_123,
         attempt: 1,
         event: object(json!({ "@type": "Event", "uid": UID, "title": "Jeunesse & sport" })),

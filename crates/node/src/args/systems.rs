@@ -29,6 +29,9 @@ pub struct FilterArgs {
     /// Log in to a calendar with tokens, as this file says (JSON): the key of a Google service account, or see docs/systems.md
     #[arg(long, value_name = "FILE")]
     pub oauth: Option<PathBuf>,
+    /// Webhook body format: cloudevents (the default), or plain for one {"type", "payload"} call per publication
+    #[arg(long, value_name = "FORMAT", value_parser = ["cloudevents", "plain"], hide_possible_values = true)]
+    pub format: Option<String>,
 }
 
 /// `fasti system add`
@@ -174,6 +177,8 @@ pub enum Status {
     Confirmed,
     /// Given up, and waiting to be replayed.
     Dead,
+    /// Being retried, because the system reported an older version.
+    Behind,
 }
 
 /// `fasti system replay`

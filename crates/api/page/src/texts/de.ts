@@ -329,6 +329,7 @@ const de: Texts = {
     failing: 'gestört',
     paused: 'angehalten',
     gone: 'will nichts mehr',
+    behind: 'im Rückstand',
     dead: 'aufgegeben',
     self: 'dieses Amt',
     linked: 'verbunden',

@@ -333,6 +333,7 @@ const en = {
     failing: 'fails',
     paused: 'paused',
     gone: 'wants nothing more',
+    behind: 'behind',
     dead: 'given up',
     self: 'this office',
     linked: 'connected',

@@ -329,6 +329,7 @@ const es: Texts = {
     failing: 'falla',
     paused: 'en pausa',
     gone: 'ya no quiere nada',
+    behind: 'atrasado',
     dead: 'abandonado',
     self: 'esta oficina',
     linked: 'conectada',

@@ -329,6 +329,7 @@ const fr: Texts = {
     failing: 'en panne',
     paused: 'en pause',
     gone: 'ne veut plus rien',
+    behind: 'en retard',
     dead: 'abandonné',
     self: 'ce bureau',
     linked: 'connecté',

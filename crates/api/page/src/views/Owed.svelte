@@ -25,7 +25,7 @@
   {#each owed.value ?? [] as delivery (delivery.uid)}
     <li>
       {delivery.title}
-      {#if delivery.status === 'dead'}<State state="dead" />{/if}
+      {#if delivery.status === 'dead' || delivery.status === 'behind'}<State state={delivery.status} />{/if}
       {#if delivery.problem && delivery.problem !== system.problem}<span class="quiet">{delivery.problem}</span>{/if}
     </li>
   {/each}

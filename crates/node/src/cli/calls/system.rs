@@ -48,6 +48,7 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
         let ids = offices.iter().map(|name| Ok(member::find(&all, name)?.office));
         body.insert("offices".into(), json!(ids.collect::<anyhow::Result<Vec<_>>>()?));
     }
+    body.extend(args.format.as_ref().map(|format| ("format".to_owned(), json!(format))));
     let mut options = args.options().map_err(|error| anyhow!(error))?;
     if let Some(file) = &args.ca {
         let pem = std::fs::read_to_string(file);
@@ -215,6 +216,9 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         ("options", cell(answer["options"].to_string())),
         ("id", cell(it.id.to_string())),
     ];
+    if answer["format"] == "plain" {
+        facts.insert(2, ("format", cell("plain")));
+    }
     if let Some(room) = room {
         facts.push(("room", cell(room.to_string())));
     }
@@ -241,6 +245,7 @@ fn deliveries(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Res
         Status::Pending => "pending",
         Status::Confirmed => "confirmed",
         Status::Dead => "dead",
+        Status::Behind => "behind",
     });
     let wanted =
         [("system", args.system.as_deref()), ("uid", args.event.as_deref()), ("status", status)];
@@ -303,6 +308,7 @@ fn row(it: &DeliveryView) -> [Cell; 8] {
         DeliveryStatus::Confirmed => GREEN,
         DeliveryStatus::Dead => RED,
         DeliveryStatus::Pending => PLAIN,
+        DeliveryStatus::Behind => YELLOW,
     };
     [
         styled(&it.system, BOLD),

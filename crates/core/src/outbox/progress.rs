@@ -1,0 +1,54 @@
+//! How far a subscription has followed each event.
+//!
+//! ```text
+//! Table::Meta   "progress/" subscription (8) "c"      -> the cursor of events without their own
+//!               "progress/" subscription (8) "c" uid  -> the event's cursor
+//!               "progress/" subscription (8) "r" uid  -> the last revision queued (plain format)
+//! ```
+//!
+//! A cursor is a local entry index: transitions before it need no delivery.
+
+use crate::disk::{Pages, Table};
+use crate::log::graph::Index;
+use crate::systems::{PROGRESS_ROWS, SubscriptionId};
+
+/// Identifies the content of a delivery, apart from whether it is settled.
+pub(super) type Revision = [u8; 32];
+
+/// The progress rows of one subscription.
+#[derive(Clone, Copy)]
+pub(super) struct Progress(pub(super) SubscriptionId);
+
+impl Progress {
+    /// Sets the cursor at which the subscription begins, unless it has one.
+    pub(super) fn begin(self, pages: &mut Pages, cursor: Index) {
+        if pages.read(Table::Meta, &self.key("c", "")).is_none() {
+            self.set_cursor(pages, "", cursor);
+        }
+    }
+
+    pub(super) fn cursor(self, pages: &Pages, uid: &str) -> Index {
+        let read = |uid| pages.read_as(Table::Meta, &self.key("c", uid));
+        read(uid).or_else(|| read("")).unwrap_or(Index::MAX)
+    }
+
+    pub(super) fn set_cursor(self, pages: &mut Pages, uid: &str, cursor: Index) {
+        pages.put_as(Table::Meta, &self.key("c", uid), &cursor);
+    }
+
+    pub(super) fn revision(self, pages: &Pages, uid: &str) -> Option<Revision> {
+        pages.read_as(Table::Meta, &self.key("r", uid))
+    }
+
+    pub(super) fn set_revision(self, pages: &mut Pages, uid: &str, revision: Revision) {
+        pages.put_as(Table::Meta, &self.key("r", uid), &revision);
+    }
+
+    pub(super) fn delete(self, pages: &mut Pages) {
+        pages.remove_all(Table::Meta, &self.key("", ""));
+    }
+
+    fn key(self, tag: &str, uid: &str) -> Vec<u8> {
+        [PROGRESS_ROWS, &self.0.0.to_be_bytes(), tag.as_bytes(), uid.as_bytes()].concat()
+    }
+}

@@ -1,0 +1,136 @@
+//! The starts, updates, ends and cancellations in a policy's history.
+//!
+//! Deliveries carry only a policy's newest state, which names only the last publication's type.
+//! Filters consult the history so that a later publication cannot hide an earlier one.
+
+use serde_json::Value;
+
+use crate::approvals::{What, object};
+use crate::error::Object;
+use crate::events::document::{Edit, Written, author, written_by};
+use crate::events::event::{self, Leaf};
+use crate::events::policy::PolicyKind;
+use crate::ids::OfficeId;
+use crate::ledger::Ledger;
+use crate::ledger::events::edit_of;
+use crate::log::graph::Index;
+
+/// One change of a policy.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Transition {
+    /// The edit or decision that caused it.
+    pub(super) at: Index,
+    pub(super) kind: PolicyKind,
+    /// The office that edited the policy.
+    pub(super) office: OfficeId,
+}
+
+/// The type of a policy's version, or `None` for an ordinary event.
+pub(super) fn kind_of(event: &Object) -> Option<PolicyKind> {
+    let policy = event.get("fasti:policy")?.as_object()?;
+    Some(kind(policy.get("type").and_then(Value::as_str), is_canceled(event)))
+}
+
+pub(super) fn is_canceled(event: &Object) -> bool {
+    event::STATUSES.iter().any(|name| event.get(*name).is_some_and(|value| value == "cancelled"))
+}
+
+/// The transitions of the working copy, in the order of arrival.
+pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
+    let (mut types, mut statuses) = (FieldHistory::default(), FieldHistory::default());
+    let mut transitions = Vec::new();
+    for at in ledger.history_of(uid) {
+        let Some(edit) = edit_of(&ledger.graph, at) else { continue };
+        let (node, office) = (ledger.graph.node(at), ledger.graph.author(at));
+        let mut written = written_by(&Edit {
+            by: author(&node.hash),
+            counter: node.counter,
+            fields: &edit.fields,
+        });
+        let sets_type = types.add(at, written.remove("fasti:policy/type"));
+        statuses.add(at, written.remove("status"));
+        // Every policy began with a start, even if that entry was erased.
+        let is_first = transitions.is_empty();
+        let mut add = |kind| transitions.push(Transition { at, kind, office });
+        if is_first {
+            add(PolicyKind::Start);
+        }
+        // An edit stores only the fields that changed, so a repeated type comes from an ancestor.
+        let published = types.seen_by(ledger, at);
+        if sets_type && let Some(Ok(published)) = published.map(str::parse) {
+            add(published);
+        }
+        add(kind(published, statuses.seen_by(ledger, at) == Some("cancelled")));
+    }
+    transitions
+}
+
+/// The transitions of the approved version. An approval covers the edits since the previous one.
+pub(super) fn of_decisions(ledger: &Ledger, uid: &str, edits: &[Transition]) -> Vec<Transition> {
+    let statements = ledger.approvals.policies.get(uid).into_iter().flat_map(|policy| &policy.said);
+    let end = |event: &Object| event.get("fasti:policy")?.get("end").cloned();
+    let mut previous: Option<(Index, Object)> = None;
+    let mut transitions = Vec::new();
+    for (&at, statement) in statements {
+        let covered = edits.iter().filter(|edit| ledger.graph.is_ancestor(edit.at, &[at]));
+        let office = covered.clone().next_back().map_or(statement.by, |edit| edit.office);
+        match &statement.what {
+            What::Approved(content) => {
+                let content = object(content);
+                let has_new_end = end(&content) != previous.as_ref().and_then(|(_, old)| end(old));
+                let is_approved = |edit: &&Transition| {
+                    !is_canceled(&content)
+                        && (edit.kind == PolicyKind::Start
+                            || edit.kind == PolicyKind::End && has_new_end)
+                        && previous
+                            .as_ref()
+                            .is_none_or(|(old, _)| !ledger.graph.is_ancestor(edit.at, &[*old]))
+                };
+                transitions
+                    .extend(covered.filter(is_approved).map(|edit| Transition { at, ..*edit }));
+                transitions.extend(kind_of(&content).map(|kind| Transition { at, kind, office }));
+                previous = Some((at, content));
+            }
+            What::Withdrawn | What::Superseded(_) => {
+                if previous.take().is_some() {
+                    transitions.push(Transition { at, kind: PolicyKind::Cancel, office });
+                }
+            }
+            What::Proposed(_) | What::TakenBack => {}
+        }
+    }
+    transitions
+}
+
+fn kind(published: Option<&str>, is_canceled: bool) -> PolicyKind {
+    match published.and_then(|name| name.parse().ok()) {
+        _ if is_canceled => PolicyKind::Cancel,
+        // An edit reinstated the policy.
+        Some(PolicyKind::Cancel) => PolicyKind::Start,
+        other => other.unwrap_or(PolicyKind::Update),
+    }
+}
+
+/// Every value written to one field, in the order in which they win a merge.
+#[derive(Default)]
+struct FieldHistory(Vec<(Index, Written)>);
+
+impl FieldHistory {
+    /// Returns whether there was a value to add.
+    fn add(&mut self, at: Index, value: Option<Written>) -> bool {
+        let Some(value) = value else { return false };
+        let place =
+            self.0.partition_point(|(_, old)| (old.counter, old.by) < (value.counter, value.by));
+        self.0.insert(place, (at, value));
+        true
+    }
+
+    /// The value that the author of an edit saw after making it.
+    fn seen_by(&self, ledger: &Ledger, edit: Index) -> Option<&str> {
+        let (_, value) = self.0.iter().rfind(|(at, _)| ledger.graph.is_ancestor(*at, &[edit]))?;
+        match &value.leaf {
+            Leaf::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+}
