@@ -272,3 +272,21 @@ fn a_mail_server_that_dies_among_1000_changes_loses_none() {
     waited.unwrap_or_else(|error| panic!("{error}: {} told; {}", told().len(), world.state()));
     assert!((0..20).all(|n| !told()[&uid(n)].contains(&"Moved".to_owned())), "{:?}", told());
 }
+
+/// RFC 6868 allows a line break in a name, and RFC 5322 does not allow one in a header.
+#[test]
+#[ignore = "needs Postfix and Dovecot: .ci/test has them"]
+fn an_attendee_whose_name_has_a_line_break_is_invited() {
+    let world = World::new(&[]);
+    let mut event = meeting("Council");
+    let attendee = |name: &str, email: &str| json!({"name": name, "email": email, "roles": {"attendee": true}});
+    event["participants"] = json!({
+        "1": attendee("Kim\nLee", MARIA),
+        "2": attendee("\"Tom\", <Jr.>\r\nBcc: ü\\\u{0}\u{7f}", "tom@denver.example.org"),
+    });
+    world.denver().api().send("POST", "/v1/events", &event).unwrap();
+    for person in ["maria", "tom"] {
+        let invitation = world.wait_until_told(person, 1).remove(0);
+        assert!(invitation.contains("CN=Kim Lee"), "{invitation}");
+    }
+}

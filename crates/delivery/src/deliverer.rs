@@ -1,10 +1,12 @@
 //! Carries out what the core asks for: each attempt in a task of its own, and a task for each system that is read as well.
 
 use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_core::Disk;
 use fasti_core::outbox::{Attempt, Outcome, Subscription, SubscriptionId, Target, Tried};
+use futures::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
@@ -92,10 +94,15 @@ impl Deliverer {
         for attempt in attempts {
             let deliverer = self.clone();
             self.0.runtime.spawn(async move {
-                let outcome = match deliverer.system(&attempt.subscription) {
-                    Ok(system) => system.deliver(&attempt).await,
-                    Err(error) => Outcome::Failed { reason: error.to_string(), retry_after: None },
-                };
+                let outcome = failed_on_panic(async {
+                    match deliverer.system(&attempt.subscription) {
+                        Ok(system) => system.deliver(&attempt).await,
+                        Err(error) => {
+                            Outcome::Failed { reason: error.to_string(), retry_after: None }
+                        }
+                    }
+                })
+                .await;
                 if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
                     let system = &attempt.subscription.name;
                     let (event, attempt) = (&attempt.delivery.uid, attempt.delivery.attempt);
@@ -195,4 +202,14 @@ impl Deliverer {
     fn systems(&self) -> MutexGuard<'_, BTreeMap<SubscriptionId, CachedSystem>> {
         self.0.systems.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Every attempt must report an outcome, because the core holds a slot for it until then.
+async fn failed_on_panic(attempt: impl Future<Output = Outcome>) -> Outcome {
+    // The panic message may quote private text, so it goes only to the log, through the panic hook.
+    AssertUnwindSafe(attempt).catch_unwind().await.unwrap_or_else(|_| Outcome::Failed {
+        reason: "internal error: the delivery panicked; see the node's log and report this bug"
+            .into(),
+        retry_after: None,
+    })
 }

@@ -8,6 +8,7 @@ mod caldav;
 mod folder;
 mod kafka;
 mod nats;
+mod panics;
 mod rabbitmq;
 #[path = "webhooks/main.rs"]
 mod webhooks;

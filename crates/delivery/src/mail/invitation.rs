@@ -176,7 +176,7 @@ pub(super) fn participants(event: &Object, from: &Mailbox) -> Vec<Mailbox> {
     let all = event.get("participants").and_then(Value::as_object);
     let all = all.into_iter().flat_map(|it| it.values());
     let mailboxes = all.filter_map(|it| {
-        let name = it.get("name").and_then(Value::as_str).map(str::to_owned);
+        let name = it.get("name").and_then(Value::as_str).map(one_line);
         Some(Mailbox::new(name.filter(|it| !it.is_empty()), address_of(it)?.parse().ok()?))
     });
     let has_mail =
