@@ -111,7 +111,10 @@ impl Life {
         let text = || format!("{asked:?}: {}", brief(&reply));
         self.world.note(at, "answered", text().as_bytes(), text);
         match (asked, reply) {
-            (Asked::Write { at: when }, Ok(Answer::Written(written))) => {
+            (Asked::Write { at: when, publishing }, Ok(Answer::Written(written))) => {
+                if let Some(sent) = publishing {
+                    self.oracles.publications.acknowledged(&self.world, at, sent, &written);
+                }
                 self.wrote(at, when, &written)?;
                 self.clients.etags.insert(request, written.etag);
             }

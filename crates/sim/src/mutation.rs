@@ -74,6 +74,9 @@ pub enum Mutation {
     /// Bookings that wait push out those that hold (invariant 4).
     #[cfg(feature = "mutations")]
     PushOut,
+    /// Type filters see only the last publication of a policy (invariant 5).
+    #[cfg(feature = "mutations")]
+    LastTypeOnly,
 }
 
 impl Mutation {
@@ -88,6 +91,7 @@ impl Mutation {
             Self::ForgetBeside => Mistake::ForgetBeside,
             Self::Untold => Mistake::Untold,
             Self::ConfirmOld => Mistake::ConfirmOld,
+            Self::LastTypeOnly => Mistake::LastTypeOnly,
             Self::Overtake => Mistake::Overtake,
             Self::NoTenure => Mistake::NoTenure,
             Self::FirstComes => Mistake::FirstComes,

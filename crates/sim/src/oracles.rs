@@ -8,6 +8,7 @@ pub(crate) mod erased;
 pub(crate) mod frontiers;
 pub(crate) mod members;
 pub(crate) mod promises;
+pub(crate) mod published;
 pub(crate) mod quiet;
 pub(crate) mod readers;
 pub(crate) mod views;
@@ -112,6 +113,7 @@ pub(crate) struct Oracles {
     answered: BTreeSet<u32>,
     pub(crate) promises: Promises,
     pub(crate) deliveries: Deliveries,
+    pub(crate) publications: published::Publications,
     /// What offices showed of their calendars in the end.
     pub(crate) calendars: BTreeMap<usize, Calendar>,
     /// Offices that don't know yet that the systems of all confirmed an event.

@@ -156,3 +156,9 @@ fn what_is_destroyed_before_all_have_heard_of_it_is_found() {
     // Seldom: somebody must be cut off just then, and come back while nobody else has it.
     assert!(found("erasing.toml", Mutation::DestroyAtOnce, 100).is_some());
 }
+
+#[test]
+fn a_start_hidden_by_a_later_publication_is_found() {
+    let found = found("deliveries.toml", Mutation::LastTypeOnly, 20);
+    assert_eq!(found, Some(Invariant::NothingOwedVanishes));
+}

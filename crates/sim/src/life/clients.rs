@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use crate::life::Life;
 use crate::life::requests::Asked;
+use crate::oracles::published::Publishing;
 use crate::oracles::{Broken, Invariant};
 use crate::world::lies::MARK;
 use crate::world::{Happening, MILLISECOND};
@@ -50,7 +51,14 @@ impl Life {
                 && self.world.rng.chance(0.5);
             let asked = match command {
                 Command::Conflicts(_) => Asked::Conflicts,
-                _ => Asked::Write { at: self.world.now },
+                Command::Publish(PolicyEvent { kind, .. }) => {
+                    let entries = self.world.offices[at].disk.rows.len();
+                    Asked::Write {
+                        at: self.world.now,
+                        publishing: Some(Publishing { kind, entries }),
+                    }
+                }
+                _ => Asked::Write { at: self.world.now, publishing: None },
             };
             let text = || format!("{command:?}");
             self.world.note(at, "asked", text().as_bytes(), text);

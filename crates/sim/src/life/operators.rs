@@ -138,6 +138,7 @@ impl Life {
                 Filter { offices, ..Filter::default() }
             }
             4 => Filter { approved: true, ..Filter::default() },
+            5 => Filter { types: set(&["policy_start"]), ..Filter::default() },
             _ => Filter::default(),
         }
     }

@@ -9,6 +9,7 @@ use fasti_core::{Answer, Command, Input, Reply, RequestId, ResourceId};
 use crate::entries::Entries;
 use crate::life::Life;
 use crate::oracles::Broken;
+use crate::oracles::published::Publishing;
 use crate::oracles::views::Part;
 
 /// What an operator asked for.
@@ -36,7 +37,7 @@ pub(crate) enum Operation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Asked {
     /// A write, at this moment.
-    Write { at: u64 },
+    Write { at: u64, publishing: Option<Publishing> },
     /// The event that was written by the request before.
     ReadBack { written: RequestId },
     /// The conflicts, to decide one.

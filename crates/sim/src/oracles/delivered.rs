@@ -38,7 +38,7 @@ struct Touched {
     changed: usize,
     office: OfficeId,
     time: i64,
-    /// The last one that decided about it.
+    /// The last one that decided about it, once it was approved.
     decided: Option<usize>,
 }
 
@@ -95,7 +95,10 @@ impl Oracles {
             }
             let touched = touched(&world.offices[at].disk.rows);
             let known = self.deliveries.known.iter().filter(|it| it.1.at == at);
-            known.into_iter().find_map(|(id, known)| self.lacks(world, at, *id, known, &touched))
+            known.into_iter().find_map(|(id, known)| {
+                let lost = self.publications.lost(world, *id, known);
+                lost.or_else(|| self.lacks(world, at, *id, known, &touched))
+            })
         })
     }
 
@@ -257,7 +260,7 @@ fn approved(view: &EventView, policy: Option<&PolicyView>) -> Expected {
 }
 
 /// Whether a system has to have the newest state of an event: it wants it as it is, and that came since it was there, or
-/// was promised.
+/// was promised. `published` checks the publications that later ones replaced.
 fn wants(known: &Known, view: &EventView, touched: &Touched) -> bool {
     let Known { filter, from, since, events, .. } = known;
     let text = |it: Option<&Value>| it.and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -315,6 +318,10 @@ impl Approvers {
     }
 }
 
+fn approves(row: &Kept, uid: &str) -> bool {
+    matches!(&*row.said, Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid)
+}
+
 /// What the entries on a disk say of each event, in their order.
 fn touched(rows: &[Rc<Kept>]) -> BTreeMap<String, Touched> {
     let mut all: BTreeMap<String, Touched> = BTreeMap::new();
@@ -339,7 +346,7 @@ fn touched(rows: &[Rc<Kept>]) -> BTreeMap<String, Touched> {
             it.last = at;
             if edits {
                 (it.changed, it.office, it.time) = (at, office, time);
-            } else if decides {
+            } else if decides && (it.decided.is_some() || approves(row, uid)) {
                 it.decided = Some(at);
             }
         }

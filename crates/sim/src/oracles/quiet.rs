@@ -106,6 +106,8 @@ impl Oracles {
             | CommandError::Only { .. }
             | CommandError::NotAllowed(_)
             | CommandError::Storage(_)
+            | CommandError::IdempotencyKeyReused
+            | CommandError::AlreadyProcessed
             | CommandError::Clock { .. }
             | CommandError::Unavailable(_) => {
                 let detail = format!("office {at} refused a sound edit: {error}");
