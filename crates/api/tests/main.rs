@@ -6,6 +6,7 @@ mod api;
 mod dav;
 mod description;
 mod guard;
+mod retries;
 mod sessions;
 mod sign_on;
 mod stream;

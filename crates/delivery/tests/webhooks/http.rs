@@ -211,3 +211,48 @@ async fn headers_of_the_options_are_sent() {
     assert_eq!(asked.headers["authorization"], "Bearer b");
     assert!(read(&asked, &[1]).is_ok());
 }
+
+#[tokio::test]
+async fn the_plain_format_is_signed_json() {
+    let server = Server::http(|| Some(answer(200, &[], r#"{"status":"ok"}"#))).await;
+    let plain = subscription(&server.url(), json!({"format": "plain"}));
+    assert_eq!(deliver(plain, 7).await, confirmed(None));
+    let request = server.asked().remove(0);
+    assert_eq!(request.headers["content-type"], "application/json");
+    let header = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok());
+    let verify =
+        |key| Receiver::new([Secret::new(secret(key).0)]).verify(header, &request.body, now());
+    assert!(verify(1).is_ok() && verify(2).is_err());
+
+    let folder = subscription("file:///calendar", json!({"format": "plain"}));
+    assert_eq!(fasti_delivery::check(&folder.target, Reach::Any).unwrap_err().field, "format");
+}
+
+#[test]
+fn payload_fields_neither_forge_metadata_nor_get_lost() {
+    let payload = json!({
+        "policy_id": "YSP-2024", "approval": {"state": "approved"}, "state": "Colorado", "version": 3,
+        "payload": 1, "conflict": "none", "fasti:conflict": true, "fasti:payload": {},
+    });
+    let mut draft = super::sent::delivery(7);
+    draft.approval = None;
+    draft.policy = payload.as_object().cloned();
+    draft.payload = payload.as_object().cloned();
+    for conflict in [false, true] {
+        draft.conflict = conflict;
+        let body = |options| {
+            fasti_delivery::body(&subscription("http://localhost", options).target, &draft).1
+        };
+
+        let data = serde_json::from_str::<fasti_webhook::Delivery>(&body(json!({}))).unwrap().data;
+        assert_eq!((data.payload(), data.has_conflict()), (payload.as_object(), conflict));
+        assert_eq!((data.approval, data.state, data.version), (None, State::Settled, 7));
+        assert_eq!(json!([data.policy["payload"], data.policy["conflict"]]), json!([1, "none"]));
+
+        let plain: serde_json::Value =
+            serde_json::from_str(&body(json!({"format": "plain"}))).unwrap();
+        let members = ["type", "payload", "approval", "state", "version", "conflict"]
+            .map(|name| &plain[name]);
+        assert_eq!(json!(members), json!(["policy_start", payload, null, "settled", 7, conflict]));
+    }
+}

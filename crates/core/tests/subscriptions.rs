@@ -1,0 +1,325 @@
+//! Which deliveries a subscription gets for a sequence of publications.
+#![allow(clippy::unwrap_used)]
+
+use fasti_core::command::{
+    Approve, Condition, DeliveriesQuery, DeliveryStatus, Erase, Propose, Reach, Replay, Replayed,
+    Resolve, Withdraw,
+};
+use fasti_core::outbox::{
+    Delivery, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, Target,
+};
+use fasti_core::policy::PolicyEvent;
+use fasti_core::{Command, OfficeId};
+use serde_json::{Value, json};
+
+use crate::common::World;
+use crate::common::systems::{answer, confirm_all, sent, taken};
+
+const PLAIN: &str = "plain";
+const CLOUD_EVENTS: &str = "cloudevents";
+
+fn subscribe(world: &mut World, at: OfficeId, format: &str, filter: Filter, start: Start) {
+    let target = Target {
+        url: "https://crm.example".into(),
+        options: json!({"format": format}).to_string(),
+    };
+    let secret = Secret(vec![7; 32]);
+    world.ask(at, NewSubscription { name: "crm".into(), target, filter, start, secret }).unwrap();
+}
+
+fn only(kind: &str) -> Filter {
+    Filter { types: [kind.to_owned()].into(), ..Filter::default() }
+}
+
+fn publication(kind: &str, mut payload: Value) -> Command {
+    payload["policy_id"] = json!("YSP");
+    PolicyEvent::from_json(json!({"type": kind, "payload": payload})).unwrap().into()
+}
+
+fn start(day: &str) -> Command {
+    publication("policy_start", json!({"start_date": day}))
+}
+
+fn retitle(title: &str) -> Command {
+    publication("policy_update", json!({"title": title}))
+}
+
+fn approve() -> Command {
+    Approve { policy: "YSP".into(), supersedes: Vec::new(), condition: Condition::Always }.into()
+}
+
+fn replay(what: Replayed) -> Command {
+    Replay { system: "crm".into(), what }.into()
+}
+
+/// Runs the commands in one step, and returns the deliveries that follow at that office.
+fn run<const N: usize>(world: &mut World, at: OfficeId, commands: [Command; N]) -> Vec<Delivery> {
+    for reply in world.ask_at_once(at, commands) {
+        reply.unwrap();
+    }
+    world.settle();
+    confirm_all(world, at).into_iter().map(|attempt| attempt.delivery).collect()
+}
+
+fn kinds(deliveries: &[Delivery]) -> Vec<&str> {
+    deliveries.iter().map(|delivery| delivery.kind.as_str()).collect()
+}
+
+fn two_offices() -> (World, OfficeId, OfficeId) {
+    let (world, offices) = World::of(2);
+    (world, offices[0], offices[1])
+}
+
+#[test]
+fn a_start_survives_coalescing_and_is_not_repeated_for_later_updates() {
+    for format in [PLAIN, CLOUD_EVENTS] {
+        let (mut world, denver) = World::new();
+        subscribe(&mut world, denver, format, only("policy_start"), Start::Now);
+        assert_eq!(kinds(&run(&mut world, denver, [start("2030-04-01")])), ["policy_start"]);
+        // This second start leaves the stored type as it is.
+        let got = run(&mut world, denver, [start("2030-05-01"), retitle("New")]);
+        assert_eq!(kinds(&got), ["policy_start"]);
+        assert_eq!(
+            json!(got[0].payload),
+            json!({"policy_id": "YSP", "start_date": "2030-05-01", "title": "New"})
+        );
+        world.restart(denver);
+        assert_eq!(run(&mut world, denver, [retitle("Newer")]), []);
+        assert_eq!(
+            kinds(&run(&mut world, denver, [replay(Replayed::Since(i64::MIN))])),
+            ["policy_start"]
+        );
+    }
+}
+
+#[test]
+fn every_type_reaches_a_node_that_was_down_and_a_late_subscriber() {
+    for kind in ["policy_start", "policy_update", "policy_end", "policy_cancel"] {
+        for is_late in [false, true] {
+            let (mut world, denver, boston) = two_offices();
+            if !is_late {
+                subscribe(&mut world, boston, CLOUD_EVENTS, only(kind), Start::Now);
+            }
+            world.cut(denver, boston);
+            let end = publication("policy_end", json!({"end_date": "2030-12-31"}));
+            let cancel = publication("policy_cancel", json!({}));
+            run(
+                &mut world,
+                denver,
+                [start("2030-04-01"), end, cancel, start("2030-05-01"), retitle("New")],
+            );
+            world.restart(boston);
+            world.link(denver, boston);
+            world.settle();
+            if is_late {
+                subscribe(&mut world, boston, CLOUD_EVENTS, only(kind), Start::Beginning);
+            }
+            let last = run(&mut world, boston, []).pop().expect(kind);
+            assert_eq!((last.kind.as_str(), last.state), (kind, DeliveryState::Settled));
+        }
+    }
+}
+
+#[test]
+fn a_large_catch_up_delivers_each_start_once() {
+    let (mut world, denver, boston) = two_offices();
+    subscribe(&mut world, boston, PLAIN, Filter::default(), Start::Now);
+    world.cut(denver, boston);
+    for number in 0..1500 {
+        for (kind, day) in [("policy_start", "2030-04-01"), ("policy_update", "2030-05-01")] {
+            let payload = json!({"policy_id": format!("HB {number}"), "start_date": day});
+            world
+                .ask(
+                    denver,
+                    PolicyEvent::from_json(json!({"type": kind, "payload": payload})).unwrap(),
+                )
+                .unwrap();
+        }
+    }
+    world.link(denver, boston);
+    let got = run(&mut world, boston, []);
+    let mut starts: Vec<&str> =
+        got.iter().filter(|got| got.kind == "policy_start").map(|got| got.uid.as_str()).collect();
+    assert_eq!(starts.len(), 1500);
+    starts.sort_unstable();
+    starts.dedup();
+    assert_eq!(starts.len(), 1500);
+}
+
+#[test]
+fn a_subscription_from_now_skips_earlier_starts_and_a_replay_finds_erased_ones() {
+    let (mut world, denver) = World::new();
+    run(&mut world, denver, [start("2030-04-01")]);
+    subscribe(&mut world, denver, PLAIN, only("policy_start"), Start::Now);
+    assert_eq!(run(&mut world, denver, [retitle("New")]), []);
+    run(&mut world, denver, [Erase { uids: ["policy-YSP".into()].into(), keep: true }.into()]);
+    assert_eq!(
+        kinds(&run(&mut world, denver, [replay(Replayed::Since(i64::MIN))])),
+        ["policy_start"]
+    );
+}
+
+#[test]
+fn an_office_filter_sees_a_publication_that_another_office_followed() {
+    let (mut world, denver, boston) = two_offices();
+    run(&mut world, denver, [start("2030-04-01")]);
+    run(&mut world, boston, [retitle("New")]);
+    let filter = Filter { offices: [denver].into(), ..Filter::default() };
+    subscribe(&mut world, boston, CLOUD_EVENTS, filter, Start::Beginning);
+    assert_eq!(kinds(&run(&mut world, boston, [])), ["policy_update"]);
+}
+
+#[test]
+fn the_status_lists_a_system_that_still_lacks_a_coalesced_start() {
+    let (mut world, denver, boston) = two_offices();
+    subscribe(&mut world, boston, PLAIN, only("policy_start"), Start::Now);
+    world.settle_for(5);
+    assert!(
+        world.ask_at_once(denver, [start("2030-04-01"), retitle("New")]).iter().all(Result::is_ok)
+    );
+    world.settle_for(5);
+    let reach = world.ask(denver, Reach { policy: "YSP".into() }).unwrap();
+    assert_eq!((reach.confirmed_by, reach.systems), (0, 1));
+}
+
+#[test]
+fn the_plain_format_makes_one_call_per_publication() {
+    let (mut world, denver, _) = two_offices();
+    subscribe(&mut world, denver, PLAIN, Filter::default(), Start::Now);
+    assert_eq!(kinds(&run(&mut world, denver, [start("2030-04-01")])), ["policy_start"]);
+    world.restart(denver);
+    world.put(denver, "meeting", json!({"start": "2030-04-01T09:00:00"}));
+    let erase = |uid: &str| Erase { uids: [uid.into()].into(), keep: false }.into();
+    assert_eq!(run(&mut world, denver, [approve(), erase("meeting")]), []);
+
+    // The update arrives while the start is in flight.
+    world.ask(denver, start("2030-05-01")).unwrap();
+    assert_eq!(
+        kinds(&run(&mut world, denver, [retitle("New")])),
+        ["policy_start", "policy_update"]
+    );
+
+    let got = run(&mut world, denver, [erase("policy-YSP")]);
+    assert_eq!(
+        (kinds(&got), json!(got[0].payload)),
+        (vec!["policy_cancel"], json!({"policy_id": "YSP"}))
+    );
+}
+
+#[test]
+fn payloads_come_back_as_published() {
+    for extra in [
+        json!({}),
+        json!({"title": "YSP", "end_date": "9999-12-31"}),
+        json!({"title": null, "end_date": null, "a": {"b": null}, "c": {}, "d/~": [null, 1.5]}),
+        json!({"end_date": "", "approval": "granted", "state": "Colorado", "version": 2}),
+    ] {
+        let (mut world, denver, boston) = two_offices();
+        subscribe(&mut world, boston, PLAIN, Filter::default(), Start::Now);
+        let mut payload = extra;
+        payload["policy_id"] = json!("YSP");
+        payload["start_date"] = json!("2030-04-01");
+        world.ask(denver, publication("policy_start", payload.clone())).unwrap();
+        assert_eq!(json!(run(&mut world, boston, [])[0].payload), payload);
+    }
+}
+
+#[test]
+fn approved_subscriptions_never_get_unapproved_content() {
+    for format in [PLAIN, CLOUD_EVENTS] {
+        let (mut world, denver, boston) = two_offices();
+        let again = || replay(Replayed::Event("policy-YSP".into()));
+        let funded = |day: &str, budget: &str| {
+            publication("policy_start", json!({"start_date": day, "budget": budget}))
+        };
+        let propose = Propose { policy: "YSP".into(), condition: Condition::Always };
+        run(&mut world, denver, [funded("2030-04-01", "small"), propose.into()]);
+        let filter = Filter { approved: true, ..Filter::default() };
+        subscribe(&mut world, denver, format, filter, Start::Beginning);
+        assert_eq!(run(&mut world, denver, [again()]), []);
+
+        let mut got = run(&mut world, denver, [approve()]);
+        for edit in [funded("2030-06-01", "huge"), publication("policy_cancel", json!({}))] {
+            world.ask(boston, edit).unwrap();
+            got.extend(run(&mut world, denver, []));
+            got.extend(run(&mut world, denver, [again()]));
+        }
+        assert!(
+            got.len() >= 3 && kinds(&got).iter().all(|kind| *kind == "policy_start"),
+            "{got:?}"
+        );
+
+        let withdrawn = run(&mut world, denver, [Withdraw { policy: "YSP".into() }.into()]);
+        assert_eq!(
+            (withdrawn[0].kind.as_str(), withdrawn[0].state),
+            ("policy_cancel", DeliveryState::Cancelled)
+        );
+        for delivery in got.iter().chain(&withdrawn) {
+            let text = format!("{delivery:?}");
+            assert!(
+                text.contains("small") && !text.contains("huge") && !text.contains("2030-06"),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_approval_delivers_the_start_that_it_covers() {
+    let (mut world, denver) = World::new();
+    run(&mut world, denver, [start("2030-04-01"), retitle("New")]);
+    let filter = Filter { approved: true, ..only("policy_start") };
+    subscribe(&mut world, denver, CLOUD_EVENTS, filter, Start::Now);
+    assert_eq!(kinds(&run(&mut world, denver, [approve()])), ["policy_start"]);
+    assert_eq!(run(&mut world, denver, [retitle("Newer"), approve()]), []);
+    let withdrawn = run(&mut world, denver, [Withdraw { policy: "YSP".into() }.into()]);
+    assert_eq!(withdrawn[0].state, DeliveryState::Cancelled);
+}
+
+#[test]
+fn deliveries_flag_a_conflict_until_it_is_resolved() {
+    for format in [PLAIN, CLOUD_EVENTS] {
+        let (mut world, denver, boston) = two_offices();
+        subscribe(&mut world, denver, format, Filter::default(), Start::Now);
+        run(&mut world, denver, [start("2030-04-01")]);
+        world.cut(denver, boston);
+        world.ask(boston, retitle("Boston")).unwrap();
+        assert!(!run(&mut world, denver, [retitle("Denver")]).pop().unwrap().conflict);
+        world.link(denver, boston);
+        assert!(run(&mut world, denver, []).pop().unwrap().conflict);
+        let conflict = world.conflicts(denver).remove(0);
+        let resolve = Resolve { conflict: conflict.id, keep: conflict.values[0].value.clone() };
+        assert!(!run(&mut world, denver, [resolve.into()]).pop().unwrap().conflict);
+    }
+}
+
+#[test]
+fn a_receiver_that_reports_an_older_version_is_behind_and_retried() {
+    let (mut world, denver, boston) = two_offices();
+    subscribe(&mut world, denver, PLAIN, Filter::default(), Start::Now);
+    world.ask(denver, start("2030-04-01")).unwrap();
+    let attempt = sent(&mut world).remove(0);
+    let applied = Some((attempt.delivery.version - 1).to_string());
+    answer(
+        &mut world,
+        denver,
+        &attempt,
+        Outcome::Confirmed { applied: applied.clone(), receipt: Vec::new() },
+    );
+    world.restart(denver);
+    for status in [DeliveryStatus::Behind, DeliveryStatus::Pending] {
+        let query =
+            DeliveriesQuery { status: Some(status), limit: 10, ..DeliveriesQuery::default() };
+        let listed = world.ask(denver, query).unwrap().0.remove(0);
+        assert_eq!((listed.status, &listed.applied), (DeliveryStatus::Behind, &applied));
+    }
+    let confirmed = |world: &mut World| {
+        world.settle_for(5);
+        world.ask(boston, Reach { policy: "YSP".into() }).unwrap().confirmed_by
+    };
+    assert_eq!(confirmed(&mut world), 0);
+    let retry = sent(&mut world).remove(0);
+    assert_eq!(retry.delivery.version, attempt.delivery.version);
+    answer(&mut world, denver, &retry, taken());
+    assert_eq!(confirmed(&mut world), 1);
+}
