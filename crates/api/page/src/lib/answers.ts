@@ -123,6 +123,10 @@ export interface components {
             entry: components["schemas"]["Id"];
             /** @description Without quotes. */
             etag: string;
+            /** @description Probable mistakes in the request. */
+            warnings?: string[];
+            /** @description True if the request was a retry and nothing was written. */
+            replayed?: boolean;
         };
         /** @description What it would have got by itself. */
         BatchItem: (components["schemas"]["Written"] & {
@@ -207,16 +211,14 @@ export interface components {
         PolicyType: "policy_start" | "policy_update" | "policy_end" | "policy_cancel";
         /** @description Further fields are kept as they are. */
         PolicyPayload: {
+            /** @description At most 200 bytes, without control characters or surrounding spaces. */
             policy_id: string;
             /**
              * Format: date
              * @description The first day; needed for policy_start.
              */
             start_date?: string | null;
-            /**
-             * Format: date
-             * @description The last day; needed for policy_end.
-             */
+            /** @description The last day; required for policy_end. An empty string or 9999-12-31 means no end. */
             end_date?: string | null;
             title?: string | null;
         };
@@ -430,6 +432,7 @@ export interface components {
         };
         NewSubscription: {
             name: string;
+            format?: components["schemas"]["DeliveryFormat"];
             /** @description A webhook's URL; or of another kind of system, see the documentation. A name and a password in it are not shown again. */
             callback_url: string;
             /** @description How it is reached. Webhooks: `timeout_s` (15), `ca` (certificates in PEM to trust instead of the system's), `headers`. */
@@ -471,6 +474,7 @@ export interface components {
             dead: number;
             /** @description Milliseconds since 1970. */
             unconfirmed_since: number | null;
+            format?: components["schemas"]["DeliveryFormat"];
             /** @description Whether events that were there before are still to be looked at. */
             backlog: boolean;
             /** @description Milliseconds since 1970. */
@@ -515,7 +519,12 @@ export interface components {
             problem: string | null;
         };
         /** @enum {string} */
-        DeliveryStatus: "pending" | "confirmed" | "dead";
+        DeliveryStatus: "pending" | "confirmed" | "dead" | "behind";
+        /**
+         * @description The body of a webhook; cloudevents by default. plain sends `{type, payload}` once per publication, and only policies unless `types` names others.
+         * @enum {string}
+         */
+        DeliveryFormat: "cloudevents" | "plain";
         Unconfirmed: {
             office: components["schemas"]["Id"];
             office_name: string;
@@ -752,6 +761,7 @@ export type Subscription = components['schemas']['Subscription'];
 export type SystemState = components['schemas']['SystemState'];
 export type Delivery = components['schemas']['Delivery'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
+export type DeliveryFormat = components['schemas']['DeliveryFormat'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type Status = components['schemas']['Status'];
 export type Member = components['schemas']['Member'];
