@@ -28,6 +28,7 @@ mod nat;
 mod network;
 mod page;
 mod private;
+mod publish_subscribe;
 mod published;
 mod secrets;
 mod upgrade;

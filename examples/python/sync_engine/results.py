@@ -1,0 +1,64 @@
+"""The values that the client returns."""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+
+@dataclass(frozen=True)
+class Subscription:
+    """A callback that is registered at the node."""
+
+    id: str
+    name: str
+    secret: str | None = field(repr=False)
+    """The signing secret. Only the call that creates the subscription returns it."""
+
+
+@dataclass(frozen=True)
+class Publication:
+    """A publication that the node has stored durably."""
+
+    uid: str
+    entry: str
+    etag: str
+    warnings: tuple[str, ...]
+    replayed: bool
+    """Whether the node had already applied this request."""
+
+
+@dataclass(frozen=True)
+class SystemStatus:
+    """Whether one subscribed system has confirmed the policy's newest version."""
+
+    office: str
+    name: str
+    status: Literal["confirmed", "pending", "unknown"]
+
+
+@dataclass(frozen=True)
+class DeliveryStatus:
+    """How far a policy's newest version has spread, as far as this node knows."""
+
+    systems: tuple[SystemStatus, ...]
+    pending_offices: tuple[str, ...]
+    """Offices that have not acknowledged it, or have not reported on all systems."""
+
+    @property
+    def confirmed(self) -> int:
+        """The number of systems that have confirmed it."""
+        return sum(system.status == "confirmed" for system in self.systems)
+
+    @property
+    def complete(self) -> bool:
+        """Whether every office has it and every subscribed system has confirmed it."""
+        return not self.pending_offices and self.confirmed == len(self.systems)
+
+    def __str__(self) -> str:
+        waiting = [f"office {office}" for office in self.pending_offices] + [
+            f"{system.name} at {system.office}"
+            for system in self.systems
+            if system.status != "confirmed"
+            and system.office not in self.pending_offices
+        ]
+        summary = f"{self.confirmed} of {len(self.systems)} systems confirmed"
+        return f"{summary}; waiting for {', '.join(waiting)}" if waiting else summary

@@ -1,0 +1,97 @@
+"""JSON requests with retries."""
+
+import json
+import random
+import ssl
+import time
+from collections.abc import Mapping
+from contextlib import closing
+from datetime import date
+from http.client import HTTPException
+from typing import Any
+from urllib.parse import urlsplit
+
+from .discovery import Locator
+from .errors import NodeUnavailableError, RequestError, SyncEngineError
+
+RETRY_STATUSES = frozenset({408, 429, 500, 502, 503, 504, 507})
+FIRST_BACKOFF_SECONDS = 0.1
+MAX_BACKOFF_SECONDS = 2.0
+ATTEMPT_TIMEOUT_SECONDS = 10.0
+
+
+class Transport:
+    """Sends requests that are safe to repeat, until one is answered or time runs out."""
+
+    def __init__(self, locator: Locator, retry_seconds: float) -> None:
+        self._locator = locator
+        self._retry_seconds = retry_seconds
+
+    def request(
+        self,
+        method: str,
+        path: str,
+        body: Mapping[str, Any] | None = None,
+        headers: Mapping[str, str] | None = None,
+    ) -> dict[str, Any]:
+        """Returns the response's JSON object."""
+        headers = headers or {}
+        text = (
+            None if body is None else json.dumps(body, default=_encode, allow_nan=False)
+        )
+        deadline = time.monotonic() + self._retry_seconds
+        backoff = FIRST_BACKOFF_SECONDS
+        while True:
+            try:
+                return self._attempt(method, path, text, headers)
+            except ssl.SSLCertVerificationError as error:
+                raise SyncEngineError(
+                    f"the node's certificate is not trusted; set SSL_CERT_FILE ({error})"
+                ) from error
+            except (OSError, HTTPException, RequestError) as error:
+                if (
+                    isinstance(error, RequestError)
+                    and error.status not in RETRY_STATUSES
+                ):
+                    raise
+                if time.monotonic() >= deadline:
+                    message = f"{method} {path} failed after {self._retry_seconds:g} s: {error}"
+                    raise NodeUnavailableError(
+                        message, headers.get("Idempotency-Key")
+                    ) from error
+            time.sleep(random.uniform(backoff / 2, backoff))
+            backoff = min(backoff * 2, MAX_BACKOFF_SECONDS)
+
+    def _attempt(
+        self, method: str, path: str, body: str | None, headers: Mapping[str, str]
+    ) -> dict[str, Any]:
+        endpoint = self._locator.locate()
+        prefix = urlsplit(endpoint.url).path.rstrip("/")
+        common = {
+            "Authorization": f"Bearer {endpoint.token}",
+            "Content-Type": "application/json",
+        }
+        with closing(endpoint.connect(ATTEMPT_TIMEOUT_SECONDS)) as connection:
+            connection.request(method, prefix + path, body, {**common, **headers})
+            response = connection.getresponse()
+            content = response.read()
+        try:
+            document = json.loads(content)
+        except ValueError:
+            document = None
+        if not isinstance(document, dict):
+            raise RequestError(
+                response.status,
+                {"detail": f"expected a JSON object, got {content[:80]!r}"},
+            )
+        if response.status >= 300:
+            raise RequestError(response.status, document)
+        return document
+
+
+def _encode(value: object) -> str:
+    if isinstance(value, date):
+        return value.isoformat()
+    raise TypeError(
+        f"cannot publish a value of type {type(value).__name__}: convert it to JSON types"
+    )

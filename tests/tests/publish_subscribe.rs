@@ -1,0 +1,168 @@
+//! The core platform's scenario on real nodes: publishing, subscribing, retries and policy IDs.
+#![allow(clippy::unwrap_used)]
+
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Child, Command};
+
+use fasti_tests::{Cluster, Dav, Node, fasti, says, tests_dir, wait_for};
+use serde_json::{Value, json};
+
+/// Kills a script and everything that it started.
+struct ProcessGroup(Child);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        let _ = Command::new("bash").arg("-c").arg(format!("kill -9 -- -{}", self.0.id())).output();
+        let _ = self.0.wait();
+    }
+}
+
+fn code_blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
+}
+
+/// Keeps the developer's own node out of the test.
+fn isolated(command: &mut Command) -> &mut Command {
+    command.env_remove("FASTI_URL").env_remove("FASTI_TOKEN").env_remove("FASTI_DIR")
+}
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_quick_start_prints_what_it_documents() {
+    let (root, scratch) = (tests_dir().join(".."), tempfile::tempdir().unwrap());
+    let page = fs::read_to_string(root.join("docs/quickstart.md")).unwrap();
+    let binaries = Path::new(env!("CARGO_BIN_EXE_fasti")).parent().unwrap();
+    let log = scratch.path().join("output");
+    let script = isolated(&mut Command::new("timeout"))
+        .args(["170", "bash", "-ec", &code_blocks(&page, "sh").concat()])
+        .env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()))
+        .env("TMPDIR", scratch.path())
+        .current_dir(root)
+        .stdout(File::create(&log).unwrap())
+        .process_group(0)
+        .spawn();
+    let status = ProcessGroup(script.unwrap()).0.wait().unwrap();
+    let (output, expected) =
+        (fs::read_to_string(log).unwrap(), code_blocks(&page, "text").concat());
+    assert!(status.success(), "{status}\n{output}");
+    assert!(expected.contains("Denver YSP-2024 2024-05-01"));
+    assert!(output.ends_with(&expected), "{output}");
+}
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_python_client_passes_its_tests() {
+    let package = tests_dir().join("../examples/python");
+    let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("flask");
+    let python = fasti_python::environment(&home, &package.join("tests/requirements.txt"));
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    std::os::unix::fs::symlink(cluster.nodes[0].dir(), cluster.root().join("fasti")).unwrap();
+    let status = isolated(&mut Command::new(python.join("bin/python")))
+        .arg(package.join("tests/test_client.py"))
+        .env("PYTHONPATH", &package)
+        .env("HOME", cluster.root())
+        .env("XDG_DATA_HOME", cluster.root())
+        .status();
+    assert!(status.unwrap().success());
+}
+
+fn post(node: &Node, path: &str, key: Option<&str>, body: &Value) -> Value {
+    let mut headers = vec![("content-type", "application/json")];
+    headers.extend(key.map(|key| ("idempotency-key", key)));
+    let response = node.api().ask("POST", path, &headers, &body.to_string()).unwrap();
+    assert_eq!(response.status, 201, "{}", response.body);
+    response.body
+}
+
+#[test]
+fn a_late_retry_after_a_crash_or_restore_keeps_another_offices_work() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Boston"]).unwrap();
+    let data = json!({"policy_id": "YSP", "start_date": "2024-04-01"});
+    let start = json!({"specversion": "1.0", "source": "/core", "id": "e1", "type": "policy_start", "data": data});
+    let meeting = json!({"title": "Kickoff", "start": "2024-04-01T09:00:00"});
+    post(&cluster.nodes[0], "/v1/publish", None, &start);
+    let created = post(&cluster.nodes[0], "/v1/events", Some("k"), &meeting);
+    cluster.wait_until_equal().unwrap();
+    let cancel = ["policy", "publish", "policy_cancel", "--policy", "YSP", "--start", "2024-06-01"];
+    cluster.nodes[1].call(&cancel).unwrap();
+    cluster.wait_until_equal().unwrap();
+    let retry = |node: &Node| {
+        post(node, "/v1/publish", None, &start);
+        let policy = node.api().event("policy-YSP").unwrap().unwrap();
+        assert_eq!([&policy["status"], &policy["start"]], ["cancelled", "2024-06-01T00:00:00"]);
+        assert_eq!(post(node, "/v1/events", Some("k"), &meeting)["uid"], created["uid"]);
+    };
+
+    cluster.nodes[0].kill().unwrap();
+    cluster.nodes[0].start().unwrap();
+    retry(&cluster.nodes[0]);
+
+    let backup = cluster.root().join("backup").display().to_string();
+    cluster.nodes[0].call(&["backup", &backup]).unwrap();
+    cluster.nodes[0].stop().unwrap();
+    fs::remove_dir_all(cluster.nodes[0].dir()).unwrap();
+    cluster.nodes[0].call(&["restore", &backup]).unwrap();
+    cluster.nodes[0].start().unwrap();
+    retry(&cluster.nodes[0]);
+
+    // Keys are per node.
+    assert_ne!(post(&cluster.nodes[1], "/v1/events", Some("k"), &meeting)["uid"], created["uid"]);
+}
+
+#[test]
+fn real_policy_ids_work_at_another_office_in_every_output() {
+    const IDS: [&str; 3] = ["HB 1042", "2016/679", "Förder-1"];
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = &cluster.nodes[..] else { unreachable!() };
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("file://{}", folder.path().display());
+    says(denver.dir(), &["system", "add", "Files", &url]);
+    says(core.dir(), &["policy", "four-eyes", "off"]);
+    for id in IDS {
+        let args = ["policy", "publish", "policy_start", "--policy", id, "--start", "2024-04-01"];
+        says(core.dir(), &args);
+        assert!(says(core.dir(), &["policy", "list"]).contains(&format!("\n{id} ")));
+        says(core.dir(), &["policy", "propose", id]);
+        says(core.dir(), &["policy", "approve", id]);
+    }
+    says(core.dir(), &["policy", "approve", IDS[1], "--supersedes", IDS[0]]);
+    says(core.dir(), &["policy", "withdraw", IDS[2]]);
+    cluster.wait_until_equal().unwrap();
+    let read = |args: &[&str]| -> Value {
+        serde_json::from_str(&says(denver.dir(), &[args, &["--json"]].concat())).unwrap()
+    };
+    assert_eq!(read(&["policy", "show", IDS[0]])["superseded_by"], IDS[1]);
+
+    let dav = Dav::of(denver, "ann").unwrap().at("/dav/calendars/policies/");
+    let listing = dav.request("PROPFIND", "", &[("depth", "1")], "").unwrap().body;
+    let hrefs = listing.split("/dav/calendars/policies/").filter_map(|rest| rest.split('<').next());
+    let names: Vec<&str> = hrefs.filter(|name| name.contains(".ics")).collect();
+    assert!(names.len() == 3 && !listing.contains("%2F"), "{listing}");
+    for name in names {
+        let text = dav.request("GET", name, &[], "").unwrap().body;
+        dav.write(name, &text.replace("SUMMARY:", "SUMMARY:Edited ")).unwrap();
+    }
+
+    for (index, id) in IDS.into_iter().enumerate() {
+        let (uid, title) = (format!("policy-{id}"), format!("Edited {id}"));
+        let policy = read(&["policy", "show", id]);
+        assert_eq!([&policy["policy"], &policy["title"]], [id, &title]);
+        assert!(says(denver.dir(), &["event", "show", &uid]).contains(&title));
+        assert!(says(denver.dir(), &["event", "history", &uid]).contains("ann"));
+        wait_for("the file", || Ok(read(&["status", "--policy", id])["confirmed_by"] == 1))
+            .unwrap();
+        assert!(fasti_tests::has(folder.path(), &format!("SUMMARY:{title}\r\n")));
+        assert_eq!(read(&["system", "deliveries", "--event", &uid])["deliveries"][0]["uid"], uid);
+        let report =
+            |format| format!("/v1/report?format={format}&policy={}", fasti_api::path_segment(id));
+        for format in ["json", "csv", "html"] {
+            assert!(denver.api().text(&report(format)).unwrap().contains(id), "{format}");
+        }
+        let bundle = cluster.root().join(format!("{index}.bundle"));
+        fs::write(&bundle, denver.api().bytes(&report("bundle")).unwrap()).unwrap();
+        assert!(says(core.dir(), &["report", "verify", bundle.to_str().unwrap()]).contains(id));
+    }
+}
