@@ -193,7 +193,7 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
     cluster.nodes[0].api().publish("A", "2024-04-01", "more").unwrap();
     let facts: Value =
         serde_json::from_str(&does(&dir, &["backup", text(&file), "--force", "--json"])).unwrap();
-    assert_eq!((&facts["name"], &facts["entries"]), (&json!("Core"), &json!(2)));
+    assert_eq!((&facts["name"], &facts["entries"]), (&json!("Core"), &json!(3)));
     assert_eq!(mode(&file), 0o600);
     refuses(&dir, &["backup", "/nowhere/file"], "/nowhere/file can't be written");
     refuses(&cluster.root().join("empty"), &["backup", "x"], "holds no node");
@@ -206,7 +206,7 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
     fs::write(&piped, output.stdout).unwrap();
     let check = ["restore", "--json", "--check", text(&piped)];
     let checked: Value = serde_json::from_str(&does(&dir, &check)).unwrap();
-    assert_eq!((&checked["entries"], &checked["office"]), (&json!(2), &facts["office"]));
+    assert_eq!((&checked["entries"], &checked["office"]), (&json!(3), &facts["office"]));
 
     // What goes over HTTP lacks the key.
     let api = cluster.nodes[0].api();
@@ -280,7 +280,7 @@ fn a_restore_that_was_killed_leaves_a_node_or_says_what_to_do() {
         if dir.join("fasti.redb").exists() {
             let contents = does(&dir, &["backup", "--force", "--json", text(&file)]);
             let contents: Value = serde_json::from_str(&contents).unwrap();
-            assert_eq!(contents["entries"], 201, "killed after {millis} ms");
+            assert_eq!(contents["entries"], 202, "killed after {millis} ms");
             fs::remove_dir_all(&dir).unwrap();
         } else if dir.join(".restoring").exists() {
             broke_off += 1;
@@ -294,7 +294,7 @@ fn a_restore_that_was_killed_leaves_a_node_or_says_what_to_do() {
     }
     cluster.nodes[0] = Node::new(&fasti(), "Core", &dir);
     cluster.nodes[0].start().unwrap();
-    assert_eq!(cluster.nodes[0].api().entries().unwrap().len(), 201);
+    assert_eq!(cluster.nodes[0].api().entries().unwrap().len(), 202);
 }
 
 /// As the shell makes it for `fasti backup - > FILE`, and opens it for `fasti restore - < FILE`.
@@ -412,7 +412,7 @@ fn a_node_takes_backups_by_itself_tries_them_and_keeps_them_for_their_time() {
         let check = ["restore", "--json", "--check", text(&last)];
         let facts: Value = serde_json::from_str(&does(&dir, &check))?;
         assert_eq!((mode(&last), &facts["key"]), (0o600, &json!(true)));
-        Ok(facts["frontier"] == *frontier && facts["entries"] == 2)
+        Ok(facts["frontier"] == *frontier && facts["entries"] == 3)
     })
     .unwrap();
     assert!(does(&dir, &["status"]).contains("last good one"));

@@ -33,7 +33,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         &[
             "codec",
             "ids",
-            "time mutation person",
+            "time mutation person level",
             "disk",
             "error",
             "log",

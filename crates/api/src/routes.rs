@@ -14,8 +14,8 @@ use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
-    login, members, passwords, policies, probes, publish, records, report, retention, sign_on,
-    stream, subscriptions, undo, users,
+    level, login, members, passwords, policies, probes, publish, records, report, retention,
+    sign_on, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -109,6 +109,7 @@ pub(crate) fn routes() -> Vec<Route> {
         OPERATOR delete "/v1/members/{office}"             members::remove;
         OPERATOR post   "/v1/invite"                       members::invite;
         OPERATOR post   "/v1/successor"                    members::succeed;
+        OPERATOR put    "/v1/level"                        level::activate;
         OPERATOR get    "/v1/users"                        users::list;
         OPERATOR post   "/v1/users"                        users::add;
         OPERATOR patch  "/v1/users/{name}"                 users::edit;

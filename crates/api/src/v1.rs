@@ -11,6 +11,7 @@ pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feeds;
 pub(crate) mod idempotency;
+pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod members;
 pub(crate) mod passwords;

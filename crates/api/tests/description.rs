@@ -211,6 +211,12 @@ fn callers(tour: &mut Tour) {
 /// Last, as the office goes on under another key.
 fn members(tour: &mut Tour) {
     tour.ask("POST /v1/invite", json!({ "name": "Reno", "roles": ["office"], "ttl_s": 60 }));
+    let refused = json(&tour.node, "PUT /v1/level", r#"{"level":2}"#);
+    refused.assert_problem(409, "offices-outdated", "Boston");
+    let unknown = json(&tour.node, "PUT /v1/level", r#"{"level":999}"#);
+    unknown.assert_problem(422, "invalid", "not 999");
+    tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
+    assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     let members = tour.get("/v1/members").json();
     let mut members = members["members"].as_array().unwrap().iter();
     let boston = members.find(|it| it["name"] == "Boston").unwrap()["office"].as_str().unwrap();

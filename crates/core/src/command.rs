@@ -17,6 +17,7 @@ use crate::events::place::Place;
 use crate::events::policy::PolicyEvent;
 use crate::evidence::Evidence;
 use crate::ids::{EntryHash, NetworkId, ResourceId};
+use crate::level::Level;
 pub use crate::model::{
     Act, AgendaView, ApprovalView, AsOf, Attendance, BookRequest, BookingState, BookingView,
     BookingsQuery, ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, Decision,
@@ -368,6 +369,13 @@ requests! {
         Keep(KeepEdit) for Admin;
         /// Say whether policies take four eyes: whether who wrote or proposed one may approve it as well.
         FourEyes(FourEyes) for Admin;
+        /// Raise the network's feature level.
+        ActivateLevel {
+            /// The new level. Repeating the active level writes nothing.
+            level: Level,
+            /// Proceed even if some members have not advertised support.
+            force: bool,
+        } for Admin;
         /// Let a new key have what this office has.
         Succeed(Succeed) for Office;
         /// Owe a system nothing any more.

@@ -9,6 +9,7 @@ pub(crate) mod follow;
 pub(crate) mod import;
 mod invite;
 pub(crate) mod keep;
+pub(crate) mod levels;
 pub(crate) mod members;
 pub(crate) mod reserve;
 pub(crate) mod undo;

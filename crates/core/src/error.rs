@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::disk::DiskError;
 use crate::ids::EntryHash;
+use crate::level::{Feature, Level};
 use crate::person::PersonRole;
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
@@ -152,6 +153,30 @@ pub enum CommandError {
         "a request with this Idempotency-Key was already processed, and its result cannot be returned again"
     )]
     AlreadyProcessed,
+    /// The request needs a feature level that the network has not activated.
+    #[error(
+        "the feature {:?} requires feature level {}, but the network is at level {active}",
+        feature.name,
+        feature.level
+    )]
+    FeatureInactive {
+        /// The refused feature.
+        feature: Feature,
+        /// The network's level.
+        active: Level,
+    },
+    /// An activation would leave members behind.
+    #[error(
+        "these offices have not advertised support for feature level {level}: {}. After activation they will see no \
+         later work, including removals of members, until they upgrade",
+        offices.join(", ")
+    )]
+    OfficesOutdated {
+        /// The requested level.
+        level: Level,
+        /// The members' names.
+        offices: Vec<String>,
+    },
 }
 
 /// Those who may do what not everybody may.

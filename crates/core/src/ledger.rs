@@ -10,6 +10,7 @@ pub(crate) mod erasures;
 pub(crate) mod events;
 mod finish;
 pub(crate) mod invited;
+mod levels;
 pub(crate) mod lost;
 pub(crate) mod moved;
 mod open;
@@ -33,6 +34,7 @@ use crate::events::place::is_calendar;
 use crate::ids::{EntryHash, NetworkId, OfficeId};
 use crate::ledger::erasures::Erasures;
 use crate::ledger::events::{Events, room};
+use crate::level::{Feature, Level};
 use crate::log::entry::{
     About, Body, Entry, Erased, Link, RULES, Run, Signature, Signer, Verifier,
 };
@@ -45,13 +47,14 @@ use crate::membership::roster::{Context, Proposal, Roster};
 use crate::model::{Appended, EventView};
 use crate::person::Person;
 use crate::retention::Retention;
-use crate::statement::{EDIT, EventEdit, NEWEST, Role, Statement, Unreadable, is_erasable};
+use crate::statement::{
+    ACTIVATE, EDIT, EventEdit, GATED_KINDS, NEWEST, Role, Statement, Unreadable, is_erasable,
+};
 pub(crate) use accept::{Refused, Taken};
 use conflicts::Conflicts;
 use finish::Changes;
 pub(crate) use finish::{complete, utc};
 use verdicts::Verdicts;
-pub(crate) use write::TooLarge;
 
 pub(crate) struct Ledger {
     pub(crate) network: NetworkId,
@@ -68,6 +71,8 @@ pub(crate) struct Ledger {
     pub(crate) conflicts: Conflicts,
     pub(crate) erasures: Erasures,
     pub(crate) retention: Retention,
+    /// The valid activations.
+    activations: BTreeMap<Index, Level>,
     changes: Changes,
     /// Events whose own part was changed in this step.
     owned: BTreeSet<String>,
@@ -97,11 +102,15 @@ pub(crate) struct Limits {
     pub(crate) rules: u8,
     /// How many entries may be at hand in memory.
     pub(crate) room: usize,
+    /// The highest feature level that it supports.
+    pub(crate) level: Level,
+    /// The statement kinds that need an activation.
+    pub(crate) gated_kinds: &'static [(u16, Feature)],
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { rules: RULES, room: 64 * 1024 }
+        Self { rules: RULES, room: 64 * 1024, level: Level::NEWEST, gated_kinds: GATED_KINDS }
     }
 }
 
@@ -137,6 +146,7 @@ impl Ledger {
             conflicts: Conflicts::default(),
             erasures: Erasures::default(),
             retention: Retention::default(),
+            activations: BTreeMap::new(),
             changes: Changes::default(),
             owned: BTreeSet::new(),
             refolds: false,
@@ -217,8 +227,8 @@ impl Ledger {
         };
         self.note_fork(&entry, &parents);
         let Link { rules, time, kind, about, counter, .. } = entry.link;
-        let statement = self.understood((rules, kind), &entry.link.body, &parents);
         let (author, place) = (entry.log.author, Place { kind, about, counter });
+        let statement = self.understood(author, rules, place, &entry.link.body, &parents);
         let verdict = match &statement {
             None => Verdict::Deferred,
             Some(said) => {
@@ -248,6 +258,7 @@ impl Ledger {
             None => {
                 let statement = self.statement(index);
                 self.membership.roster.name_all(statement.iter().filter_map(Statement::admits));
+                self.fetch_activation_body(index, place);
             }
         }
         index
@@ -307,6 +318,10 @@ impl Ledger {
 
     /// Whether its author may say this there; `held` if it is held already.
     fn may(&self, proposal: &Proposal<'_>, held: Option<Index>) -> Result<(), Rejection> {
+        if let Statement::Activate(_) = proposal.statement {
+            // `understood` defers invalid activations, and no removal cuts off a valid one.
+            return Ok(());
+        }
         let context = self.context();
         self.roster().judge(&context, proposal)?;
         let (graph, author) = (&self.graph, &proposal.author);
@@ -372,6 +387,7 @@ impl Ledger {
             }
             Statement::Review(_) => {}
             Statement::Erase(_) => drop(self.erasures.all.insert(at)),
+            Statement::Activate(activate) => drop(self.activations.insert(at, activate.level)),
             Statement::Keep(keep) => self.retention.take(at, keep),
             Statement::FourEyes(it) => drop(self.approvals.four_eyes.insert(at, it)),
             Statement::Reservation(said) => {
@@ -509,13 +525,24 @@ impl Ledger {
     /// What an entry of these rules and of this kind says, if this version understands it and what it builds upon.
     fn understood(
         &self,
-        (rules, kind): (u8, u16),
+        author: OfficeId,
+        rules: u8,
+        place: Place,
         body: &Result<Body, Erased>,
         parents: &[Index],
     ) -> Option<Result<Statement, Rejection>> {
         let deferred = |at: &Index| self.graph.deferred.contains(at);
         if rules > self.rules() || parents.iter().any(deferred) {
             return None;
+        }
+        let kind = place.kind;
+        self.require_kind(kind, parents).ok()?;
+        if kind == ACTIVATE {
+            let statement = Statement::decode(kind, &body.as_ref().ok()?.statement).ok()?;
+            let Statement::Activate(activate) = statement else { return None };
+            return self
+                .is_valid_activation(activate, author, place, parents)
+                .then_some(Ok(statement));
         }
         let Ok(body) = body else {
             return (kind <= NEWEST).then_some(Err(Rejection::Erased));

@@ -22,6 +22,7 @@
 //! |---|---|
 //! | `ids`, `time`, `codec` | names of things; time as an argument, and `Rng`, for jitter; postcard, read whole |
 //! | `disk` | the port to the disk: `get` and `range`, and a list of writes; one implementation of it in memory; a step's rows before they are written |
+//! | `level` | feature levels: which entries a network may write |
 //! | `error` | why a request is refused |
 //! | `log` | entries, and how they lie on each other (`graph`: branches, clocks, frontier, heads) and on the disk; chunks cut from them |
 //! | `events` | JSCalendar as flat fields; the fields in Automerge (`document`); where events are; policies as events |
@@ -59,6 +60,7 @@ mod gossip;
 mod idempotency;
 pub mod ids;
 mod ledger;
+pub mod level;
 pub mod log;
 mod machine;
 mod membership;
@@ -90,7 +92,7 @@ pub use report::proof;
 
 pub use command::{Answer, Command, CommandError, Reply};
 pub use disk::{Disk, DiskError, Memory, Table, Write};
-pub use edit::members::{check_name, found};
+pub use edit::members::{check_name, found, found_at_level};
 pub use error::Who;
 pub use gossip::Load;
 pub use ids::{Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId};

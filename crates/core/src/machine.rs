@@ -12,6 +12,7 @@ use crate::command::{
 use crate::disk::{Disk, DiskError, Pages, Table};
 use crate::edit::follow::Following;
 use crate::edit::keep::Walk;
+use crate::edit::levels;
 use crate::error::{CommandError, Condition, apart};
 use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
@@ -20,6 +21,7 @@ use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Digest, Incarnation, LogId, NetworkId, OfficeId, TicketId};
 use crate::ledger::projection::{MAY_WRITE, NUMBERING, OFFICE_NAME};
 use crate::ledger::{Ledger, Limits};
+use crate::level::Level;
 use crate::log::entry::{Ed25519, PERSON_BYTES_MAX, RULES, Signer, Verifier, is_person};
 use crate::log::graph::Index;
 use crate::log::writer::INCARNATION;
@@ -53,6 +55,8 @@ pub struct Config {
     pub room: usize,
     /// The newest merge rules that it understands: [`RULES`], but for whoever tries what an earlier version does.
     pub rules: u8,
+    /// The highest feature level that it supports: [`Level::NEWEST`], except in tests of older releases.
+    pub level: Level,
 }
 
 impl Config {
@@ -67,6 +71,7 @@ impl Config {
             verifier: Arc::new(Ed25519),
             room: Limits::default().room,
             rules: RULES,
+            level: Level::NEWEST,
         }
     }
 }
@@ -169,7 +174,8 @@ impl Core {
     /// # Errors
     /// [`OpenError`]
     pub fn open(config: Config, disk: Arc<dyn Disk>, now: Now) -> Result<Self, OpenError> {
-        let Config { network, signer, seed, version, bootstrap, verifier, room, rules } = config;
+        let Config { network, signer, seed, version, bootstrap, verifier, room, rules, level } =
+            config;
         let mut rng = Rng(seed
             .chunks_exact(8)
             .fold(0, |sum, part| sum ^ u64::from_le_bytes(part.try_into().unwrap_or_default())));
@@ -177,8 +183,8 @@ impl Core {
         let outbox_seed = !rng.0;
         let outbox = outbox::Stored::read(&*disk)?;
         let pages = Pages::new(disk);
-        let mut ledger =
-            Ledger::new(network, signer, verifier, pages, seed, Limits { rules, room });
+        let limits = Limits { rules, room, level, ..Limits::default() };
+        let mut ledger = Ledger::new(network, signer, verifier, pages, seed, limits);
         ledger.writer.opened = now.wall;
         ledger.load().map_err(OpenError::Damaged)?;
         let incarnation = ledger.pages.read_as(Table::Meta, INCARNATION.as_bytes());
@@ -737,6 +743,9 @@ impl Core {
             Command::Succeed(it) => it.reply(|it| ledger.succeed(time, it)),
             Command::Keep(it) => it.reply(|it| ledger.keep(time, it)),
             Command::FourEyes(it) => it.reply(|it| ledger.set_four_eyes(time, it)),
+            Command::ActivateLevel(request) => {
+                request.reply(|request| levels::activate(ledger, gossip, time, request))
+            }
             Command::Members(it) => it.reply(|_| Ok(views::members(ledger, gossip, now.wall))),
             Command::FormerMembers(it) => it.reply(|_| Ok(views::former_members(ledger))),
             Command::Status(it) => it.reply(|_| {

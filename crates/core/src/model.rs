@@ -486,6 +486,9 @@ pub struct StatusView {
     pub kept: Vec<KeptView>,
     /// Whether nobody may approve a policy that they wrote or proposed.
     pub four_eyes: bool,
+    /// The network's feature level, and the members that hold back an upgrade.
+    #[serde(default)]
+    pub level: crate::level::LevelView,
     /// This machine's clock beside those of linked offices; none if there are none.
     pub clock: Option<ClockView>,
     /// Linked offices.

@@ -55,7 +55,7 @@ pub struct Presence {
     pub addresses: Vec<String>,
     /// The newest merge rules that it understands.
     pub rules: u8,
-    /// The program's version, for people.
+    /// The program's version, tagged with the highest level that it supports: see [`crate::level::Level::tag`].
     pub version: String,
 }
 

@@ -144,7 +144,7 @@ fn look(
         network: ledger.network,
         office,
         name: ledger.name_of(&office),
-        version: env!("CARGO_PKG_VERSION").into(),
+        version: ledger.level().tag(env!("CARGO_PKG_VERSION")),
         made: now,
         policy,
         as_of,

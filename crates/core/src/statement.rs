@@ -10,6 +10,7 @@ use crate::booking::resource::Reservation;
 use crate::codec;
 use crate::events::event::{self, Leaf};
 use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId};
+use crate::level::{Activate, Feature};
 use crate::log::entry::{About, Link, Signature, Signer, Verifier};
 use crate::retention::Keep;
 
@@ -211,12 +212,20 @@ pub const EDIT: u16 = 3;
 /// The kinds of approvals.
 const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 
+/// The kind of [`Activate`], the first one that Fasti 0.1 does not know.
+pub(crate) const ACTIVATE: u16 = 18;
+
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = 17;
+pub(crate) const NEWEST: u16 = 18;
+
+/// The feature of each kind above [`ACTIVATE`]. Until its level is active, the ledger refuses to write the kind and
+/// defers entries that have it.
+pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[];
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
 pub(crate) fn is_erasable(kind: u16) -> bool {
-    kind == EDIT || APPROVALS.contains(&kind) || kind > NEWEST
+    // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.
+    kind == EDIT || APPROVALS.contains(&kind) || kind >= ACTIVATE
 }
 
 /// The body of an entry.
@@ -246,12 +255,14 @@ pub enum Statement {
     Keep(Keep),
     /// Kind 17.
     FourEyes(FourEyes),
+    /// Kind 18.
+    Activate(Activate),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
 /// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
 pub(crate) fn is_for_all(kind: u16) -> bool {
-    matches!(kind, 0..=2 | 4 | 5 | 15)
+    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE)
 }
 
 /// Why a body could not be read.
@@ -280,6 +291,7 @@ impl Statement {
             | Self::Erase(_)
             | Self::Keep(_)
             | Self::FourEyes(_)
+            | Self::Activate(_)
             | Self::Reservation(_) => None,
         }
     }
@@ -303,6 +315,7 @@ impl Statement {
             | Self::Erase(_)
             | Self::Keep(_)
             | Self::FourEyes(_)
+            | Self::Activate(_)
             | Self::Reservation(_) => false,
             Self::Found(_)
             | Self::Invite(_)
@@ -334,7 +347,8 @@ impl Statement {
             Self::Review(it) => (14, postcard::to_stdvec(it)),
             Self::Erase(it) => (15, postcard::to_stdvec(it)),
             Self::Keep(it) => (16, postcard::to_stdvec(it)),
-            Self::FourEyes(it) => (NEWEST, postcard::to_stdvec(it)),
+            Self::FourEyes(it) => (17, postcard::to_stdvec(it)),
+            Self::Activate(activate) => (ACTIVATE, postcard::to_stdvec(activate)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -368,7 +382,8 @@ impl Statement {
             14 => exactly(body).map(Self::Review),
             15 => exactly(body).map(Self::Erase),
             16 => exactly(body).map(Self::Keep),
-            NEWEST => exactly(body).map(Self::FourEyes),
+            17 => exactly(body).map(Self::FourEyes),
+            ACTIVATE => exactly(body).map(Self::Activate),
             _ => Err(Unreadable::Unknown),
         }
     }

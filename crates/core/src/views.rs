@@ -3,6 +3,7 @@
 
 pub(crate) mod bookings;
 pub(crate) mod conflicts;
+pub(crate) mod levels;
 pub(crate) mod systems;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::approvals::What;
 use crate::gossip::Gossip;
 use crate::ledger::{Ledger, utc};
+use crate::level::Level;
 use crate::log::graph::Index;
 use crate::membership::roster::Member;
 use crate::model::{
@@ -129,7 +131,7 @@ pub(crate) fn members(ledger: &mut Ledger, gossip: &Gossip, wall: i64) -> Vec<Me
             let presence =
                 gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
             let (addresses, version) = match presence {
-                Some(it) => (it.addresses, Some(it.version)),
+                Some(it) => (it.addresses, Some(Level::untag(&it.version).0.to_owned())),
                 None => (Vec::new(), None),
             };
             let is_admin = ledger.check_admin("").is_ok();
@@ -175,6 +177,7 @@ pub(crate) fn status(
         unverified: ledger.unverified,
         kept,
         four_eyes: ledger.approvals.take_four_eyes(&ledger.graph),
+        level: levels::view(ledger, gossip),
         clock: gossip.clocks.view(),
         peers: gossip.peers().collect(),
         members,

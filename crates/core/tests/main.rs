@@ -13,6 +13,7 @@ mod found;
 mod garbage;
 mod hostile;
 mod interleavings;
+mod levels;
 mod lost;
 mod membership;
 mod outbox;

@@ -7,11 +7,12 @@ use common::history::History;
 use common::mallory::Mallory;
 use common::{World, signer};
 use fasti_core::command::{
-    Approve, AsOf, Condition, EvidenceQuery, PolicyState, ReportQuery, ReportView, Reported,
-    Written,
+    ActivateLevel, Approve, AsOf, Condition, EvidenceQuery, PolicyState, ReportQuery, ReportView,
+    Reported, Written,
 };
 use fasti_core::entry::Link;
 use fasti_core::event::Leaf;
+use fasti_core::level::Level;
 use fasti_core::message::Message;
 use fasti_core::policy::PolicyEvent;
 use fasti_core::proof::{Check, Evidence, ProofError, Record, Sealed, Verified};
@@ -385,4 +386,32 @@ fn what_a_stranger_wrote_is_void_and_keeps_nothing_from_being_proved() {
     let asked = query(None, AsOf::Entries(vec![head]));
     let verified = verify(&bundle(&mut world, founder, asked)).unwrap();
     assert_eq!((verified.rejected, &*verified.report.policies[0].policy.title), (1, "Moved"));
+}
+
+#[test]
+fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
+    let (mut world, founder, outdated, _) = approved();
+    world.level = Level::BASE;
+    world.restart(outdated);
+    world.ask(founder, ActivateLevel { level: Level(2), force: true }).unwrap();
+    approve(&mut world, founder, "A");
+    world.settle();
+    for policy in [None, Some("A")] {
+        for (office, deferred) in [(founder, 0), (outdated, 2)] {
+            let verified = verify(&bundle(&mut world, office, query(policy, AsOf::Now))).unwrap();
+            let live = report(&mut world, office, query(policy, AsOf::Now)).unwrap();
+            assert_eq!((said(&verified.report), verified.deferred), (said(&live), deferred));
+        }
+    }
+
+    // Omitting the activation's body must not turn the bundle into a proof of the earlier state.
+    let mut records = bundle(&mut world, founder, query(Some("A"), AsOf::Now));
+    for record in &mut records {
+        let Record::Entries(runs) = record else { continue };
+        let links = runs.iter_mut().flat_map(|sealed| &mut sealed.run.links);
+        for link in links.filter(|link| link.kind == 18) {
+            link.body = Err(fasti_core::entry::Erased(link.body.as_ref().unwrap().commitment()));
+        }
+    }
+    assert!(matches!(verify(&records), Err(ProofError::Missing(_))));
 }

@@ -8,10 +8,11 @@ use std::collections::BTreeSet;
 use common::{World, signer};
 use fasti_core::collection::Place;
 use fasti_core::command::{
-    Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, Discard, EditCalendar,
-    EditResource, Erase, FourEyes, ImportEdit, KeepEdit, NewResource, Object, Patch, Propose, Put,
-    RIGHTS, Resolve, ResourceEdit, Restore, Right, Save, Undo, Withdraw,
+    ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, Discard,
+    EditCalendar, EditResource, Erase, FourEyes, ImportEdit, KeepEdit, NewResource, Object, Patch,
+    Propose, Put, RIGHTS, Resolve, ResourceEdit, Restore, Right, Save, Undo, Withdraw,
 };
+use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
 use fasti_core::policy::PolicyEvent;
 use fasti_core::resource::{Description, ResourceKind, Terms};
@@ -79,6 +80,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         Admit::new(&world.network, key.office(), &key).into(),
+        ActivateLevel { level: Level::NEWEST, force: true }.into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
         Remove { office: key.office() }.into(),

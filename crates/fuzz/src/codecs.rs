@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use data_encoding::BASE64URL_NOPAD;
-use fasti_core::join::{JoinAnswer, JoinRequest};
+use fasti_core::join::{JoinAnswer, JoinRequest, JoinRequestV2};
 use fasti_core::message::Message;
 use fasti_core::notice::SignedNotice;
 use fasti_core::statement::Statement;
@@ -63,6 +63,9 @@ pub(crate) fn statement(bytes: &[u8]) {
 pub(crate) fn join(bytes: &[u8]) {
     if let Ok(request) = JoinRequest::decode(bytes) {
         assert_same(&request, JoinRequest::encode, JoinRequest::decode);
+    }
+    if let Ok(request) = JoinRequestV2::decode(bytes) {
+        assert_eq!(JoinRequestV2::decode(&request.encode()), Ok(request));
     }
     if let Ok(answer) = JoinAnswer::decode(bytes) {
         assert_same(&answer, JoinAnswer::encode, JoinAnswer::decode);

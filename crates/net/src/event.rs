@@ -87,6 +87,15 @@ pub enum Event {
         /// Takes the answer. Dropping it refuses.
         reply: oneshot::Sender<Vec<u8>>,
     },
+    /// Like [`Event::Join`], over `/fasti/join/2`.
+    JoinV2 {
+        /// The ticket that authenticated the connection.
+        ticket: Key,
+        /// The request that was passed to [`crate::join_v2`].
+        request: Vec<u8>,
+        /// Takes the answer. Dropping it refuses.
+        reply: oneshot::Sender<Vec<u8>>,
+    },
     /// Where a member can be reached, by its own word or as seen on the local network.
     Discovered {
         /// Who.

@@ -218,11 +218,13 @@ impl Handler {
                 self.inbound[lane.index()] = Some(Reader::new(stream, lane, decoder));
                 self.reports.push_back(Report::PeerOpened);
             }
-            (Protocol::Join, Role::Ticket(ticket)) if self.join.is_none() => {
-                let answer = join::answer(stream, ticket, self.shared.clone());
+            (Protocol::Join(version), Role::Ticket(ticket)) if self.join.is_none() => {
+                let answer = join::answer(stream, version, ticket, self.shared.clone());
                 self.join = Some(answer.boxed());
             }
-            (Protocol::Lane(_) | Protocol::Join, Role::Member(_) | Role::Ticket(_)) => drop(stream),
+            (Protocol::Lane(_) | Protocol::Join(_), Role::Member(_) | Role::Ticket(_)) => {
+                drop(stream)
+            }
         }
     }
 }
@@ -238,7 +240,9 @@ impl ConnectionHandler for Handler {
     fn listen_protocol(&self) -> SubstreamProtocol<Upgrade> {
         let upgrade = match self.role {
             Role::Member(_) => Upgrade(&[Protocol::Lane(Lane::Push), Protocol::Lane(Lane::Sync)]),
-            Role::Ticket(_) => Upgrade(&[Protocol::Join]),
+            Role::Ticket(_) => {
+                Upgrade(&[Protocol::Join(join::Version::V2), Protocol::Join(join::Version::V1)])
+            }
         };
         SubstreamProtocol::new(upgrade, ()).with_timeout(self.shared.open_timeout)
     }
@@ -333,7 +337,7 @@ impl Drop for Handler {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Protocol {
     Lane(Lane),
-    Join,
+    Join(join::Version),
 }
 
 impl AsRef<str> for Protocol {
@@ -341,7 +345,7 @@ impl AsRef<str> for Protocol {
         match self {
             Self::Lane(Lane::Push) => "/fasti/push/1",
             Self::Lane(Lane::Sync) => "/fasti/sync/1",
-            Self::Join => join::PROTOCOL,
+            Self::Join(version) => version.protocol(),
         }
     }
 }

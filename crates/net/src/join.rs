@@ -1,4 +1,4 @@
-//! Both ends of `/fasti/join/1`: one request and one answer, between someone who holds a ticket's key
+//! Both ends of the join protocols: one request and one answer, between someone who holds a ticket's key
 //! and an office that knows the ticket. What they say is the core's.
 //!
 //! Request and answer are each a u32 length (little endian) and that many bytes. An end of stream in
@@ -26,7 +26,24 @@ use crate::key::Key;
 use crate::shared::Shared;
 use crate::{resolve, transport};
 
-pub(crate) const PROTOCOL: &str = "/fasti/join/1";
+/// The join protocols differ only in the content of the request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Version {
+    V1,
+    V2,
+}
+
+impl Version {
+    pub(crate) fn protocol(self) -> &'static str {
+        match self {
+            Self::V1 => "/fasti/join/1",
+            Self::V2 => "/fasti/join/2",
+        }
+    }
+}
+
+/// One request for each protocol version, most preferred first.
+type Requests = Vec<(Version, Vec<u8>)>;
 
 /// All attempts together. A joining person waits before a terminal; past half a minute the network is
 /// the problem, and they should read why.
@@ -72,6 +89,28 @@ pub async fn join(
     addresses: &[Multiaddr],
     request: Vec<u8>,
 ) -> Result<Vec<u8>, JoinError> {
+    join_with(ticket_secret, addresses, vec![(Version::V1, request)]).await
+}
+
+/// Like [`join`], but sends `request` over `/fasti/join/2`. An office that does not support that protocol gets
+/// `fallback` over `/fasti/join/1`.
+///
+/// # Errors
+/// See [`JoinError`].
+pub async fn join_v2(
+    ticket_secret: [u8; 32],
+    addresses: &[Multiaddr],
+    request: Vec<u8>,
+    fallback: Vec<u8>,
+) -> Result<Vec<u8>, JoinError> {
+    join_with(ticket_secret, addresses, vec![(Version::V2, request), (Version::V1, fallback)]).await
+}
+
+async fn join_with(
+    ticket_secret: [u8; 32],
+    addresses: &[Multiaddr],
+    requests: Requests,
+) -> Result<Vec<u8>, JoinError> {
     let keys = identity::keypair(ticket_secret)?;
     let settings = Config::new(ticket_secret);
     let transport = transport::build(&keys, settings.silence(), settings.limits.streams)
@@ -88,7 +127,7 @@ pub async fn join(
             keys.public().to_peer_id(),
             swarm::Config::with_tokio_executor(),
         ),
-        request,
+        requests,
         dialling: Vec::new(),
         reached: VecDeque::new(),
         failed: Vec::new(),
@@ -125,7 +164,7 @@ struct Joining {
 struct Attempt {
     control: libp2p_stream::Control,
     swarm: Swarm<Joining>,
-    request: Vec<u8>,
+    requests: Requests,
     dialling: Vec<(ConnectionId, Multiaddr)>,
     /// Connected, and not asked yet. The one in front is being asked.
     reached: VecDeque<(PeerId, Multiaddr)>,
@@ -158,7 +197,7 @@ impl Attempt {
                 match self.reached.front() {
                     Some((peer, _)) => {
                         asking =
-                            Some(ask(self.control.clone(), *peer, self.request.clone()).boxed());
+                            Some(ask(self.control.clone(), *peer, self.requests.clone()).boxed());
                     }
                     None if self.dialling.is_empty() => return None,
                     None => {}
@@ -210,7 +249,7 @@ impl Attempt {
 async fn ask(
     mut control: libp2p_stream::Control,
     peer: PeerId,
-    request: Vec<u8>,
+    requests: Requests,
 ) -> Result<Vec<u8>, String> {
     let refused = |error: io::Error| match error.kind() {
         io::ErrorKind::InvalidData => error.to_string(),
@@ -218,10 +257,16 @@ async fn ask(
             "refused: the office doesn't know the ticket, or it is used or expired ({error})"
         ),
     };
-    let opened = control.open_stream(peer, StreamProtocol::new(PROTOCOL)).await;
-    let mut stream = opened.map_err(|error| refused(io::Error::other(error)))?;
-    write(&mut stream, &request).await.map_err(refused)?;
-    read(&mut stream, ANSWER_MAX).await.map_err(refused)
+    for (version, request) in requests {
+        let mut stream =
+            match control.open_stream(peer, StreamProtocol::new(version.protocol())).await {
+                Err(libp2p_stream::OpenStreamError::UnsupportedProtocol(_)) => continue,
+                opened => opened.map_err(|error| refused(io::Error::other(error)))?,
+            };
+        write(&mut stream, &request).await.map_err(refused)?;
+        return read(&mut stream, ANSWER_MAX).await.map_err(refused);
+    }
+    Err(refused(io::Error::other("no join protocol in common")))
 }
 
 /// The deepest cause for each address: that is where "connection refused" stands.
@@ -240,11 +285,14 @@ fn why(error: &DialError) -> String {
 }
 
 /// The office's side: reads the request, hands it to the consumer, writes the answer.
-pub(crate) async fn answer(mut stream: Stream, ticket: Key, shared: Arc<Shared>) {
+pub(crate) async fn answer(mut stream: Stream, version: Version, ticket: Key, shared: Arc<Shared>) {
     let exchange = async {
         let request = read(&mut stream, shared.limits.join_bytes_max).await?;
         let (reply, answer) = oneshot::channel();
-        let event = Event::Join { ticket, request, reply };
+        let event = match version {
+            Version::V1 => Event::Join { ticket, request, reply },
+            Version::V2 => Event::JoinV2 { ticket, request, reply },
+        };
         shared.events.send(event).await.map_err(io::Error::other)?;
         // A dropped reply is a refusal; so is the end of the stream.
         if let Ok(answer) = answer.await {

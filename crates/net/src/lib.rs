@@ -34,7 +34,7 @@
 //! | `behaviour`, `start` | the parts put together |
 //! | `driver` | the swarm task |
 //! | `transport` | TCP, encryption, dead connections |
-//! | `join` | both ends of `/fasti/join/1` |
+//! | `join` | both ends of `/fasti/join/1` and `/fasti/join/2` |
 //! | `counters` | numbers for `/metrics` |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -70,7 +70,7 @@ pub use event::{DownReason, Event, Lane};
 pub use handle::{Gone, Handle, SendError};
 pub use identity::{BadKey, key_of, peer_id};
 pub use inbox::Room;
-pub use join::{JoinError, join};
+pub use join::{JoinError, join, join_v2};
 pub use key::Key;
 pub use libp2p::{Multiaddr, PeerId};
 pub use start::{StartError, start};

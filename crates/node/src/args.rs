@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 use fasti_core::command::Object;
+use fasti_core::level::Level;
 use fasti_core::policy::PolicyKind;
 use fasti_core::statement::Role;
 use jiff::civil::Date;
@@ -196,7 +197,7 @@ pub enum Call {
         /// machine sees it
         ticket: Secret,
     },
-    /// The network's offices: invite, list, remove
+    /// The network's offices: invite, list, remove, activate-level
     ///
     ///   fasti member invite --office Boston (prints a ticket, for `fasti join`)
     ///   fasti member list                   (who is there, and who holds all that this node holds)
@@ -294,6 +295,29 @@ pub enum MemberCall {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Enable new features for the whole network after all offices have upgraded; for admins
+    ///
+    /// Activation is permanent. Afterward, releases that do not support the level cannot join. `fasti status` shows
+    /// the active level and the offices that still need to upgrade.
+    ActivateLevel(ActivateLevelArgs),
+}
+
+/// `fasti member activate-level`
+#[derive(Debug, Args)]
+pub struct ActivateLevelArgs {
+    /// The feature level [default: the highest that the node supports]
+    #[arg(value_parser = level_parser())]
+    pub level: Option<u16>,
+    /// Proceed without outdated offices; they see no later work, including removals, until they upgrade
+    #[arg(long)]
+    pub force: bool,
+    /// Skip the confirmation that --force asks for
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
+fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
+    clap::value_parser!(u16).range(i64::from(Level::BASE.0)..=i64::from(Level::NEWEST.0))
 }
 
 /// `fasti keep`
@@ -392,6 +416,9 @@ pub struct InitArgs {
     /// What people call this office
     #[arg(long, value_name = "NAME")]
     pub office: String,
+    /// The network's feature level; use 1 if offices that run Fasti 0.1 must join
+    #[arg(long, default_value_t = Level::NEWEST.0, value_parser = level_parser())]
+    pub level: u16,
 }
 
 /// `fasti member invite`

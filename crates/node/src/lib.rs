@@ -24,6 +24,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use etcetera::BaseStrategy as _;
+use fasti_core::level::Level;
 use fasti_core::ticket::Ticket;
 
 pub use folder::NodeFile;
@@ -97,7 +98,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Feed { call } => calls::feed::call(&client()?, call, json),
         Call::System { call } => calls::system::call(&client()?, call, json),
         Call::Init(args) => {
-            let network = calls::init::init(&dir, &args.office)?.to_string();
+            let network = calls::init::init(&dir, &args.office, Level(args.level))?.to_string();
             Ok(print::fact("network", &network, json))
         }
         Call::Join { ticket: Secret(ticket) } => {

@@ -137,9 +137,10 @@ impl Life {
             (Asked::Erasures, Ok(Answer::Erasures(all))) => {
                 self.oracles.check_destroyed(&mut self.world, at, &all)?;
             }
+            (Asked::Activate, Ok(_)) => self.world.stats.activations += 1,
             (Asked::Remove, Ok(_)) => self.world.stats.removals += 1,
             // People ask for what was true when they looked.
-            (Asked::Remove, Err(_)) => {}
+            (Asked::Remove | Asked::Activate, Err(_)) => {}
             (Asked::Succeed { old, new }, Ok(_)) => {
                 self.world.after(0, Happening::TakeOver { old, new });
             }

@@ -209,6 +209,8 @@ pub struct Faults {
     pub remove_every_seconds: u64,
     /// No more removals than this.
     pub removals_max: u64,
+    /// Admins activate the newest feature level right before they remove a member or are removed.
+    pub activates: bool,
     /// An office goes on under a new key.
     pub rotate_every_seconds: u64,
     /// Members at the start that lie; never the founder.
@@ -235,6 +237,7 @@ impl Default for Faults {
             joins: 0,
             remove_every_seconds: 0,
             removals_max: 3,
+            activates: false,
             rotate_every_seconds: 0,
             liars: 0,
             lie_every_ms: 0,

@@ -183,6 +183,8 @@ pub struct Stats {
     pub removals: u64,
     /// Offices that went on under a new key.
     pub rotated: u64,
+    /// Successful requests to activate a feature level.
+    pub activations: u64,
     /// Lies told.
     pub lies: u64,
     /// Entries that a removal cuts off at the end.

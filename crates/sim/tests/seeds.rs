@@ -70,6 +70,7 @@ scenarios! {
     forks: 12,
     garbage: 20,
     joins: 12,
+    levels: 10,
     liars: 12,
     lossy: 6,
     members: 40,

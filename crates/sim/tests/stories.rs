@@ -193,3 +193,8 @@ fn in_the_scenario_of_deliveries_all_of_it_happens() {
     assert!(totals.iter().zip(wanted).all(|(total, wanted)| *total > wanted), "{counted}");
     assert!(deliveries > confirmed + 500, "{counted}");
 }
+
+#[test]
+fn the_levels_scenario_activates_a_level() {
+    assert!(live(include_str!("../scenarios/levels.toml"), 1).stats.activations > 0);
+}

@@ -129,6 +129,8 @@ impl From<CommandError> for Problem {
             CommandError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too-large"),
             CommandError::Only { who, .. } => (StatusCode::FORBIDDEN, name_of(*who)),
             CommandError::NotAllowed(_) => (StatusCode::FORBIDDEN, "not-allowed"),
+            CommandError::FeatureInactive { .. } => (StatusCode::CONFLICT, "feature-inactive"),
+            CommandError::OfficesOutdated { .. } => (StatusCode::CONFLICT, "offices-outdated"),
             CommandError::Ticket(_) => (StatusCode::FORBIDDEN, "ticket-not-valid"),
             CommandError::Storage(_) => (StatusCode::INSUFFICIENT_STORAGE, "storage"),
             CommandError::NotYetMember(_) => (StatusCode::SERVICE_UNAVAILABLE, "not-yet-member"),
@@ -175,6 +177,8 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::Precondition { now: Some(_) } => "read it again, then repeat the edit",
         CommandError::Precondition { now: None } => "leave out If-Match to create it",
         CommandError::TooLarge { .. } => "split it up",
+        CommandError::FeatureInactive { .. } => "an admin can activate it with PUT /v1/level",
+        CommandError::OfficesOutdated { .. } => "upgrade them first, or set force to true",
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {
             "GET /v1/members says who is one"
         }

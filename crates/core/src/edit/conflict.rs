@@ -9,8 +9,8 @@ use crate::edit::calendar::invalid;
 use crate::error::{CommandError, Condition, Written};
 use crate::events::event::{self, FieldEdits};
 use crate::ids::{EntryHash, LogId};
+use crate::ledger::Ledger;
 use crate::ledger::lost::path_of;
-use crate::ledger::{Ledger, TooLarge};
 use crate::person::PersonRole;
 use crate::statement::{REVIEWED_MAX, Remove, Review, Statement};
 use crate::views::conflicts::{ADD, DROP, Open};
@@ -186,11 +186,7 @@ impl Ledger {
             let open: BTreeSet<EntryHash> = open.collect();
             Statement::Review(Review { histories: open.into_iter().take(REVIEWED_MAX).collect() })
         };
-        let written = self.write(&statement, time);
-        written.map(|_| ()).map_err(|TooLarge(size)| CommandError::TooLarge {
-            size,
-            max: crate::log::entry::BODY_BYTES_MAX,
-        })
+        self.write(&statement, time).map(|_| ())
     }
 
     /// What became of a write about this event: our last entry.

@@ -33,7 +33,7 @@ impl Ledger {
         time: i64,
         said: Reservation,
     ) -> Result<EntryHash, CommandError> {
-        self.write(&Statement::Reservation(said), time).map_err(CommandError::from)
+        self.write(&Statement::Reservation(said), time)
     }
 
     /// The resource that people mean: by its id, or by its name if only one has it.

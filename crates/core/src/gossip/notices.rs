@@ -51,7 +51,7 @@ impl Gossip {
         let presence = Presence {
             addresses: self.addresses.iter().take(16).map(|it| bare(it)).collect(),
             rules: ledger.rules(),
-            version: self.version.clone(),
+            version: ledger.supported_level().tag(&self.version),
         };
         let held =
             self.latest.about(&ledger.office(), Topic::Presence).and_then(SignedNotice::presence);

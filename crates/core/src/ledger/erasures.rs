@@ -216,12 +216,18 @@ impl Ledger {
     pub(super) fn fill(&mut self, at: Index, body: Body) {
         let (node, body) = (self.graph.node(at), Ok(body));
         let Some(Said { about, .. }) = self.graph.said(at) else { return };
-        let Some(said) = self.understood((node.rules, node.kind), &body, &node.parents) else {
+        if self.graph.deferred.contains(&at) {
+            self.graph.replace_body(at, |stored| *stored = body);
+            self.erasures.missing.remove(&at);
+            return self.judge_deferred();
+        }
+        let place = Place { kind: node.kind, about, counter: node.counter };
+        let author = self.graph.author(at);
+        let Some(said) = self.understood(author, node.rules, place, &body, &node.parents) else {
             return;
         };
         self.graph.replace_body(at, |it| *it = body);
         self.found_body(at);
-        let place = Place { kind: node.kind, about, counter: node.counter };
         let said = said.as_ref().map(|it| proposal(&self.context(), &node, it));
         let verdict = self.judge(place, &node.parents, said);
         if verdict.is_void() {

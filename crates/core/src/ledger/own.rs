@@ -187,7 +187,7 @@ impl Ledger {
             }
             return match edits.is_empty() {
                 true => Ok(self.last_entry(uid)),
-                false => Ok(self.write_edits(uid, edits, time)?),
+                false => self.write_edits(uid, edits, time),
             };
         }
         // With what doesn't show, or it would go.
@@ -240,7 +240,7 @@ impl Ledger {
         let edits = told_anew;
         match edits.is_empty() {
             true => Ok(self.last_entry(uid)),
-            false => Ok(self.write_edits(uid, edits, time)?),
+            false => self.write_edits(uid, edits, time),
         }
     }
 

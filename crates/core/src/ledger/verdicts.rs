@@ -257,9 +257,13 @@ impl Ledger {
         for at in self.graph.deferred.clone() {
             let node = self.graph.node(at);
             let Some(Said { about, body, .. }) = self.graph.said(at) else { continue };
-            let statement = self.understood((node.rules, node.kind), &body, &node.parents);
-            let Some(statement) = statement else { continue };
             let place = Place { kind: node.kind, about, counter: node.counter };
+            let author = self.graph.author(at);
+            let Some(statement) = self.understood(author, node.rules, place, &body, &node.parents)
+            else {
+                self.fetch_activation_body(at, place);
+                continue;
+            };
             let said = statement.as_ref().map(|it| proposal(&self.context(), &node, it));
             let verdict = self.judge(place, &node.parents, said);
             self.set_verdict(at, verdict);

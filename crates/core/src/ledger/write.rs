@@ -12,16 +12,6 @@ use crate::log::row::Verdict;
 use crate::log::writer::next_place;
 use crate::statement::{EventEdit, Role, Statement};
 
-/// A body of this many bytes doesn't fit into an entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TooLarge(pub(crate) usize);
-
-impl From<TooLarge> for CommandError {
-    fn from(TooLarge(size): TooLarge) -> Self {
-        Self::TooLarge { size, max: BODY_BYTES_MAX }
-    }
-}
-
 impl Ledger {
     /// Whether this office is a member as far as it knows.
     pub(crate) fn is_member(&self) -> bool {
@@ -52,7 +42,7 @@ impl Ledger {
         uid: &str,
         edits: FieldEdits,
         time: i64,
-    ) -> Result<EntryHash, TooLarge> {
+    ) -> Result<EntryHash, CommandError> {
         self.write(&edited(uid, edits), time)
     }
 
@@ -89,9 +79,8 @@ impl Ledger {
             let (resource, requests) = next.clone();
             before = Some(next);
             let grant = Statement::Reservation(Reservation::Grant(Grant { resource, requests }));
-            if let Err(TooLarge(size)) = self.write(&grant, time) {
-                self.alarms
-                    .push(format!("a grant of {size} bytes is too large; please report this"));
+            if let Err(error) = self.write(&grant, time) {
+                self.alarms.push(format!("a grant was not written: {error}; please report this"));
                 return;
             }
         }
@@ -102,7 +91,7 @@ impl Ledger {
         &mut self,
         statement: &Statement,
         time: i64,
-    ) -> Result<EntryHash, TooLarge> {
+    ) -> Result<EntryHash, CommandError> {
         let mut parents: Vec<_> =
             self.graph.tips().map(|index| self.graph.node(index).hash).collect();
         let log = self.writer.own_log(&self.graph, &mut self.pages);
@@ -121,7 +110,7 @@ impl Ledger {
         edits: FieldEdits,
         log: Incarnation,
         time: i64,
-    ) -> Result<EntryHash, TooLarge> {
+    ) -> Result<EntryHash, CommandError> {
         // A run is of one log.
         self.writer.seal(&mut self.graph);
         self.writer.aside = Some(log);
@@ -137,10 +126,10 @@ impl Ledger {
         log: LogId,
         statement: &Statement,
         time: i64,
-    ) -> Result<EntryHash, TooLarge> {
+    ) -> Result<EntryHash, CommandError> {
         let (kind, body) = statement.encode();
         if body.len() > BODY_BYTES_MAX {
-            return Err(TooLarge(body.len()));
+            return Err(CommandError::TooLarge { size: body.len(), max: BODY_BYTES_MAX });
         }
         let (seq, prev) = next_place(&self.graph, self.network, &log);
         if seq > 1 {
@@ -148,6 +137,7 @@ impl Ledger {
         }
         let below: Vec<_> =
             parents.iter().chain([&prev]).filter_map(|hash| self.graph.index(hash)).collect();
+        self.require_kind(kind, &below)?;
         let (about, counter) = self.name(statement, &below);
         let person = self.person.as_ref().map_or("", |person| &person.name).into();
         let body = Ok(Body { salt: self.writer.salt(), person, statement: body });

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::exactly;
 use crate::ids::OfficeId;
+use crate::level::Level;
 use crate::statement::Admit;
 
 /// What a newcomer sends.
@@ -14,6 +15,38 @@ use crate::statement::Admit;
 pub struct JoinRequest {
     /// To be written by the sponsor.
     pub admit: Admit,
+}
+
+/// The request of `/fasti/join/2`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinRequestV2 {
+    /// The highest feature level that the newcomer supports.
+    pub level: Level,
+    /// The newcomer's program version, for messages.
+    pub version: String,
+    /// To be written by the sponsor.
+    pub admit: Admit,
+}
+
+impl JoinRequestV2 {
+    /// Encodes the request for the wire.
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// Decodes a request. Trailing bytes are ignored, so that later releases can append fields.
+    ///
+    /// # Errors
+    /// If the bytes do not start with a request.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        postcard::from_bytes(bytes)
+    }
+}
+
+impl From<JoinRequest> for JoinRequestV2 {
+    fn from(JoinRequest { admit }: JoinRequest) -> Self {
+        Self { level: Level::BASE, version: "0.1".into(), admit }
+    }
 }
 
 /// The answer: all members and where each says it can be reached, or why not.

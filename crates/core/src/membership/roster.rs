@@ -304,9 +304,10 @@ impl Roster {
             Statement::Review(_) => may(&[Role::Admin]),
             Statement::Erase(it) if !it.is_sound() => Err(Rejection::Malformed),
             Statement::Keep(it) if !it.is_sound() => Err(Rejection::Malformed),
-            Statement::Erase(_) | Statement::Keep(_) | Statement::FourEyes(_) => {
-                may(&[Role::Admin])
-            }
+            Statement::Erase(_)
+            | Statement::Keep(_)
+            | Statement::FourEyes(_)
+            | Statement::Activate(_) => may(&[Role::Admin]),
             Statement::Remove(remove) => self.check_remove(context.graph, proposal, remove),
             Statement::Succeed(succeed) => {
                 may(&WRITERS)?;
@@ -469,6 +470,7 @@ impl Roster {
             | Statement::Erase(_)
             | Statement::Keep(_)
             | Statement::FourEyes(_)
+            | Statement::Activate(_)
             | Statement::Reservation(_) => {}
         }
     }

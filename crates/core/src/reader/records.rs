@@ -133,6 +133,7 @@ fn words(statement: &Statement) -> Value {
         Statement::Invite(it) => json!({ "about": "members", "invited": it.name }),
         Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
         Statement::FourEyes(_) => json!({ "about": "approval" }),
+        Statement::Activate(activate) => json!({ "about": "members", "level": activate.level }),
         _ => json!({ "about": "members" }),
     }
 }

@@ -18,6 +18,7 @@ pub use crate::evidence::{Evidence, Question};
 use crate::gossip::latest::LatestNotices;
 use crate::ids::{EntryHash, NetworkId, OfficeId};
 use crate::ledger::{Ledger, Limits, Refused};
+use crate::level::Level;
 use crate::log::entry::{About, Ed25519, Erased, Run, Signature, Signer, Verifier};
 use crate::log::graph::Index;
 use crate::log::{Chunks, Entries};
@@ -281,7 +282,7 @@ impl Check {
                 if !self.verifier.verify(&question.office, &question.digest(), &signature) {
                     return Err(ProofError::NotSigned { office: question.office });
                 }
-                let (ledger, disk) = new_ledger(question.network, &self.verifier);
+                let (ledger, disk) = new_ledger(&question, &self.verifier);
                 let gathering = Gathering { question, ledger, disk, bytes: 0, notices: Vec::new() };
                 self.state = State::Gathering(Box::new(gathering));
                 Ok(())
@@ -335,10 +336,12 @@ impl Check {
 }
 
 /// Of nobody: it writes nothing.
-fn new_ledger(network: NetworkId, verifier: &Arc<dyn Verifier>) -> (Ledger, Arc<Memory>) {
+fn new_ledger(question: &Question, verifier: &Arc<dyn Verifier>) -> (Ledger, Arc<Memory>) {
     let (signer, disk) = (Signer::from_seed(&[0; 32]), Arc::new(Memory::default()));
-    let (pages, limits) = (Pages::new(disk.clone()), Limits::default());
-    (Ledger::new(network, signer, Arc::clone(verifier), pages, [0; 32], limits), disk)
+    // Entries that the bundle's author deferred must be deferred here too, or the report would differ.
+    let level = Level::untag(&question.version).1.min(Level::NEWEST);
+    let (pages, limits) = (Pages::new(disk.clone()), Limits { level, ..Limits::default() });
+    (Ledger::new(question.network, signer, Arc::clone(verifier), pages, [0; 32], limits), disk)
 }
 
 impl Gathering {
@@ -431,6 +434,10 @@ impl Gathering {
         if let Some(at) = left_out.iter().find(is_of_it) {
             return Err(ProofError::LeftOut(ledger.graph.node(*at).hash));
         }
+        // Without an activation's body, all later entries would be deferred and missing from the report.
+        if let Some(at) = left_out.iter().find(|at| ledger.graph.deferred.contains(*at)) {
+            return Err(ProofError::Missing(ledger.graph.node(*at).hash));
+        }
         let left_out = left_out.len() as u64;
         let mut latest = LatestNotices::default();
         notices.into_iter().for_each(|notice| latest.reload(notice));
@@ -475,7 +482,7 @@ impl Verified {
             String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]).into_owned()
         };
         let this = env!("CARGO_PKG_VERSION");
-        let hint = match self.question.version.as_str() {
+        let hint = match Level::untag(&self.question.version).0 {
             made if made == this => String::new(),
             made => format!(
                 " (it was made by version {made}, and this is {this}: check it with that one)"

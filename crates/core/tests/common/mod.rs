@@ -14,6 +14,7 @@ use fasti_core::command::{
     StatusView, Written,
 };
 use fasti_core::entry::{Ed25519, RULES, Signer, Verifier};
+use fasti_core::level::Level;
 use fasti_core::log::{self, Entries};
 use fasti_core::message::Message;
 use fasti_core::notice::SignedNotice;
@@ -100,6 +101,8 @@ pub struct World {
     pub verifier: Arc<dyn Verifier>,
     /// What offices understand that are started.
     pub rules: u8,
+    /// The feature level that offices support from their next start.
+    pub level: Level,
 }
 
 pub fn signer(seed: u8) -> Signer {
@@ -136,6 +139,7 @@ impl World {
             bytes: BTreeMap::new(),
             verifier: Arc::new(Ed25519),
             rules: RULES,
+            level: Level::NEWEST,
         };
         let disk = Disk::default();
         disk.0.commit(&writes);
@@ -173,6 +177,7 @@ impl World {
         config.bootstrap = bootstrap;
         config.verifier = self.verifier.clone();
         config.rules = self.rules;
+        config.level = self.level;
         // Nothing stays in memory that need not.
         config.room = 0;
         let core = Core::open(config, disk.0.clone(), self.now).unwrap();
@@ -276,6 +281,7 @@ impl World {
             bytes: BTreeMap::new(),
             verifier: self.verifier.clone(),
             rules: self.rules,
+            level: self.level,
         };
         let disk = self.offices[&id].disk.clone();
         disk.forget("incarnation");

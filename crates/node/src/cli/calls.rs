@@ -11,6 +11,7 @@ pub(crate) mod init;
 pub(crate) mod join;
 pub(crate) mod keep;
 pub(crate) mod key;
+pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod man;
 pub(crate) mod member;

@@ -61,6 +61,8 @@ fn hint(problem: &str) -> Option<&'static str> {
             "`fasti system deliveries` shows what is, and `fasti system replay` delivers it again"
         }
         "unknown-member" | "admin-only" | "approver-only" => "`fasti member list` shows who is one",
+        "feature-inactive" => "an admin can run `fasti member activate-level`",
+        "offices-outdated" => "upgrade them first, or add --force to proceed without them",
         "four-eyes" => {
             "another approver does, such as one of this office's people (`fasti user add NAME --role approver`); \
              `fasti policy four-eyes off` lets everybody approve their own"

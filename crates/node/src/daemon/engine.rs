@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fasti_api::Request;
+use fasti_core::join::{JoinRequest, JoinRequestV2};
 use fasti_core::{
     Command, CommandError, Core, Input, Instant, Now, OfficeId, Reply, RequestId, TicketId,
 };
@@ -288,6 +289,14 @@ impl Engine {
                 Some(Input::Congested(peer))
             }
             net::Event::Join { ticket, request, reply } => {
+                let request = JoinRequest::decode(&request).map(JoinRequestV2::from);
+                let answer =
+                    joins::answer(self.io.handle.clone(), TicketId(ticket.0), request, reply);
+                self.io.runtime.spawn(answer);
+                None
+            }
+            net::Event::JoinV2 { ticket, request, reply } => {
+                let request = JoinRequestV2::decode(&request);
                 let answer =
                     joins::answer(self.io.handle.clone(), TicketId(ticket.0), request, reply);
                 self.io.runtime.spawn(answer);

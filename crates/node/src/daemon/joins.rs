@@ -1,9 +1,8 @@
 //! Joining, both ends: what a newcomer sends with its ticket, and what a member answers.
 
 use fasti_api::Handle;
-use fasti_core::command::{MemberView, Members};
-use fasti_core::join::{JoinAnswer, JoinRequest};
-use fasti_core::statement::Admit;
+use fasti_core::command::{MemberView, Members, Status};
+use fasti_core::join::{JoinAnswer, JoinRequestV2};
 use fasti_core::{CommandError, TicketId};
 use tokio::sync::oneshot;
 
@@ -11,12 +10,12 @@ use tokio::sync::oneshot;
 pub(crate) async fn answer(
     handle: Handle,
     ticket: TicketId,
-    request: Vec<u8>,
+    request: Result<JoinRequestV2, postcard::Error>,
     reply: oneshot::Sender<Vec<u8>>,
 ) {
-    let answer = match JoinRequest::decode(&request) {
-        Ok(JoinRequest { admit: asked }) => {
-            let office = asked.office;
+    let answer = match request {
+        Ok(asked) => {
+            let office = asked.admit.office;
             let answer = admit(&handle, ticket, asked).await;
             answer.map(|all| {
                 let name = all.iter().find(|it| it.office == office).map(|it| it.name.as_str());
@@ -32,10 +31,22 @@ pub(crate) async fn answer(
     let _ = reply.send(JoinAnswer(answer).encode());
 }
 
-async fn admit(handle: &Handle, ticket: TicketId, admit: Admit) -> Result<Vec<MemberView>, String> {
+async fn admit(
+    handle: &Handle,
+    ticket: TicketId,
+    request: JoinRequestV2,
+) -> Result<Vec<MemberView>, String> {
+    let JoinRequestV2 { level, version, admit } = request;
     // The connection proved one ticket's key; the request must be about the same.
     if admit.ticket != ticket {
         return Err("the request is about another ticket".into());
+    }
+    let active = handle.ask(Status).await.map_err(|error| error.to_string())?.level.active;
+    if level < active {
+        return Err(format!(
+            "this network requires feature level {active}, but Fasti {version:.32} supports only level {level}; \
+             upgrade Fasti, then join again with the same ticket"
+        ));
     }
     handle.ask(admit).await.map_err(|error| match error {
         CommandError::Ticket(_) => format!("{error}; ask an admin for a new one"),

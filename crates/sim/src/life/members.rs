@@ -1,7 +1,9 @@
 //! Who comes and who leaves: newcomers are invited and knock, admins remove members and each other, offices leave, and offices
 //! go on under a new key, as the program has them do it.
 
+use fasti_core::command::ActivateLevel;
 use fasti_core::entry::Signer;
+use fasti_core::level::Level;
 use fasti_core::statement::{Admit, Invite, Remove, Role, Statement, Succeed};
 use fasti_core::{Command, TicketId};
 
@@ -63,6 +65,13 @@ impl Life {
 
     fn remove(&mut self, by: usize, whom: usize) -> Result<(), Broken> {
         self.removals += 1;
+        for at in [whom, by] {
+            let office = &self.world.offices[at];
+            if self.world.scenario.faults.activates && office.admin && office.core.is_some() {
+                let request = ActivateLevel { level: Level::NEWEST, force: true };
+                self.request(at, Asked::Activate, request.into())?;
+            }
+        }
         let office = self.world.offices[whom].id;
         self.world.note(by, "removes", &office.0, || format!("office {whom}"));
         self.ask(by, Asked::Remove, Command::Remove(Remove { office }));

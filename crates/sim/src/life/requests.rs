@@ -76,6 +76,8 @@ pub(crate) enum Asked {
     Erasures,
     /// Somebody's membership to end.
     Remove,
+    /// To activate a feature level.
+    Activate,
     /// To be succeeded by a new key.
     Succeed { old: usize, new: usize },
 }

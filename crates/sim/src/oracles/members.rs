@@ -78,6 +78,9 @@ impl Held<'_> {
         }
         let is_cut = |at: &usize| {
             let Some(removals) = removals.get(&self.author(*at)) else { return false };
+            if matches!(self.said(*at), Some(Statement::Activate(_))) {
+                return false;
+            }
             let stays = matches!(self.said(*at), Some(Statement::Admit(_)))
                 && !removals.iter().any(|removal| self.lies_over(*at, *removal));
             !stays && !removals.iter().any(|removal| self.lies_over(*removal, *at))

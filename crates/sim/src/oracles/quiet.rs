@@ -103,6 +103,8 @@ impl Oracles {
             CommandError::Clock { .. } if clocks_are_off(world) => Ok(()),
             CommandError::Invalid { .. }
             | CommandError::TooLarge { .. }
+            | CommandError::FeatureInactive { .. }
+            | CommandError::OfficesOutdated { .. }
             | CommandError::Only { .. }
             | CommandError::NotAllowed(_)
             | CommandError::Storage(_)

@@ -536,6 +536,21 @@ export interface components {
             /** @description Milliseconds since 1970, by that office's clock. */
             since: number;
         };
+        FeatureLevel: {
+            /** @description The network's feature level. Level 1 is Fasti 0.1. */
+            active: number;
+            /** @description The highest level that this node supports. */
+            supported: number;
+            /** @description Members that are not known to support this node's highest level. Those below the active level see no new work. */
+            waiting_for: {
+                office: components["schemas"]["Id"];
+                name: string;
+                /** @description The highest level that the member is known to support. */
+                supported: number;
+                /** @description Null if the member has not advertised a version. */
+                version: string | null;
+            }[];
+        };
         Status: {
             office: components["schemas"]["Id"];
             name: string;
@@ -550,6 +565,7 @@ export interface components {
             merging: number;
             /** @description What is kept for some time only, or must not go. */
             kept: components["schemas"]["Kept"][];
+            level: components["schemas"]["FeatureLevel"];
             /** @description Whether nobody may approve a policy that they wrote or proposed. */
             four_eyes: boolean;
             /** @description Entries that came without what they say. It is asked for, unless it turns out to be erased. */
@@ -763,6 +779,7 @@ export type Delivery = components['schemas']['Delivery'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type DeliveryFormat = components['schemas']['DeliveryFormat'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
+export type FeatureLevel = components['schemas']['FeatureLevel'];
 export type Status = components['schemas']['Status'];
 export type Member = components['schemas']['Member'];
 export type FormerMember = components['schemas']['FormerMember'];

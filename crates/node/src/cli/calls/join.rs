@@ -5,7 +5,8 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use fasti_core::OfficeId;
 use fasti_core::entry::Signer;
-use fasti_core::join::{JoinAnswer, JoinRequest};
+use fasti_core::join::{JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_core::level::Level;
 use fasti_core::statement::Admit;
 use fasti_core::ticket::Ticket;
 use fasti_store::{Meta, Store};
@@ -24,11 +25,13 @@ pub(crate) fn join(dir: &Path, ticket: &Ticket) -> anyhow::Result<()> {
     let seed = keys::find_or_draw(dir)?;
     let signer = Signer::from_seed(&seed);
     let admit = Admit::new(&ticket.network, signer.office(), &ticket.signer());
-    let request = JoinRequest { admit }.encode();
+    let fallback = JoinRequest { admit: admit.clone() }.encode();
+    let version = env!("CARGO_PKG_VERSION").into();
+    let request = JoinRequestV2 { level: Level::NEWEST, version, admit }.encode();
     let addresses: Vec<_> = ticket.addresses.iter().filter_map(|text| text.parse().ok()).collect();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let answer = runtime
-        .block_on(fasti_net::join(*ticket.secret(), &addresses, request))
+        .block_on(fasti_net::join_v2(*ticket.secret(), &addresses, request, fallback))
         .context("the office that invited can't be reached; is its node running?")?;
     let JoinAnswer(answer) = JoinAnswer::decode(&answer)
         .context("the answer can't be read: the other office runs another version of fasti")?;

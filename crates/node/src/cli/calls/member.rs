@@ -22,6 +22,7 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::List { former: false } => list(client, json),
         MemberCall::List { former: true } => former(client, json),
         MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
+        MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
     }
 }
 

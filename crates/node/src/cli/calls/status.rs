@@ -38,6 +38,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             styled(format!("{pending} pending, {dead} dead"), if dead > 0 { RED } else { PLAIN }),
         ),
     ];
+    facts.extend(super::level::facts(&status.level));
     if status.awaited > 0 {
         let left = counted(status.awaited, "entry is", "entries are");
         facts.push(("coming", styled(format!("{left} on their way from another office"), YELLOW)));

@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use fasti_api::report_text;
 use fasti_core::command::AsOf;
+use fasti_core::level::Level;
 use fasti_core::proof::Verified;
 use fasti_store::check_bundle;
 use serde_json::json;
@@ -38,7 +39,7 @@ fn facts(verified: &Verified) -> serde_json::Value {
     let Verified { question, report, entries, left_out, rejected, deferred, .. } = verified;
     json!({
         "network": question.network,
-        "made_by": { "office": question.office, "name": question.name, "version": question.version },
+        "made_by": { "office": question.office, "name": question.name, "version": Level::untag(&question.version).0 },
         "entries": entries,
         "left_out": left_out,
         "rejected": rejected,
@@ -69,7 +70,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     }
     if *deferred > 0 {
         let problem = format!(
-            "{deferred} entries are not understood by this version of fasti: a later one may find more"
+            "{deferred} entries are not in the report: they need a later version than the one that made it, or than this one"
         );
         cells.push(("", cell(problem)));
     }

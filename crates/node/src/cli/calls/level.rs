@@ -1,0 +1,66 @@
+//! Feature levels: `fasti member activate-level`, and the upgrade state in `fasti status`.
+
+use fasti_core::CommandError;
+use fasti_core::level::{Level, LevelView, OfficeLevel};
+use serde_json::json;
+
+use crate::args::ActivateLevelArgs;
+use crate::cli::ask;
+use crate::cli::client::{Client, read};
+use crate::cli::print::{Cell, RED, YELLOW, cell, clean, pretty, styled};
+
+pub(crate) fn activate(
+    client: &Client,
+    args: &ActivateLevelArgs,
+    json: bool,
+) -> anyhow::Result<String> {
+    let view: LevelView = read(&client.get("/v1/status")?["level"])?;
+    let level = args.level.map_or(view.supported, Level);
+    let outdated = view.waiting_for.into_iter().filter(|office| office.supported < level);
+    let offices: Vec<String> = outdated.map(|office| office.name).collect();
+    let force = args.force && level > view.active && !offices.is_empty();
+    if force {
+        let warning = CommandError::OfficesOutdated { level, offices }.to_string();
+        // With --json, standard error is reserved for one JSON document.
+        if !json {
+            anstream::eprintln!("warning: {}", clean(&warning));
+        }
+        if !args.yes {
+            let context = if json { format!("{warning}. ") } else { String::new() };
+            ask::confirm(&format!("{context}Activate level {level} permanently?"))?;
+        }
+    }
+    client.ask("PUT", "/v1/level", None, Some(&json!({ "level": level, "force": force })))?;
+    Ok(if json {
+        pretty(&client.get("/v1/status")?["level"])
+    } else {
+        format!("feature level {level} is active\n")
+    })
+}
+
+/// The rows of `fasti status`.
+pub(crate) fn facts(view: &LevelView) -> Vec<(&'static str, Cell)> {
+    let LevelView { active, supported, waiting_for } = view;
+    let mut facts = vec![("level", cell(active.to_string()))];
+    if active < supported {
+        let text = if waiting_for.is_empty() {
+            format!("level {supported} is ready: an admin can run `fasti member activate-level`")
+        } else {
+            format!("level {supported} is waiting for {}", names(waiting_for.iter()))
+        };
+        facts.push(("upgrade", styled(text, YELLOW)));
+    }
+    let outdated = names(waiting_for.iter().filter(|office| office.supported < *active));
+    if !outdated.is_empty() {
+        let text = format!("{outdated} cannot see new work until upgraded");
+        facts.push(("outdated", styled(text, RED)));
+    }
+    facts
+}
+
+fn names<'a>(offices: impl Iterator<Item = &'a OfficeLevel>) -> String {
+    let name = |office: &OfficeLevel| {
+        format!("{} ({})", office.name, office.version.as_deref().unwrap_or("version unknown"))
+    };
+    offices.map(name).collect::<Vec<_>>().join(", ")
+}
