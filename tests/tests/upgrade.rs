@@ -6,8 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fasti_tests::{Cluster, Dav, Fasti, Node, fasti, fasti_with_faults, says, wait_for};
+use fasti_tests::{Cluster, Dav, Fasti, Node, System, fasti, says, wait_for};
 use serde_json::{Value, json};
+
+use crate::compat;
 
 /// What every member answers alike, and what only the office itself knows.
 const OF_THE_NETWORK: [&str; 6] = [
@@ -19,12 +21,13 @@ const OF_THE_NETWORK: [&str; 6] = [
     "/v1/conflicts",
 ];
 const OF_THE_OFFICE: [&str; 2] = ["/v1/events", "/v1/subscriptions"];
+pub(crate) const CONFIRMED: &str = "/v1/deliveries?system=CRM&uid=policy-CONFIRMED";
 
-fn releases() -> PathBuf {
+pub(crate) fn releases() -> PathBuf {
     fasti_tests::tests_dir().join("releases")
 }
 
-fn tar(how: &str, archive: &Path, folder: &Path, names: &[&str]) {
+pub(crate) fn tar(how: &str, archive: &Path, folder: &Path, names: &[&str]) {
     let status =
         Command::new("tar").arg(how).arg(archive).arg("-C").arg(folder).args(names).status();
     assert!(status.unwrap().success());
@@ -37,7 +40,7 @@ fn does(node: &Node, line: &str) -> String {
 
 /// A later version may say more than an earlier one, and nothing else.
 #[track_caller]
-fn still_says(then: &Value, now: &Value, at: &str) {
+pub(crate) fn still_says(then: &Value, now: &Value, at: &str) {
     match (then, now) {
         (Value::Object(then), Value::Object(_)) => {
             then.iter().for_each(|(name, it)| still_says(it, &now[name], &format!("{at}/{name}")));
@@ -51,50 +54,64 @@ fn still_says(then: &Value, now: &Value, at: &str) {
 
 #[test]
 fn the_folders_backups_and_proofs_of_all_releases_are_read() {
-    let all: Vec<_> = fs::read_dir(releases()).unwrap().map(|it| it.unwrap().path()).collect();
+    let mut all: Vec<_> = fs::read_dir(releases()).unwrap().map(|it| it.unwrap().path()).collect();
+    all.retain(|path| path.extension() == Some("gz".as_ref()) && !path.ends_with(compat::DATA));
     assert!(!all.is_empty());
     for archive in all {
-        let home = tempfile::tempdir().unwrap();
-        let file = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
-        tar("-xozf", &archive, home.path(), &[]);
-        let then: Value = serde_json::from_slice(&fs::read(file("answers.json")).unwrap()).unwrap();
-        let start = |name: &str| {
-            let mut node = Node::new(&fasti(), name, &home.path().join(name));
-            node.start().unwrap();
-            node
-        };
-        let answers = |node: &Node, paths: &[&str]| {
-            paths.iter().for_each(|it| still_says(&then[it], &node.api().get(it).unwrap(), it));
-        };
-        says(home.path(), &["report", "verify", &file("bundle")]);
-        says(&home.path().join("restored"), &["restore", &file("backup")]);
-        answers(&start("restored"), &[&OF_THE_NETWORK[..], &["/v1/events"]].concat());
-
-        let denver = start("denver");
-        answers(&denver, &[&OF_THE_NETWORK[..], &OF_THE_OFFICE].concat());
-        let calendar = format!("{}/dav/calendars/default/", denver.api().address().0);
-        let ann = Dav::new(&calendar, "ann", then["password"].as_str().unwrap());
-        assert!(ann.read("round.ics").unwrap().is_some());
-
-        // A newcomer checks every old signature, and merges every old edit by itself.
-        let ticket = does(&denver, "member invite --office Miami");
-        says(&home.path().join("miami"), &["join", &ticket]);
-        let miami = start("miami");
-        denver.api().publish("NEW", "2091-01-01", "After the upgrade").unwrap();
-        let has_all = || {
-            Ok(miami.api().frontier()? == denver.api().frontier()?
-                && miami.api().get("/v1/status")?["merging"] == 0)
-        };
-        wait_for("the newcomer", has_all).unwrap();
-        answers(&miami, &OF_THE_NETWORK);
+        check_archive(&archive);
     }
 }
 
-/// From the program that `FASTI_PREVIOUS` names, which the release command builds; without it, from this one.
+/// Opens everything that [`record`] stored.
+pub(crate) fn check_archive(archive: &Path) {
+    let home = tempfile::tempdir().unwrap();
+    let file = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
+    tar("-xozf", archive, home.path(), &[]);
+    let then: Value = serde_json::from_slice(&fs::read(file("answers.json")).unwrap()).unwrap();
+    let start = |name: &str| {
+        let mut node = Node::new(&fasti(), name, &home.path().join(name));
+        node.start().unwrap();
+        node
+    };
+    let answers = |node: &Node, paths: &[&str]| {
+        paths.iter().for_each(|it| still_says(&then[it], &node.api().get(it).unwrap(), it));
+    };
+    says(home.path(), &["report", "verify", &file("bundle")]);
+    says(&home.path().join("restored"), &["restore", &file("backup")]);
+    answers(&start("restored"), &[&OF_THE_NETWORK[..], &["/v1/events"]].concat());
+
+    let denver = start("denver");
+    answers(&denver, &[&OF_THE_NETWORK[..], &OF_THE_OFFICE].concat());
+    let calendar = format!("{}/dav/calendars/default/", denver.api().address().0);
+    let ann = Dav::new(&calendar, "ann", then["password"].as_str().unwrap());
+    assert!(ann.read("round.ics").unwrap().is_some());
+
+    // A newcomer checks every old signature, and merges every old edit by itself.
+    let ticket = does(&denver, "member invite --office Miami");
+    says(&home.path().join("miami"), &["join", &ticket]);
+    let miami = start("miami");
+    denver.api().publish("NEW", "2091-01-01", "After the upgrade").unwrap();
+    let has_all = || {
+        Ok(miami.api().frontier()? == denver.api().frontier()?
+            && miami.api().get("/v1/status")?["merging"] == 0)
+    };
+    wait_for("the newcomer", has_all).unwrap();
+    answers(&miami, &OF_THE_NETWORK);
+}
+
 #[test]
-fn a_running_network_is_upgraded_node_by_node() {
-    let previous = std::env::var_os("FASTI_PREVIOUS").map_or_else(fasti, Fasti::new);
-    let mut cluster = Cluster::of(&previous, &["Denver", "Boston", "Austin"]).unwrap();
+fn a_running_network_is_restarted_node_by_node() {
+    rolling_upgrade(&fasti());
+}
+
+#[test]
+#[ignore = "needs the previous release's binary in FASTI_PREVIOUS; run .ci/compat"]
+fn a_network_of_the_previous_release_is_upgraded_node_by_node() {
+    rolling_upgrade(&compat::previous());
+}
+
+fn rolling_upgrade(previous: &Fasti) {
+    let mut cluster = Cluster::of(previous, &["Denver", "Boston", "Austin"]).unwrap();
     does(&cluster.nodes[0], "resource add Hall");
     cluster.wait_until_equal().unwrap();
     let mut days = 0;
@@ -126,18 +143,33 @@ fn a_running_network_is_upgraded_node_by_node() {
             wait_for("all that old and new nodes wrote", has_all).unwrap();
         }
     }
+    let level = |node: &Node| node.api().get("/v1/status").unwrap()["level"].take();
+    let admin = &cluster.nodes[0];
+    wait_for("all advertisements", || Ok(level(admin)["waiting_for"] == json!([]))).unwrap();
+    does(admin, "member activate-level");
+    cluster.wait_until_equal().unwrap();
+    for node in &cluster.nodes {
+        assert_eq!(level(node)["active"], level(admin)["supported"]);
+    }
 }
 
 #[test]
 #[ignore = "the release command runs it"]
 fn record_this_release() {
     let archive = releases().join(concat!(env!("CARGO_PKG_VERSION"), ".tar.gz"));
+    record(fasti(), &archive);
+}
+
+/// Stores a data directory, a backup, a report bundle and API responses written by this program.
+pub(crate) fn record(program: Fasti, archive: &Path) {
     assert!(!archive.exists(), "what a release wrote is kept as it is");
-    let mut cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston", "Austin"]).unwrap();
+    let (program, receiver) = (program.with_env("FASTI_FAULTS", "1"), System::start(0).unwrap());
+    let mut cluster = Cluster::of(&program, &["Denver", "Boston", "Austin"]).unwrap();
     let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
     let ann: Value = serde_json::from_str(&does(denver, "user add ann --json")).unwrap();
     does(denver, "resource add Hall");
-    does(denver, "system add Hall caldavs://calendar.example/hall/ --room Hall --option zone=UTC");
+    let calendar = receiver.url.replace("http:", "caldav:");
+    does(denver, &format!("system add Hall {calendar}/hall/ --room Hall --option zone=UTC"));
     does(denver, "system pause Hall");
     boston.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
     for (uid, privacy) in [("round", "public"), ("doctor", "private"), ("erased", "public")] {
@@ -163,8 +195,18 @@ fn record_this_release() {
     wait_for("a conflict of each kind", conflicts).unwrap();
     does(denver, "member remove Austin --yes");
 
+    does(denver, &format!("system add CRM {} --secret {}", receiver.url, receiver.secret()));
+    denver.api().publish("CONFIRMED", "2090-06-01", "Delivered").unwrap();
+    let is_confirmed = || {
+        let delivery = denver.api().get(CONFIRMED)?["deliveries"][0].take();
+        Ok(delivery["status"] == "confirmed" && delivery["state"] == "settled")
+    };
+    wait_for("a confirmed delivery", is_confirmed).unwrap();
+    does(denver, "system pause CRM");
+    denver.api().publish("PENDING", "2090-07-01", "Queued").unwrap();
+
     let (root, mut answers) = (cluster.root().to_owned(), json!({ "password": ann["password"] }));
-    for path in OF_THE_NETWORK.into_iter().chain(OF_THE_OFFICE) {
+    for path in OF_THE_NETWORK.into_iter().chain(OF_THE_OFFICE).chain([CONFIRMED]) {
         answers[path] = denver.api().get(path).unwrap();
         forget_what_passes(&mut answers[path]);
     }
@@ -174,14 +216,16 @@ fn record_this_release() {
     denver.call(&["backup", root.join("backup").to_str().unwrap()]).unwrap();
     cluster.nodes[0].stop().unwrap();
     fs::create_dir_all(releases()).unwrap();
-    tar("-czf", &archive, &root, &["denver", "backup", "bundle", "answers.json"]);
+    tar("-czf", archive, &root, &["denver", "backup", "bundle", "answers.json"]);
 }
 
 /// What depends on who asks, or on the day: what is owed is given up after five days.
-fn forget_what_passes(answer: &mut Value) {
+pub(crate) fn forget_what_passes(answer: &mut Value) {
     match answer {
         Value::Object(all) => {
             all.retain(|name, _| !["may", "pending", "dead", "problem"].contains(&name.as_str()));
+            // Attempt counters start at zero after a restart.
+            all.retain(|name, _| !["confirmed", "failed"].contains(&name.as_str()));
             all.values_mut().for_each(forget_what_passes);
         }
         Value::Array(all) => all.iter_mut().for_each(forget_what_passes),
