@@ -1,0 +1,191 @@
+"""Compare the public items of two workspaces, given as directories of rustdoc JSON.
+
+Every item must keep its path, signature and trait implementations. Types may gain
+fields and variants, except for exhaustive types in strict crates.
+"""
+
+import argparse
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+# Rustdoc's schema is large and unstable. Both sides come from the same toolchain.
+Json = Any
+
+UNSTABLE_TRAITS = {"Freeze", "StructuralPartialEq", "UnsafeUnpin", "TrivialClone"}
+# Keys that hold child IDs or details that callers cannot observe.
+IGNORED_KEYS = {"id", "impls", "implementations", "items", "has_body", "is_const"}
+
+
+class Workspace:
+    """The public items of some crates, by every path that reaches them."""
+
+    def __init__(self, directory: Path) -> None:
+        files = sorted(directory.glob("*.json"))
+        if not files:
+            sys.exit(f"error: no rustdoc JSON in {directory}")
+        self.crates = {file.stem: json.loads(file.read_bytes()) for file in files}
+        self.definitions = {
+            definition(crate, key): (crate, item)
+            for crate in self.crates.values()
+            for key, item in crate["index"].items()
+            if key in crate["paths"] and item["crate_id"] == 0
+        }
+        self.items: dict[str, tuple[Json, Json]] = {}
+        self.names: dict[str, str] = {}
+        for name, crate in self.crates.items():
+            self.visit(crate, crate["index"][str(crate["root"])], name)
+
+    def visit(self, crate: Json, item: Json, path: str) -> None:
+        kind, inner = unpack(item)
+        self.items[f"{kind} {path}"] = (crate, item)
+        if kind == "module":
+            self.visit_children(crate, inner, path)
+
+    def visit_children(self, crate: Json, parent: Json, path: str) -> None:
+        for child in lookup(crate, parent.get("items", parent.get("variants"))):
+            kind, inner = unpack(child)
+            if kind != "use":
+                self.visit(crate, child, f"{path}::{child['name']}")
+                continue
+            owner, target = crate, crate["index"].get(str(inner["id"]))
+            if target is None:
+                key = definition(crate, inner["id"])
+                owner, target = self.definitions.get(key, (crate, child))
+            if inner["is_glob"] and target is not child:
+                self.visit_children(owner, unpack(target)[1], path)
+            else:
+                self.visit(owner, target, f"{path}::{inner['name']}")
+
+    def facts(self, shared: set[str], strict: list[str]) -> set[str]:
+        """Describe all items. A compatible release keeps every fact."""
+        # Name a type by a public path that both sides have, so that it can move.
+        self.names.clear()
+        for path in sorted(shared):
+            crate, item = self.items[path]
+            self.names.setdefault(definition(crate, item["id"]), path)
+        facts: set[str] = set()
+        for path, (crate, item) in self.items.items():
+            is_strict = path.split()[1].split("::")[0] in strict
+            facts.update(self.describe(crate, item, path, is_strict))
+        return facts
+
+    def describe(self, crate: Json, item: Json, path: str, strict: bool) -> Iterator[str]:
+        kind, inner = unpack(item)
+        yield path
+        members: list[Json] = []
+        if kind in ("struct", "enum", "variant"):
+            shape, members, hidden = layout(crate, inner)
+            yield f"{path}: {shape} {self.render(crate, inner.get('generics'))}"
+            if strict and not hidden and "non_exhaustive" not in item["attrs"]:
+                yield f"{path}: exactly {[member['name'] for member in members]}"
+        elif kind in ("constant", "assoc_const", "static"):
+            yield f"{path}: {self.render(crate, inner['type'])}"
+        elif kind == "use":
+            yield f"{path}: {definition(crate, inner['id'])}"
+        elif kind != "module":
+            yield f"{path}: {self.render(crate, inner)}"
+        if kind == "function" and inner["header"]["is_const"]:
+            yield f"{path}: const"
+        if kind == "trait":
+            members = lookup(crate, inner["items"])
+            required = sorted(member["name"] for member in members if is_required(member))
+            yield f"{path}: requires {required}"
+        for member in members:
+            yield from self.describe(crate, member, f"{path}.{member['name']}", strict)
+        if kind in ("struct", "enum", "trait"):
+            for block in lookup(crate, inner.get("impls", inner.get("implementations"))):
+                yield from self.describe_impl(crate, unpack(block)[1], path)
+
+    def describe_impl(self, crate: Json, block: Json, path: str) -> Iterator[str]:
+        trait = block["trait"]
+        if block["blanket_impl"] or block["is_negative"]:
+            return
+        if trait and trait["path"].split("::")[-1] in UNSTABLE_TRAITS:
+            return
+        header = self.render(crate, [trait, block["for"], block["generics"]])
+        if trait:
+            yield f"{path}: impl {header}"
+        for member in lookup(crate, block["items"]):
+            if not trait or unpack(member)[0] == "assoc_type":
+                for fact in self.describe(crate, member, f"{path}::{member['name']}", False):
+                    yield f"{fact} in impl {header}"
+
+    def render(self, crate: Json, value: Json) -> str:
+        """Format a signature without IDs, parameter names or import spellings."""
+        if isinstance(value, list):
+            return f"[{', '.join(self.render(crate, part) for part in value)}]"
+        if not isinstance(value, dict):
+            return "" if value is None else str(value)
+        if "id" in value and "path" in value:
+            name = definition(crate, value["id"])
+            return self.names.get(name, name) + self.render(crate, value["args"])
+        if "is_c_variadic" in value:
+            value = {**value, "inputs": [parameter[1] for parameter in value["inputs"]]}
+        parts = (
+            f"{key}={self.render(crate, part)}"
+            for key, part in value.items()
+            if part and key not in IGNORED_KEYS
+        )
+        return f"({' '.join(parts)})"
+
+
+def unpack(item: Json) -> tuple[str, Json]:
+    [(kind, inner)] = item["inner"].items()
+    return kind, inner
+
+
+def lookup(crate: Json, ids: list[int | None]) -> list[Json]:
+    return [crate["index"][str(key)] for key in ids if str(key) in crate["index"]]
+
+
+def definition(crate: Json, key: int | str) -> str:
+    summary = crate["paths"].get(str(key))
+    return f"{summary['kind']} {'::'.join(summary['path'])}" if summary else "private"
+
+
+def layout(crate: Json, inner: Json) -> tuple[str, list[Json], bool]:
+    """Return a type's shape, its public fields or variants, and whether it has others."""
+    if "variants" in inner:
+        return "enum", lookup(crate, inner["variants"]), inner["has_stripped_variants"]
+    if isinstance(inner["kind"], str):
+        return "unit", [], False
+    [(shape, body)] = inner["kind"].items()
+    ids = body if shape == "tuple" else body["fields"]
+    hidden = None in ids if shape == "tuple" else body["has_stripped_fields"]
+    fields = lookup(crate, ids)
+    return ("opaque" if hidden and not fields else shape), fields, hidden
+
+
+def is_required(member: Json) -> bool:
+    kind, inner = unpack(member)
+    default = {"function": "has_body", "assoc_type": "type", "assoc_const": "value"}[kind]
+    return not inner[default]
+
+
+def compare(old: Workspace, new: Workspace, strict: list[str]) -> list[str]:
+    """Return the facts about the old workspace that no longer hold."""
+    shared = old.items.keys() & new.items.keys()
+    return sorted(old.facts(shared, strict) - new.facts(shared, strict))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("old", type=Path)
+    parser.add_argument("new", type=Path)
+    parser.add_argument("--strict", action="append", default=[], metavar="CRATE")
+    args = parser.parse_args()
+    old, new = Workspace(args.old), Workspace(args.new)
+    if unknown := set(args.strict) - old.crates.keys():
+        parser.error(f"unknown crates: {sorted(unknown)}")
+    broken = compare(old, new, args.strict)
+    for fact in broken:
+        print(f"removed or changed: {fact}")
+    print(f"{len(old.items)} public paths in {len(old.crates)} crates, {len(broken)} differences")
+    sys.exit(1 if broken else 0)
+
+
+if __name__ == "__main__":
+    main()
