@@ -194,6 +194,7 @@ fn compliance_reports_what_was_approved_and_who_has_it_and_who_has_not() {
         json["heads"].as_array().unwrap().iter().map(|it| it.as_str().unwrap()).collect();
     let as_of = heads.join(",");
     says(&denver, &["event", "edit", "policy-YSP", "title=Moved"]);
+    cluster.wait_until_equal().unwrap();
     let query = ["report", "--json", "--policy", "YSP", "--as-of", &as_of];
     let [here, there]: [Value; 2] =
         [&core, &denver].map(|dir| serde_json::from_str(&says(dir, &query)).unwrap());

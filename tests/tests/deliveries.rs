@@ -72,6 +72,8 @@ fn each_office_s_system_gets_a_policy_and_every_office_sees_that() {
     };
     wait_for("the command line to show that", is_shown).unwrap();
     let boston = &cluster.nodes[2];
+    wait_for("the failed attempt", || Ok(boston.call(&["system", "deliveries"])?.contains("503 ")))
+        .unwrap();
     let listed = fasti().prints(boston.dir(), &["system", "deliveries"]);
     assert!(listed.contains("503 Service Unavailable: as it was told to"), "{listed}");
     let args = ["system", "deliveries", "Schedule", "--event", uid, "--body"];

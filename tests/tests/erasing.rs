@@ -19,6 +19,7 @@ fn what_is_erased_is_in_no_folder_afterwards() {
     let event = json!({ "title": TITLE, "start": "2024-04-01T09:00:00", "duration": "PT1H" });
     let path = format!("/v1/events/{UID}");
     cluster.nodes[1].api().send("PUT", &path, &event).unwrap();
+    cluster.wait_until_equal().unwrap();
     let patch = json!({ "description": "with Dr. Ortega" });
     cluster.nodes[2].api().send("PATCH", &path, &patch).unwrap();
     cluster.wait_until_equal().unwrap();

@@ -53,8 +53,10 @@ fn others_have_no_word_of_what_is_private() {
     )
     .unwrap();
     cluster.wait_until_equal().unwrap();
-    wait_for("the deliveries", || Ok(has(&told[1], "For all") && has(&told[0], "For all")))
-        .unwrap();
+    wait_for("the deliveries", || {
+        Ok(has(&told[1], "For all") && has(&told[0], "For all") && has(&told[0], WORD))
+    })
+    .unwrap();
 
     let seen = cluster.nodes[1].api().get("/v1/events/busy").unwrap();
     assert_eq!((&seen["title"], &seen["privacy"]), (&json!("Busy"), &json!("private")));
