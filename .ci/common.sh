@@ -7,6 +7,10 @@ cd "${script%/*}/.."
 # Where .ci/setup puts tools.
 PATH=$PWD/target/node/node_modules/.bin:$PATH:$PWD/target/tools/bin:$PWD/target/tools/conda/bin:/usr/sbin
 
+# Without a bytecode cache, the Python servers and clients in tests take several times as long to start.
+unset PYTHONDONTWRITEBYTECODE
+export PYTHONPYCACHEPREFIX=$PWD/target/pycache
+
 # Prints the comment at the top of the calling script.
 usage() {
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$script"

@@ -79,11 +79,19 @@ fn people_use_the_page_at_two_offices() {
 }
 
 #[test]
-#[ignore = "needs Node.js, Python and Chromium: .ci/test installs them"]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn people_sign_on_with_identity_providers() {
+    run(tests("sign-on").args(["--grep-invert", "Canaille"]));
+}
+
+#[test]
+#[ignore = "needs Node.js, Python and Chromium: .ci/test installs them"]
+fn people_sign_on_with_canaille() {
     let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("canaille");
     let python = fasti_python::environment(&home, &page().join("tests/canaille.txt"));
-    run(tests("sign-on").env("FASTI_CANAILLE", python.join("bin/canaille")));
+    run(tests("sign-on")
+        .args(["--grep", "Canaille"])
+        .env("FASTI_CANAILLE", python.join("bin/canaille")));
 }
 
 #[test]

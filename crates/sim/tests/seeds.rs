@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use fasti_sim::{Mutation, Options, Scenario, Sweep, sweep};
 
 /// Seeds of each scenario in the fast suite. The module `remaining` runs the rest, in `.ci/full`.
-const FAST_SEEDS: u64 = 3;
+const FAST_SEEDS: u64 = 1;
 
 fn holds(name: &str, from: u64, seeds: u64) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(name);
