@@ -5,6 +5,8 @@ import { Office, dayFromToday, nodes } from './office';
 
 // What is recorded for failures would be measured as well.
 test.use({ trace: 'off', screenshot: 'off' });
+// A development build takes seconds for each batch of events.
+test.use({ actionTimeout: 120_000 });
 
 /** Without this, each step runs once and only has to complete. */
 const IS_BENCHMARK = Boolean(process.env.FASTI_PAGE_BENCHMARK);
