@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use fasti_tests::{Cluster, fasti, has, says, wait_for};
+use fasti_tests::{Cluster, Dav, fasti, has, says, wait_for};
 use serde_json::json;
 
 const WORD: &str = "Kim's operation on the left knee";
@@ -87,4 +87,65 @@ fn others_have_no_word_of_what_is_private() {
     cluster.nodes[0].start().unwrap();
     let here = cluster.nodes[0].api().get("/v1/events/ours").unwrap();
     assert_eq!(here["title"], WORD);
+}
+
+#[test]
+fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let delivered = tempfile::tempdir().unwrap();
+    says(
+        boston.dir(),
+        &["system", "add", "Files", &format!("file://{}", delivered.path().display())],
+    );
+    let series = |uid: &str, occurrence: &str| {
+        format!(
+            "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//test\nBEGIN:VEVENT\nUID:{uid}\nDTSTART:20300401T090000Z\n\
+             RRULE:FREQ=WEEKLY\nSUMMARY:Weekly\nEND:VEVENT\nBEGIN:VEVENT\nUID:{uid}\nRECURRENCE-ID:20300408T090000Z\n\
+             DTSTART:20300408T100000Z\n{occurrence}\nEND:VEVENT\nEND:VCALENDAR\n"
+        )
+        .replace('\n', "\r\n")
+    };
+    let marked = |uid: &str, class: &str| {
+        series(uid, &format!("CLASS:{class}\nSUMMARY:{WORD}\nX-NOTE:{WORD}"))
+    };
+    let ann = Dav::of(denver, "ann").unwrap();
+    for class in ["PRIVATE", "CONFIDENTIAL", "X-UNKNOWN"] {
+        let name = format!("{class}.ics");
+        ann.write(&name, &series(class, "SUMMARY:Later")).unwrap();
+        ann.write(&name, &marked(class, class)).unwrap();
+        assert_eq!(ann.request("GET", &name, &[], "").unwrap().count(WORD), 2);
+    }
+    let file = cluster.root().join("series.ics");
+    fs::write(&file, marked("file", "PRIVATE")).unwrap();
+    says(denver.dir(), &["event", "import", file.to_str().unwrap()]);
+    let mut event = json!({
+        "start": "2030-04-01T09:00:00", "recurrenceRules": [{"frequency": "weekly"}],
+        "recurrenceOverrides": {"2030-04-08T09:00:00": {"title": WORD}},
+    });
+    // The form in which Fasti 0.1 stored the mark.
+    let mut stored = event.clone();
+    stored["fasti:icalendar"] = json!({"2030-04-08T09:00:00#CLASS": [["CLASS:PRIVATE"], []]});
+    denver.api().send("POST", "/v1/events", &stored).unwrap();
+    event["recurrenceOverrides"]["2030-04-08T09:00:00"]["privacy"] = json!("private");
+    for _ in 0..2 {
+        let written = denver.api().send("PUT", "/v1/events/json", &event).unwrap();
+        assert!(written["warnings"][0].as_str().unwrap().contains("whole series"));
+    }
+
+    // Removing the mark makes the series public again, and another office cannot set one.
+    ann.write("PRIVATE.ics", &series("PRIVATE", "SUMMARY:For all")).unwrap();
+    wait_for("the delivery", || Ok(has(delivered.path(), "For all"))).unwrap();
+    let bob = Dav::of(boston, "bob").unwrap();
+    assert!(bob.write("PRIVATE.ics", &marked("PRIVATE", "PRIVATE")).is_err());
+    cluster.wait_until_equal().unwrap();
+    assert_eq!(denver.api().get("/v1/events/PRIVATE").unwrap()["title"], "Weekly");
+
+    assert!(!has(boston.dir(), WORD) && !has(delivered.path(), WORD));
+    assert!(!boston.api().text("/v1/events").unwrap().contains(WORD));
+    for node in &cluster.nodes {
+        let feed = node.api().send("POST", "/v1/feeds", &json!({"calendar": "default"})).unwrap();
+        let text = node.api().text(feed["path"].as_str().unwrap()).unwrap();
+        assert!(text.contains("Busy") && !text.contains(WORD), "{text}");
+    }
 }

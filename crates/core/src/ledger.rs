@@ -16,6 +16,7 @@ pub(crate) mod moved;
 mod open;
 pub(crate) mod own;
 mod policies;
+pub(crate) mod private_occurrences;
 pub(crate) mod projection;
 mod unverified;
 mod verdicts;

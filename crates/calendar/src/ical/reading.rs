@@ -41,6 +41,9 @@ pub(super) fn event(
         match component(component_of, zones, bad) {
             Ok(other) => {
                 let mut patch = patch(&object, other.object, &id);
+                if privacy_rank(component_of) > privacy_rank(main) {
+                    patch.insert("privacy".into(), json!(CLASS[privacy_rank(component_of)].1));
+                }
                 if is_this_and_future(component_of) {
                     patch.insert(RANGE.into(), json!(THIS_AND_FUTURE));
                 }
@@ -54,10 +57,11 @@ pub(super) fn event(
         }
     }
     // An occurrence can't be more private than its series (RFC 8984, section 4.3.5): so the series is as private as it.
-    let strictness = |it: &Value| CLASS.iter().position(|(_, name)| it == name);
-    let of_one = patches.values().filter_map(|it| it.get("privacy"));
-    let strictest = of_one.chain(object.get("privacy")).max_by_key(|it| strictness(it)).cloned();
-    object.extend(strictest.map(|it| ("privacy".to_owned(), it)));
+    // Unreadable occurrences count too, because their lines are preserved.
+    let strictest = overrides.iter().map(|occurrence| privacy_rank(occurrence)).max();
+    if let Some(rank) = strictest.filter(|rank| *rank > privacy_rank(main)) {
+        object.insert("privacy".into(), json!(CLASS[rank].1));
+    }
     if !patches.is_empty() {
         object.insert("recurrenceOverrides".into(), Value::Object(patches));
     }
@@ -66,6 +70,13 @@ pub(super) fn event(
     }
     zones.define(&mut object);
     Ok(object)
+}
+
+/// The position of a component's class in [`CLASS`]. An unknown class counts as private.
+fn privacy_rank(component: &Component) -> usize {
+    component.line("CLASS").map_or(0, |line| {
+        CLASS.iter().position(|(name, _)| line.value.trim().eq_ignore_ascii_case(name)).unwrap_or(1)
+    })
 }
 
 /// Which occurrence a component describes, on the clock of the series.

@@ -180,6 +180,7 @@ impl Ledger {
             )));
         }
         let mut edits = edit(&present.flat)?;
+        let warnings = Vec::from_iter(self.protect_occurrences(uid, &present.flat, &mut edits)?);
         let created = present.view.is_none();
         let mut shown = Object::new();
         if created || !edits.is_empty() {
@@ -210,7 +211,7 @@ impl Ledger {
         self.move_bookings(time, uid, before, &shown)?;
         if may_differ {
             let etag = self.event(uid).map(|view| view.etag).unwrap_or_default();
-            return Ok(Written::new(uid, entry, etag, created));
+            return Ok(Written { warnings, ..Written::new(uid, entry, etag, created) });
         }
         complete(
             &mut shown,
@@ -219,7 +220,7 @@ impl Ledger {
             time,
         );
         let etag = event::etag(&shown);
-        Ok(Written::new(uid, entry, etag, created))
+        Ok(Written { warnings, ..Written::new(uid, entry, etag, created) })
     }
 
     /// Whatever an event was edited by: who cancels gives up what was booked. Who edits one that somebody else had cancelled

@@ -126,6 +126,7 @@ impl Ledger {
         if !hashes.is_empty() && self.is_erased(&self.events.about(uid), &heads) {
             return Ok(hashes);
         }
+        self.protect_occurrences(uid, &present.flat, &mut wanted)?;
         let is_kept_back = self.is_kept_back(uid, &present.flat, &wanted);
         if hashes == latest || is_kept_back {
             self.apply(time, uid, &present, |flat| Ok(event::carried_over(flat, &wanted)))?;

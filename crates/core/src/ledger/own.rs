@@ -21,7 +21,7 @@ use crate::ledger::projection::{Placed, place_key};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::log::graph::Index;
 
-const PRIVACY: &str = "privacy";
+pub(super) const PRIVACY: &str = "privacy";
 
 /// What others read in place of a title.
 const BUSY: &str = "Busy";
@@ -45,7 +45,7 @@ pub(crate) enum Privacy {
 }
 
 impl Privacy {
-    fn of(leaf: Option<&Leaf>) -> Self {
+    pub(super) fn of(leaf: Option<&Leaf>) -> Self {
         match leaf {
             Some(Leaf::Text(text)) if text == "private" => Self::Private,
             Some(Leaf::Text(text)) if text == "secret" => Self::Secret,
@@ -77,7 +77,7 @@ impl Own {
     }
 }
 
-fn edited(mut flat: Flat, edits: &FieldEdits) -> Flat {
+pub(super) fn edited(mut flat: Flat, edits: &FieldEdits) -> Flat {
     for (path, leaf) in edits {
         match leaf {
             Some(leaf) => flat.insert(path.clone(), leaf.clone()),

@@ -10,7 +10,8 @@ use crate::disk::{DiskError, Table, decoded, read};
 use crate::error::Object;
 use crate::events::event;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
-use crate::ledger::own::{self, Own};
+use crate::ledger::own::{self, Own, Privacy};
+use crate::ledger::private_occurrences;
 use crate::ledger::projection::{
     ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
     departure_key, last_in, place_key, uid_key,
@@ -205,14 +206,22 @@ impl Reader<'_> {
 
     /// An event that this office shows, as others are told of it; none if they aren't.
     pub(super) fn told(&self, uid: &str, event: &Object) -> Result<Option<Object>, DiskError> {
-        let Some(own) = read::<Own>(self.0, Table::Own, uid.as_bytes())? else {
-            return Ok(Some(event.clone()));
+        let privacy = match read::<Own>(self.0, Table::Own, uid.as_bytes())? {
+            Some(own) if own.is_alone => Privacy::Secret,
+            Some(_) => Privacy::Private,
+            // Fasti 0.1 replicates private occurrences. At least keep them out of feeds.
+            None if event.contains_key("recurrenceOverrides") => event::flatten(event)
+                .map_or(Privacy::Public, |fields| private_occurrences::strictest(&fields)),
+            None => Privacy::Public,
         };
+        if privacy == Privacy::Public {
+            return Ok(Some(event.clone()));
+        }
         let mut told = event::flatten(event).map(|it| event::unflatten(&own::times(&it)));
         if let Ok(told) = &mut told {
             told.extend(event.get("uid").map(|uid| ("uid".to_owned(), uid.clone())));
         }
-        Ok(told.ok().filter(|_| !own.is_alone))
+        Ok(told.ok().filter(|_| privacy != Privacy::Secret))
     }
 
     /// The same by the UID that apps know it by in a calendar.
