@@ -25,6 +25,7 @@ mod layers;
 mod levels;
 mod mail;
 mod members;
+mod memory;
 mod monitoring;
 mod nat;
 mod network;

@@ -14,6 +14,9 @@ use super::xml::{CALDAV, Element};
 /// Most occurrences of one event in an answer.
 pub(crate) const INSTANCES_MAX: usize = 5000;
 
+/// The most memory that the expansion of one event may take, as [`footprint`] estimates it.
+const EXPANSION_BYTES_MAX: usize = 24 << 20;
+
 /// How an event is wanted.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Wanted {
@@ -62,7 +65,7 @@ impl Wanted {
         };
         let series = event.series();
         if let (Some(range), Some(series)) = (&self.expand, series) {
-            calendar = expanded(&calendar, series, range, zone)?;
+            calendar = expanded(&calendar, series, range, zone, self.part.as_ref())?;
         } else if let (Some(range), Some(series)) = (&self.limit, series) {
             limit(&mut calendar, series, range, zone);
         }
@@ -120,6 +123,7 @@ fn expanded(
     series: &Series,
     range: &TimeRange,
     zone: &Zone,
+    part: Option<&Part>,
 ) -> Result<Component, TooMany> {
     let found = series.occurrences(range.clone(), zone, INSTANCES_MAX);
     if found.is_partial {
@@ -141,15 +145,37 @@ fn expanded(
         overrides.iter().filter(|it| is_onward(it.1)).map(|(id, it)| (*id, *it)).collect();
     let mut out = Component::new(&calendar.name);
     out.lines.clone_from(&calendar.lines);
+    let mut bytes = 0;
     for occurrence in &found.occurrences {
         let id = occurrence.recurrence_id;
         let onward = || onwards.range(..=id).next_back().map(|it| *it.1);
         let Some(base) = overrides.get(&id).copied().or_else(onward).or(main) else {
             continue;
         };
-        out.components.push(instance(base, occurrence, series.is_recurring()));
+        // Only the requested properties count against the limit.
+        let mut one = Component::new(&calendar.name);
+        one.components.push(instance(base, occurrence, series.is_recurring()));
+        if let Some(part) = part {
+            part.take(&mut one);
+        }
+        one.components.iter_mut().for_each(|instance| instance.lines.shrink_to_fit());
+        bytes += footprint(&one);
+        if bytes > EXPANSION_BYTES_MAX {
+            return Err(TooMany);
+        }
+        out.components.append(&mut one.components);
     }
     Ok(out)
+}
+
+/// A line is held both as text and parsed, and each parameter is a few more allocations.
+fn footprint(component: &Component) -> usize {
+    let line = |line: &Line| {
+        let head = line.text.strip_suffix(&line.value).unwrap_or(&line.text);
+        size_of::<Line>() * head.split([';', ',']).count() + 2 * line.text.len()
+    };
+    let inner = component.components.iter().map(footprint);
+    size_of::<Component>() + component.lines.iter().map(line).chain(inner).sum::<usize>()
 }
 
 fn instance(base: &Component, occurrence: &Occurrence, is_recurring: bool) -> Component {

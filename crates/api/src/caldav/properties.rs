@@ -1,6 +1,7 @@
 //! Properties of what is under `/dav/`: RFC 4918 (section 15), 3744, 4791, 5397, 6578 and 6638, and those of Apple that
 //! calendar apps ask for.
 
+use axum::http::StatusCode;
 use fasti_calendar::Kind;
 use fasti_core::collection::DEFAULT_CALENDAR;
 use fasti_core::entry::BODY_BYTES_MAX;
@@ -93,6 +94,11 @@ impl View<'_> {
         for name in names {
             match self.value(of, name) {
                 Some(value) => found.push((name.clone(), value)),
+                // An event always has data, unless its expansion exceeds a limit.
+                None if of.event().is_some() && *name == Name::new(CALDAV, "calendar-data") => {
+                    let (href, error) = (of.target.href(), "d:number-of-matches-within-limits");
+                    return answer.status(&href, StatusCode::INSUFFICIENT_STORAGE, Some(error));
+                }
                 None => missing.push(name.clone()),
             }
         }

@@ -22,6 +22,9 @@ pub(crate) const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Most of them: each gets an answer, which may be longer than it.
 const BATCH_ITEMS_MAX: usize = 10_000;
 
+/// The most memory that a parsed batch may take. A full batch of ordinary events needs less.
+const PARSED_BYTES_MAX: usize = 128 << 20;
+
 /// Most bytes that are read of a body that is too long.
 const THROWN_AWAY_MAX: usize = 8 * BATCH_BYTES_MAX;
 
@@ -154,6 +157,10 @@ pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Problem> {
 /// Reads one thing, or an array of several, which may be as long as a batch.
 pub(crate) async fn read_one_or_many(body: Body) -> Result<Value, Problem> {
     let bytes = read(body, BATCH_BYTES_MAX).await?;
+    if parsed_size(&bytes) > PARSED_BYTES_MAX {
+        let detail = "the body has too many JSON values; split it into smaller batches";
+        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
+    }
     match parse(&bytes)? {
         Value::Array(items) if items.len() > BATCH_ITEMS_MAX => {
             let detail = format!("a batch has at most {BATCH_ITEMS_MAX} items; split it up");
@@ -163,6 +170,24 @@ pub(crate) async fn read_one_or_many(body: Body) -> Result<Value, Problem> {
         _ if bytes.len() > EVENT_BYTES_MAX => Err(too_large(EVENT_BYTES_MAX)),
         one => Ok(one),
     }
+}
+
+/// Estimates the memory that parsing takes, which can be a hundred times the text's size.
+fn parsed_size(json: &[u8]) -> usize {
+    let (mut slots, mut in_string, mut bytes) = (0, false, json.iter());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => in_string = !in_string,
+            b'\\' => drop(bytes.next()),
+            _ if in_string => {}
+            // Collections start with four slots and grow by doubling.
+            b'[' | b'{' => slots += 4,
+            b',' => slots += 2,
+            b':' => slots += 1,
+            _ => {}
+        }
+    }
+    json.len() + slots * size_of::<Value>()
 }
 
 /// Reads a JSON object, or no body at all.

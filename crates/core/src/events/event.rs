@@ -20,6 +20,8 @@ pub const UID_BYTES_MAX: usize = 255;
 pub const PATH_BYTES_MAX: usize = 1024;
 /// Most fields of an event.
 pub const FIELDS_MAX: usize = 4096;
+/// The limit on [`repeated_bytes`].
+const REPEATED_BYTES_MAX: usize = 16 << 20;
 /// How deep objects and arrays may be nested.
 const DEPTH_MAX: usize = 32;
 
@@ -145,10 +147,34 @@ fn leaf(path: &str, value: Value) -> Result<Leaf, CommandError> {
 pub fn flatten(object: &Object) -> Result<Flat, CommandError> {
     let mut flat = Flat::new();
     flatten_into(&mut flat, "", object, 0)?;
-    if flat.len() > FIELDS_MAX {
+    Ok(flat)
+}
+
+/// Checked while flattening, because each path repeats the names of all its parents.
+fn check_count(fields: usize) -> Result<(), CommandError> {
+    if fields > FIELDS_MAX {
         return Err(invalid("", format!("an event has at most {FIELDS_MAX} fields")));
     }
-    Ok(flat)
+    Ok(())
+}
+
+/// The approximate size of a series in iCalendar, which repeats it for each changed occurrence.
+fn repeated_bytes(event: &Object) -> usize {
+    let Some(Value::Object(overrides)) = event.get("recurrenceOverrides") else { return 0 };
+    let is_changed = |patch: &&Value| {
+        patch["excluded"] != true && patch.as_object().is_some_and(|patch| !patch.is_empty())
+    };
+    // Leaving out the status lets users cancel or delete a series that is already too large.
+    let repeated = event.iter().filter(|(name, _)| {
+        !name.starts_with("fasti:")
+            && !is_status(name)
+            && !matches!(
+                name.as_str(),
+                "recurrenceOverrides" | "timeZones" | "uid" | "created" | "updated"
+            )
+    });
+    overrides.values().filter(is_changed).count()
+        * repeated.map(|(_, value)| canonical(value).len()).sum::<usize>()
 }
 
 fn flatten_into(
@@ -168,6 +194,7 @@ fn flatten_into(
                 check_depth(&path, other, depth)?;
                 let leaf = leaf(&path, other.clone())?;
                 flat.insert(path, leaf);
+                check_count(flat.len())?;
             }
         }
     }
@@ -379,6 +406,7 @@ fn patch_into(
                 let leaf = leaf(&path, value.clone())?;
                 if present.get(&path) != Some(&leaf) {
                     edits.insert(path, Some(leaf));
+                    check_count(edits.len().saturating_sub(present.len()))?;
                 }
             }
         }
@@ -401,6 +429,15 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
     let changed = |name: &str| before.is_none_or(|before| before.get(name) != event.get(name));
     let is_new = |name: &str| before.is_none_or(|before| !before.contains_key(name));
     event.keys().filter(|name| is_new(name)).try_for_each(|name| property::check(name))?;
+    let repeated = repeated_bytes(event);
+    if repeated > REPEATED_BYTES_MAX
+        && before.is_none_or(|before| repeated > repeated_bytes(before))
+    {
+        let problem = format!(
+            "the changed occurrences would take {repeated} bytes in iCalendar, and the limit is {REPEATED_BYTES_MAX}; split the series or shorten its text"
+        );
+        return Err(invalid("recurrenceOverrides", problem));
+    }
     let kind = Kind::of(event);
     if changed("@type") && event.get("@type").is_none_or(|it| it != kind.name()) {
         return Err(invalid(

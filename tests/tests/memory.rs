@@ -1,0 +1,89 @@
+//! Small requests that expand enormously are refused by a node under a memory cap.
+#![cfg(target_os = "linux")]
+#![allow(clippy::unwrap_used)]
+
+use fasti_tests::{Cluster, Dav, Node, fasti};
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use serde_json::{Map, Value, json};
+
+/// A node that aborts if it allocates 400 MiB more than it has at startup.
+fn capped_node() -> Cluster {
+    // Otherwise the allocator reserves a gigabyte before the cap applies.
+    let cluster =
+        Cluster::of(&fasti().with_env("MIMALLOC_ARENA_RESERVE", "32MiB"), &["Denver"]).unwrap();
+    let pid = cluster.nodes[0].pid().unwrap();
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let used = status.lines().find_map(|line| line.strip_prefix("VmData:")).unwrap();
+    let cap =
+        Some((used.trim_end_matches("kB").trim().parse::<u64>().unwrap() << 10) + (400 << 20));
+    prlimit(Pid::from_raw(pid as i32), Resource::Data, Rlimit { current: cap, maximum: cap })
+        .unwrap();
+    cluster
+}
+
+fn post(node: &Node, path: &str, body: &str) -> (u16, String) {
+    let response =
+        node.api().ask("POST", path, &[("content-type", "application/json")], body).unwrap();
+    (response.status, response.body.to_string())
+}
+
+fn hourly_series() -> Value {
+    json!({
+        "start": "2030-01-01T00:00:00", "timeZone": "Etc/UTC", "description": "x".repeat(56_000),
+        "recurrenceRules": [{"frequency": "hourly", "count": 4990}],
+    })
+}
+
+#[test]
+fn a_caldav_expansion_is_bounded_by_bytes() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    node.api().send("POST", "/v1/events", &hourly_series()).unwrap();
+    let dav = Dav::of(node, "ann").unwrap();
+    let expand = |end: &str, part: &str| {
+        let query = format!(
+            r#"<calendar-query xmlns="urn:ietf:params:xml:ns:caldav" xmlns:d="DAV:"><d:prop><calendar-data>{part}
+            <expand start="20300101T000000Z" end="{end}T000000Z"/></calendar-data></d:prop>
+            <filter><comp-filter name="VCALENDAR"/></filter></calendar-query>"#
+        );
+        dav.request("REPORT", "", &[("depth", "1"), ("content-type", "application/xml")], &query)
+            .unwrap()
+    };
+    let refused = expand("20310101", "");
+    assert_eq!((refused.count("HTTP/1.1 507"), refused.count("BEGIN:VEVENT")), (1, 0));
+    assert_eq!(expand("20300102", "").count("BEGIN:VEVENT"), 24);
+    let times =
+        r#"<comp name="VCALENDAR"><comp name="VEVENT"><prop name="DTSTART"/></comp></comp>"#;
+    assert_eq!(expand("20310101", times).count("BEGIN:VEVENT"), 4990);
+}
+
+#[test]
+fn a_series_cannot_repeat_its_text_without_bound() {
+    let (cluster, mut series) = (capped_node(), hourly_series());
+    let occurrence = |year| (format!("{year}-01-01T00:00:00"), json!({"title": "x"}));
+    series["recurrenceOverrides"] = (2030..2530).map(occurrence).collect();
+    let (status, problem) = post(&cluster.nodes[0], "/v1/events", &series.to_string());
+    assert!(status == 422 && problem.contains("split the series"), "{status} {problem}");
+}
+
+#[test]
+fn json_parsing_is_bounded_by_bytes() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    for (path, item) in
+        [("/v1/events", "0,"), ("/v1/publish", "[[[0]]],"), ("/v1/events", r#"{"\"":0},"#)]
+    {
+        let (status, problem) =
+            post(node, path, &format!("[[{}0]]", item.repeat(8_000_000 / item.len())));
+        assert!(status == 413 && problem.contains("too many JSON values"), "{status} {problem}");
+    }
+    // Flattening repeats the long name for every field inside it.
+    let fields: Map<String, Value> =
+        (0..450_000).map(|name| (name.to_string(), json!(0))).collect();
+    let batch =
+        json!([{"start": "2030-01-01T00:00:00", format!("x:{}", "y".repeat(1000)): fields}]);
+    assert!(post(node, "/v1/events", &batch.to_string()).1.contains("at most 4096 fields"));
+    // Punctuation inside strings costs nothing extra.
+    let event = json!({"start": "2030-01-01T00:00:00", "description": "[{,:\"".repeat(15_000)});
+    assert_eq!(post(node, "/v1/events", &json!(vec![event; 20]).to_string()).0, 201);
+}
