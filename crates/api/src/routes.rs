@@ -15,7 +15,7 @@ use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
     level, login, members, passwords, policies, probes, publish, records, report, retention,
-    sign_on, stream, subscriptions, undo, users,
+    sign_on, split, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -72,6 +72,7 @@ pub(crate) fn routes() -> Vec<Route> {
         EDITOR   delete "/v1/events/{uid}"                 events::cancel;
         READER   get    "/v1/events/{uid}/history"         events::history;
         EDITOR   post   "/v1/events/{uid}/restore"         events::restore;
+        EDITOR   post   "/v1/events/{uid}/split"           split::split;
         EDITOR   post   "/v1/undo"                         undo::undo;
         READER   get    "/v1/search"                       events::search;
         READER   get    "/v1/stream"                       stream::stream;

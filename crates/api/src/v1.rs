@@ -22,6 +22,7 @@ pub(crate) mod records;
 pub(crate) mod report;
 pub(crate) mod retention;
 pub(crate) mod sign_on;
+pub(crate) mod split;
 pub(crate) mod stream;
 pub(crate) mod subscriptions;
 pub(crate) mod undo;

@@ -87,6 +87,7 @@ fn events(tour: &mut Tour) {
     let edits = tour.get("/v1/events/round/history").json();
     let first = &edits["edits"][0]["entry"];
     tour.ask("POST /v1/events/round/restore", json!({ "as_of": first, "fields": ["title"] }));
+    tour.ask("POST /v1/events/round/split", json!({ "recurrence_id": "2024-04-15T09:00:00" }));
     tour.get("/v1/events?limit=1");
     tour.get("/v1/search?words=ring");
     tour.get("/v1/changes?after=1");

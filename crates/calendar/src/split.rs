@@ -8,6 +8,7 @@ use jiff::{SignedDuration, ToSpan as _};
 use serde_json::{Value, json};
 
 use crate::Object;
+use crate::object::RANGE;
 use crate::occurrences::{Series, SeriesError};
 use crate::recurrence::{Rule, local_date_time};
 
@@ -76,6 +77,10 @@ pub fn split(
         .flatten()
         .map(|(key, patch)| (key.clone(), patch.clone()))
         .partition(|(key, _)| local_date_time(key).is_some_and(|id| id < recurrence_id));
+    // An earlier RANGE=THISANDFUTURE override would no longer reach the second part.
+    if earlier.values().any(|patch| patch.get(RANGE).is_some()) {
+        return Err(SplitError::NotTheSame(recurrence_id));
+    }
     put(&mut before, "recurrenceOverrides", earlier.into());
     put(&mut after, "recurrenceOverrides", later.into());
 

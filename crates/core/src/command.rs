@@ -472,6 +472,25 @@ requests! {
         } for Anyone;
     }
 
+    /// The shortened series and its continuation. After a dry run, their ETags are empty.
+    Parts([EventView; 2]) {
+        /// Change an occurrence and all that follow it, by splitting the series in two.
+        Split {
+            /// The series.
+            uid: String,
+            /// The first occurrence of the new series.
+            recurrence_id: jiff::civil::DateTime,
+            /// The UID of the new series.
+            new_uid: String,
+            /// A JSON Merge Patch for the new series.
+            patch: Object,
+            /// The precondition on the series.
+            condition: Condition,
+            /// Whether to return the result without writing it.
+            dry_run: bool,
+        } for Office;
+    }
+
     /// Whether the caller now holds the key. False if an identical request claimed it earlier.
     Claimed(bool) {
         /// Record an idempotency key for work that is not a single command.

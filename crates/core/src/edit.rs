@@ -12,4 +12,5 @@ pub(crate) mod keep;
 pub(crate) mod levels;
 pub(crate) mod members;
 pub(crate) mod reserve;
+mod split;
 pub(crate) mod undo;

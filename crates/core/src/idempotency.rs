@@ -42,6 +42,7 @@ pub(crate) enum Created {
     Bookings(Option<(String, ResourceId)>),
     Subscription(SubscriptionId),
     Erasure(EntryHash),
+    Parts([String; 2]),
     /// The result cannot be returned again.
     Opaque,
 }
@@ -56,6 +57,7 @@ impl Created {
             }
             Answer::Subscription(subscription) => Self::Subscription(subscription.id),
             Answer::Erased(erasure) => Self::Erasure(erasure.by.entry),
+            Answer::Parts(parts) => Self::Parts(parts.each_ref().map(|part| part.uid.clone())),
             _ => Self::Opaque,
         }
     }
@@ -86,6 +88,11 @@ impl Created {
             Self::Erasure(entry) => {
                 let at = ledger.graph.index(&entry).ok_or(CommandError::AlreadyProcessed)?;
                 Answer::Erased(ledger.erasure(gossip, at, time))
+            }
+            Self::Parts(uids) => {
+                let [old, new] =
+                    uids.map(|uid| ledger.event(&uid).ok_or(CommandError::AlreadyProcessed));
+                Answer::Parts([old?, new?])
             }
             Self::Opaque => return Err(CommandError::AlreadyProcessed),
         })

@@ -665,6 +665,7 @@ impl Core {
                 it.reply(|it| ledger.patch(time, &it.uid, it.patch, &it.condition))
             }
             Command::Cancel(it) => it.reply(|it| ledger.cancel(time, &it.uid, &it.condition)),
+            Command::Split(split) => split.reply(|split| ledger.split(time, split)),
             Command::Save(it) => it.reply(|it| ledger.save(time, it)),
             Command::Discard(it) => it.reply(|it| ledger.discard(time, &it.uid, &it.condition)),
             Command::EditCalendar(it) => {

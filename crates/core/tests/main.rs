@@ -23,6 +23,7 @@ mod publishing;
 mod removal;
 mod report;
 mod rights;
+mod split;
 mod stories;
 mod subscriptions;
 mod takeover;

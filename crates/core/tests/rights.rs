@@ -43,6 +43,15 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             condition: condition.clone(),
         }
         .into(),
+        fasti_core::command::Split {
+            uid: none(),
+            recurrence_id: Default::default(),
+            new_uid: none(),
+            patch: Object::new(),
+            condition: Condition::Always,
+            dry_run: false,
+        }
+        .into(),
         Discard { uid: uid.clone(), condition: condition.clone() }.into(),
         EditCalendar { calendar: "team".into(), patch: None }.into(),
         Resolve { conflict: none(), keep: Value::Null }.into(),

@@ -182,6 +182,31 @@ test('what others do to a series while somebody types in it makes no double, and
   await expect(core.event('Drill')).toHaveText([/Drill/, /outside/, /later/, /later/]);
 });
 
+test('this and following keeps the count in a crowded calendar, also when the response is lost', async () => {
+  const { page, panel } = core;
+  const recurrenceRules = [{ '@type': 'RecurrenceRule', frequency: 'weekly', count: 52 }];
+  await core.post('/v1/events', event('Review', 400, '09:00', { uid: 'review', recurrenceRules }));
+  // 300 events with 40 occurrences each crowd the series out of a 10,000-occurrence agenda.
+  await core.post('/v1/events', Array.from({ length: 300 }, () => event('Filler', 400, '07:00', daily(40))));
+  await core.calendar('List', dayFromToday(400 + 40 * 7));
+  await core.event('Review').first().click();
+  await panel.getByLabel('this and following').check();
+  await page.evaluate(() => {
+    const send = window.fetch;
+    window.fetch = async (path, options) => {
+      const response = await send(path, options);
+      if (!String(path).endsWith('/split') || response.status !== 201) return response;
+      window.fetch = send;
+      throw new TypeError('response lost');
+    };
+  });
+  await core.enter('Title', 'Retrospective');
+  await expect(panel.getByRole('alert')).toBeVisible();
+  await expect.poll(() => found('retrospective')).toMatchObject([{ event: { recurrenceRules: [{ count: 12 }] } }]);
+  await core.enter('Where', 'Annex');
+  await expect.poll(() => found('retrospective')).toMatchObject([{ event: { locations: { 1: { name: 'Annex' } }, recurrenceRules: [{ count: 12 }] } }]);
+});
+
 test('a series keeps its exceptions when it is moved, and its weekday in another zone', async () => {
   const recurrenceOverrides = { [at(131, '09:00')]: { title: 'Watch, long' }, [at(132, '09:00')]: { excluded: true } };
   await core.post('/v1/events', event('Watch', 130, '09:00', { uid: 'watch', recurrenceOverrides, ...daily(4) }));

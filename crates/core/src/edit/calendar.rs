@@ -246,7 +246,7 @@ impl Ledger {
     }
 }
 
-fn strip(object: &mut Object) {
+pub(super) fn strip(object: &mut Object) {
     for name in DERIVED {
         object.shift_remove(name);
     }

@@ -77,7 +77,7 @@ impl Own {
     }
 }
 
-pub(super) fn edited(mut flat: Flat, edits: &FieldEdits) -> Flat {
+pub(crate) fn edited(mut flat: Flat, edits: &FieldEdits) -> Flat {
     for (path, leaf) in edits {
         match leaf {
             Some(leaf) => flat.insert(path.clone(), leaf.clone()),

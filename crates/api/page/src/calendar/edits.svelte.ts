@@ -136,13 +136,13 @@ export class Edit {
       const patchOf = (it: Occurrence) => changes(fields, before, it, this.#meant(scope));
       this.#formerIds.push(this.id);
       if (this.#meant(scope) === 'following') {
-        // What the rules can't follow splits nothing.
-        patchOf(this.occurrence);
-        const { first, undo } = await split(this.occurrence, this.nextUid);
+        const { first, isSaved, undo } = await split(this.occurrence, this.nextUid, (series) => changes(fields, before, series, 'all'), over);
         this.occurrence = first;
         undos.push(undo);
+        over = undefined;
+        if (isSaved) [this.before, this.alone] = [fields, null];
       }
-      if (!isSame(fields, before)) {
+      if (!isSame(fields, this.before)) {
         undos.unshift(await this.#change(patchOf, over));
         this.alone = this.#meant(scope) === 'one' ? { before: this.alone?.before ?? before, undos: [undos[0]!, ...(this.alone?.undos ?? [])] } : null;
         this.before = fields;

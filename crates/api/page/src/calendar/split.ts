@@ -1,12 +1,14 @@
 // Parts of a series that go their own way: one occurrence, or one and all that follow.
 
-import { Problem, explain, get, isPassing, withQuery } from '../lib/api';
-import { notices, type Undo } from '../lib/notices.svelte';
+import { Problem, ask, explain, isPassing, segment } from '../lib/api';
+import type { Undo } from '../lib/notices.svelte';
+import { contested, isSame, replacing } from '../lib/patch';
 import { t } from '../lib/texts';
 import { unwall, wall } from '../lib/time';
-import type { Agenda, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import { occurrenceIn } from './recurrence';
 import { sameNow } from './where';
-import { book, bookAgain, change, create, look, release, remove, roomsOf, seenOf } from './writes';
+import { Contested, TIMES, WRITTEN, book, bookAgain, change, create, look, remove, roomsOf, seenOf, type Seen } from './writes';
 
 /** Members that are the old series' own. */
 const OWN = ['uid', 'created', 'updated', 'fasti:icalendar', 'recurrenceOverrides'];
@@ -39,54 +41,59 @@ export function endBefore(it: Occurrence): JsonObject {
   };
 }
 
-/** The series that begins with this one. */
-async function beginWith(it: Occurrence): Promise<CalendarEvent> {
-  const rules = it.master.recurrenceRules ?? [];
-  const passed = rules.some((rule) => rule.count !== undefined) ? await countBefore(it) : 0;
-  const later = overridesFrom(it);
-  return {
-    ...Object.fromEntries(Object.entries(it.master).filter(([name]) => !OWN.includes(name))),
-    start: it.recurrence_id!,
-    recurrenceRules: rules.map((rule) => (rule.count === undefined ? rule : { ...rule, count: Number(rule.count) - passed })),
-    ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }),
-  };
-}
+const orMissing = (error: unknown) => (error instanceof Problem && error.status === 404 ? null : Promise.reject(error));
 
 /**
- * Makes two series of one, of which the second has this uid and begins with this occurrence. Gives that as its reader saw it, so
- * that what others changed meanwhile is noticed. Where the line breaks in between nothing is missing, and the same call does the rest.
+ * Changes this occurrence and all that follow in one request, which moves them to a new series with this UID.
+ * If an earlier attempt succeeded but its response was lost, `isSaved` is false: the caller then saves what was typed since.
  */
-export async function split(seen: Occurrence, uid: string): Promise<{ first: Occurrence; undo: Undo }> {
-  const begun = await look(uid).catch((error: unknown) => (error instanceof Problem && error.status === 404 ? null : Promise.reject(error)));
-  const it = begun ? seen : await sameNow(seen);
-  const end = endBefore(it);
-  const [master, rooms] = await Promise.all([begun?.event ?? beginWith(it), roomsOf(it.uid)]);
-  const made = await create(uid, master, '');
-  const ended = await change(it.uid, seenOf(it), end).catch(orRemove(uid));
-  const otherwise = (then: (error: unknown) => unknown) => (error: unknown) => (isPassing(error) ? Promise.reject(error) : then(error));
-  for (const room of rooms) {
-    // The old series lets go first, or it would be in the new one's way. With nothing left to come it can't be booked.
-    await book(room, it.uid).catch(otherwise(() => release(it.uid, room))).then(() => book(room, uid)).catch(otherwise(notices.fail));
+export async function split(seen: Occurrence, uid: string, patchOf: (first: Occurrence) => JsonObject, over?: Seen) {
+  const existing = await look(uid).catch(orMissing);
+  if (existing) {
+    const first = { ...seen, uid, master: beforePatch(seen, existing.event) };
+    return { first, isSaved: false, undo: rejoin(seen, await look(seen.uid), first) };
   }
-  const undo = async () => {
-    if (!(await made.isUntouched()) || !(await ended.undo())) return false;
-    await remove(uid);
-    for (const room of rooms) await book(room, it.uid);
-    return true;
-  };
-  const { start, recurrenceRules, recurrenceOverrides } = master;
-  const asSeen = { ...seen.master, start, recurrenceRules, recurrenceOverrides } as CalendarEvent;
-  // Its tag is the old series': the next change looks at the new one first.
-  return { first: { ...it, uid, master: asSeen }, undo };
+  for (;;) {
+    const current = await sameNow(seen);
+    const send = async (options: JsonObject) => {
+      const request = { recurrence_id: current.recurrence_id, uid, ...options };
+      const path = `/v1/events/${segment(current.uid)}/split`;
+      return (await ask<{ preceding: Seen; following: Seen }>('POST', path, request, { 'if-match': `"${current.etag}"` })).body;
+    };
+    try {
+      const theirs = contested(over?.event ?? seen.master, current.master, patchOf(seen));
+      if (theirs.length > 0) throw new Contested(theirs, seenOf(current));
+      // Moving the occurrences rewrites the new series' rules, so the patch needs the node's count.
+      const unpatched = { ...current, uid, master: (await send({ dry_run: true })).following.event };
+      const { preceding, following } = await send({ patch: patchOf(unpatched) });
+      const first = occurrenceIn(following, unpatched);
+      return { first, isSaved: true, undo: rejoin(current, preceding, first) };
+    } catch (error) {
+      if (!(error instanceof Problem && error.isStale)) throw error;
+    }
+  }
 }
 
-/** How many of a series there are before one of it: by its rules, wherever they were moved, and whether they take place. */
-async function countBefore({ uid, master, recurrence_id }: Occurrence): Promise<number> {
-  const query = { expand: 'true', from: master.start, to: recurrence_id!, zone: master.timeZone ?? 'UTC', limit: 10_000 };
-  const { occurrences } = await get<Agenda>(withQuery('/v1/events', query));
-  const there = occurrences.filter((it) => it.uid === uid).map((it) => it.recurrence_id!);
-  return [...new Set([...there, ...Object.keys(master.recurrenceOverrides ?? {})])].filter((it) => it < recurrence_id! && !isAdded(master, it)).length;
+/** The new series as it was before the patch. */
+function beforePatch(seen: Occurrence, created: CalendarEvent): CalendarEvent {
+  const later = overridesFrom(seen);
+  const recurrenceRules = seen.master.recurrenceRules?.map((rule, index) => ({ ...rule, count: created.recurrenceRules?.[index]?.count }));
+  const recurrenceOverrides = later.length > 0 ? Object.fromEntries(later) : undefined;
+  return { ...seen.master, start: seen.recurrence_id!, recurrenceRules, recurrenceOverrides } as CalendarEvent;
 }
+
+/** Undoes a split, unless the new series or the old one's schedule has changed since. */
+const rejoin = (original: Occurrence, preceding: Seen, first: Occurrence): Undo => async () => {
+  const [old, following, rooms] = await Promise.all([look(original.uid), look(first.uid), roomsOf(first.uid)]);
+  const isAsLeft = TIMES.every((name) => isSame(old.event[name], preceding.event[name])) && WRITTEN.every((name) => isSame(following.event[name], first.master[name]));
+  if (!isAsLeft) return false;
+  const later = overridesFrom(original);
+  const restored = ['recurrenceRules', 'excludedRecurrenceRules', 'relatedTo'].map((name) => [name, replacing(old.event[name], original.master[name])]);
+  await change(original.uid, old, { ...Object.fromEntries(restored), ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }) });
+  await remove(first.uid);
+  for (const room of rooms) await book(room, original.uid);
+  return true;
+};
 
 /** Makes one of a series an event of its own, with this uid and in this room: a series has one room for all of it. */
 export async function detach(seen: Occurrence, uid: string, room: string) {

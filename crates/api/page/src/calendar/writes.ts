@@ -26,9 +26,9 @@ export class SeriesChanged extends Error {
   }
 }
 
-const TIMES = ['start', 'timeZone', 'recurrenceRules'];
+export const TIMES = ['start', 'timeZone', 'recurrenceRules'];
 /** What people work on. */
-const WRITTEN = [...TIMES, 'title', 'duration', 'description', 'locations', 'participants', 'recurrenceOverrides'];
+export const WRITTEN = [...TIMES, 'title', 'duration', 'description', 'locations', 'participants', 'recurrenceOverrides'];
 
 export interface Seen {
   etag: string;

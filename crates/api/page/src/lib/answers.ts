@@ -118,6 +118,10 @@ export interface components {
             /** @description There are, or may be, more than an answer holds. */
             more: boolean;
         };
+        SeriesParts: {
+            preceding: components["schemas"]["EventView"];
+            following: components["schemas"]["EventView"];
+        };
         Written: {
             uid: string;
             entry: components["schemas"]["Id"];
@@ -747,6 +751,7 @@ export type EventView = components['schemas']['EventView'];
 export type EventPage = components['schemas']['EventPage'];
 export type Occurrence = components['schemas']['Occurrence'];
 export type Agenda = components['schemas']['Agenda'];
+export type SeriesParts = components['schemas']['SeriesParts'];
 export type Written = components['schemas']['Written'];
 export type BatchItem = components['schemas']['BatchItem'];
 export type Change = components['schemas']['Change'];
