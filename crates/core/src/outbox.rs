@@ -30,6 +30,7 @@ use self::selection::{Selector, cursor_at};
 use crate::disk::Pages;
 use crate::error::CommandError;
 use crate::events::place::is_calendar;
+use crate::events::policy::PolicyKind;
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, LogId, ResourceId};
 use crate::ledger::Ledger;
@@ -76,6 +77,8 @@ struct Flight {
     state: DeliveryState,
     /// Where a confirmation moves the event's cursor.
     cursor: Option<Index>,
+    /// Whether a `policy_end` is due once this start is confirmed.
+    end_follows: bool,
 }
 
 /// A subscription with what is owed to it.
@@ -170,11 +173,17 @@ impl Line {
     }
 
     /// An event's state is on its way.
-    fn launch(&mut self, number: u64, delivery: &Delivery, cursor: Option<Index>) {
+    fn launch(
+        &mut self,
+        number: u64,
+        delivery: &Delivery,
+        cursor: Option<Index>,
+        end_follows: bool,
+    ) {
         if let Some(slot) = self.slots.get_mut(&delivery.uid) {
             let Delivery { version, kind, state, .. } = delivery;
             let (version, kind, state) = (*version, kind.clone(), *state);
-            slot.flying = Some(Flight { number, version, kind, state, cursor });
+            slot.flying = Some(Flight { number, version, kind, state, cursor, end_follows });
             self.flying += 1;
         }
     }
@@ -322,6 +331,13 @@ impl Outbox {
         let version = self.next_version(now);
         let mut wanted = false;
         for (id, line) in &mut self.lines {
+            // The call in flight already covers everything that this plain subscription wants.
+            if let Some(cursor) = line.slots.get(uid).and_then(|slot| slot.flying.as_ref()?.cursor)
+                && line.subscription.target.format() == Format::Plain
+                && selector.select_from(ledger, &line.subscription, || cursor).is_none()
+            {
+                continue;
+            }
             let before = line.slots.get(uid).map(|slot| &slot.owed);
             let mut owed = match (selector.select(ledger, &line.subscription), before) {
                 (Some(kind), _) => Owed::new(version, kind, now.wall),
@@ -381,7 +397,9 @@ impl Outbox {
                 let state = watched.unwrap_or_else(|| finality.of(ledger, uid));
                 let current = Current::of(ledger, uid, state);
                 let line = &self.lines[&id];
-                if current.changed < backlog.since || line.slots.contains_key(uid) {
+                if current.changed_at(ledger, &line.subscription.filter) < backlog.since
+                    || line.slots.contains_key(uid)
+                {
                     continue;
                 }
                 let cursor = || cursor_at(ledger, uid, backlog.since);
@@ -470,14 +488,19 @@ impl Outbox {
                 let current = Current::of(ledger, &uid, state);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let selected = Selector::new(&current, true).select(ledger, &subscription);
+                let (selected, resume) = Selector::new(&current, true).next(ledger, &subscription);
                 let delivery = current.delivery(ledger, &subscription, &slot.owed, selected);
                 let number = self.rng.next();
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.
                 let is_last = delivery.state != DeliveryState::Tentative
                     || subscription.target.format() == Format::Plain;
                 let advances = is_last && current.tracks_history(&subscription.filter);
-                line.launch(number, &delivery, advances.then(|| ledger.graph.len()));
+                line.launch(
+                    number,
+                    &delivery,
+                    resume.or_else(|| advances.then(|| ledger.graph.len())),
+                    resume.is_some(),
+                );
                 // What was approved is not what was said last, and nobody keeps what was known then.
                 let is_latest = !subscription.filter.approved || current.is_approved_as_is();
                 let heads = if is_latest { ledger.latest_of(&uid) } else { Vec::new() };
@@ -490,12 +513,13 @@ impl Outbox {
     /// Takes what came of an attempt.
     pub(crate) fn tried(&mut self, pages: &mut Pages, now: Now, tried: Tried) {
         let Tried { number, subscription: id, uid, heads, outcome } = tried;
+        let next_version = self.next_version(now);
         let Some(line) = self.lines.get_mut(&id) else { return };
         let Some(slot) = line.slots.get_mut(&uid) else { return };
         // Whatever came of attempts from before the core was opened again, the same is tried again.
         let Some(flight) = slot.flying.take_if(|it| it.number == number) else { return };
         line.flying -= 1;
-        let Flight { version, kind, state, cursor, .. } = flight;
+        let Flight { version, kind, state, cursor, end_follows, .. } = flight;
         let outcome = outcome.behind(version).map_or(outcome, |reason| {
             // The receiver is up, so this must not hold back other events.
             line.breaker.succeeded();
@@ -519,7 +543,11 @@ impl Outbox {
                     let agreed = Agreed { heads, receipt };
                     self.writes.push(Row::Agreed(id, uid.clone(), agreed));
                 }
-                if is_newest || is(Mutation::ConfirmOld) {
+                if is_newest && end_follows {
+                    self.version = next_version;
+                    self.writes.push(Row::Version(next_version));
+                    owed = Owed::new(next_version, PolicyKind::End.as_str(), now.wall);
+                } else if is_newest || is(Mutation::ConfirmOld) {
                     line.take(&uid);
                     self.writes.push(Row::Owed(id, uid, None));
                     return;

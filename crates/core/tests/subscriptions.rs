@@ -180,6 +180,9 @@ fn the_status_lists_a_system_that_still_lacks_a_coalesced_start() {
     world.settle_for(5);
     let reach = world.ask(denver, Reach { policy: "YSP".into() }).unwrap();
     assert_eq!((reach.confirmed_by, reach.systems), (0, 1));
+    run(&mut world, boston, []);
+    world.settle_for(5);
+    assert_eq!(world.ask(denver, Reach { policy: "YSP".into() }).unwrap().confirmed_by, 1);
 }
 
 #[test]
@@ -322,4 +325,53 @@ fn a_receiver_that_reports_an_older_version_is_behind_and_retried() {
     assert_eq!(retry.delivery.version, attempt.delivery.version);
     answer(&mut world, denver, &retry, taken());
     assert_eq!(confirmed(&mut world), 1);
+}
+
+#[test]
+fn a_plain_callback_gets_a_start_before_its_end_and_no_end_that_was_undone() {
+    for approved in [false, true] {
+        let (mut world, denver) = World::new();
+        subscribe(&mut world, denver, PLAIN, Filter { approved, ..Filter::default() }, Start::Now);
+        let end = |kind, day: &str| publication(kind, json!({"end_date": day}));
+        let got = run(
+            &mut world,
+            denver,
+            [start("2030-04-01"), end("policy_end", "2030-12-31"), approve()],
+        );
+        assert_eq!(kinds(&got), ["policy_start", "policy_end"]);
+        assert!(got[0].version < got[1].version);
+        for extension in ["2031-12-31", "9999-12-31", ""] {
+            let got = run(
+                &mut world,
+                denver,
+                [end("policy_end", "2030-06-30"), end("policy_update", extension), approve()],
+            );
+            assert_eq!(
+                (kinds(&got), &json!(got[0].payload)["end_date"]),
+                (vec!["policy_update"], &json!(extension))
+            );
+        }
+        assert_eq!(
+            kinds(&run(&mut world, denver, [replay(Replayed::Since(i64::MIN))])),
+            ["policy_start"]
+        );
+    }
+}
+
+#[test]
+fn an_unwanted_update_does_not_repeat_a_start_in_flight() {
+    let (mut world, denver, _) = two_offices();
+    subscribe(&mut world, denver, PLAIN, only("policy_start"), Start::Now);
+    world.ask(denver, start("2030-04-01")).unwrap();
+    assert_eq!(kinds(&run(&mut world, denver, [retitle("New")])), ["policy_start"]);
+}
+
+#[test]
+fn a_subscription_from_a_date_gets_later_approvals_of_earlier_publications() {
+    let (mut world, denver) = World::new();
+    run(&mut world, denver, [start("2030-04-01"), retitle("New")]);
+    let since = Start::Time(world.wall());
+    run(&mut world, denver, [approve()]);
+    subscribe(&mut world, denver, PLAIN, Filter { approved: true, ..only("policy_start") }, since);
+    assert_eq!(kinds(&run(&mut world, denver, [])), ["policy_start"]);
 }

@@ -28,7 +28,7 @@ class Publication:
 
 @dataclass(frozen=True)
 class SystemStatus:
-    """Whether one subscribed system has confirmed the policy's newest version."""
+    """Whether one system has confirmed all changes that its filter selects."""
 
     office: str
     name: str

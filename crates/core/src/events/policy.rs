@@ -163,10 +163,11 @@ impl PolicyEvent {
         };
         let start = take_date(&mut payload, "start_date")?;
         let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
-        if open_ended {
+        if payload.get("end_date").is_some_and(|end| end == "") {
             verbatim.extend(payload.shift_remove_entry("end_date"));
         }
-        let end = take_date(&mut payload, "end_date")?;
+        // NO_END stays among the custom fields, where Fasti 0.1 also delivers it.
+        let end = if open_ended { None } else { take_date(&mut payload, "end_date")? };
         let title = match payload.shift_remove("title") {
             None | Some(Value::Null) => None,
             Some(Value::String(title)) => Some(title),
@@ -255,17 +256,19 @@ impl PolicyEvent {
             policy.insert("start".into(), json!(start.to_string()));
             patch.insert("start".into(), json!(format!("{start}T00:00:00")));
         }
+        let mut data = self.data.clone();
         if self.end.is_some() || self.open_ended {
+            data.entry("end_date").or_insert(Value::Null);
             policy.insert("end".into(), json!(self.end.map(|end| end.to_string())));
-        }
-        if !self.verbatim.is_empty() {
-            policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
         }
         if let Some(start) = start {
             patch.insert("duration".into(), json!(days(start, end)?));
         }
-        if !self.data.is_empty() {
-            policy.insert("payload".into(), Value::Object(self.data.clone()));
+        if !data.is_empty() {
+            policy.insert("payload".into(), Value::Object(data));
+        }
+        if !self.verbatim.is_empty() {
+            policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
         }
         patch.insert("fasti:policy".into(), Value::Object(policy));
         let status = if self.kind == PolicyKind::Cancel { "cancelled" } else { "confirmed" };

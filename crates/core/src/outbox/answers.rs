@@ -292,7 +292,7 @@ impl Outbox {
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
         let current = Current::of(ledger, uid, state);
-        let selected = Selector::new(&current, true).select(ledger, &line.subscription);
+        let (selected, _) = Selector::new(&current, true).next(ledger, &line.subscription);
         let delivery = current.delivery(ledger, &line.subscription, owed, selected);
         Ok((Arc::clone(&line.subscription), delivery))
     }

@@ -35,7 +35,7 @@ pub(super) struct Current {
     /// The office that edited it last.
     office: OfficeId,
     /// The time of that edit, by that office's clock.
-    pub(super) changed: i64,
+    changed: i64,
     approval: Option<Value>,
     approved: Approved,
 }
@@ -108,6 +108,12 @@ impl Current {
         self.is_policy() && !(filter.types.is_empty() && filter.offices.is_empty())
     }
 
+    /// The time of the last edit or, for approved content, of a later decision.
+    pub(super) fn changed_at(&self, ledger: &Ledger, filter: &Filter) -> i64 {
+        let decision = ledger.approvals.last(&self.uid).filter(|_| filter.approved);
+        decision.map_or(self.changed, |at| ledger.graph.node(at).time.max(self.changed))
+    }
+
     pub(super) fn is_approved(&self) -> bool {
         self.approved.in_effect
     }
@@ -170,7 +176,7 @@ impl Current {
         }
     }
 
-    fn event_for(&self, filter: &Filter) -> &Object {
+    pub(super) fn event_for(&self, filter: &Filter) -> &Object {
         if filter.approved { &self.approved.event } else { &self.event }
     }
 

@@ -70,11 +70,8 @@ pub(crate) fn reach(ledger: &Ledger, gossip: &Gossip, uid: &str) -> Option<Reach
         let mut systems = Vec::new();
         for system in status.iter().flat_map(|it| &it.systems) {
             let heard = status.as_ref().is_some_and(|it| covers(&it.heads));
-            let reach = system_reach(system, heard, uid);
-            // Confirming an earlier transition is no evidence for the newest version.
-            let is_waiting = reach.status != SystemStatus::Confirmed;
-            if concern.is_of(system) || is_waiting && concern.was_of(ledger, system) {
-                systems.push(reach);
+            if concern.is_of(ledger, system) {
+                systems.push(system_reach(system, heard, uid));
             }
         }
         offices.push(OfficeReach {

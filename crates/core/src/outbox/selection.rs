@@ -66,17 +66,41 @@ impl<'a> Selector<'a> {
         let cursor =
             if filter.approved && !is_plain && !self.current.is_approved() { 0 } else { cursor() };
         let open = self.matching(ledger, filter).filter(|transition| transition.at >= cursor);
-        let is_boundary = |kind| matches!(kind, PolicyKind::Start | PolicyKind::End);
-        let best = open.max_by_key(|found| {
-            (is_boundary(found.kind), found.kind != PolicyKind::Cancel, found.at)
-        });
+        // An end that was moved or removed since must not end the policy at the receiver.
+        let end = transitions::end_of(self.current.event_for(filter));
+        let is_boundary = |found: &Transition| {
+            found.kind == PolicyKind::Start || found.kind == PolicyKind::End && found.end == end
+        };
+        let best = open
+            .max_by_key(|found| (is_boundary(found), found.kind != PolicyKind::Cancel, found.at));
         let Some(best) = best else { return matched };
         let accepts_newest = filter.types.is_empty() || filter.types.contains(newest);
-        Some(if !accepts_newest || may_hide && is_boundary(best.kind) {
+        Some(if !accepts_newest || may_hide && is_boundary(best) {
             best.kind.as_str()
         } else {
             newest
         })
+    }
+
+    /// The type of the next attempt. A plain callback gets an undelivered start before an end;
+    /// then the second value is the cursor from which the end is still to be delivered.
+    pub(super) fn next(
+        &self,
+        ledger: &Ledger,
+        subscription: &Subscription,
+    ) -> (Option<&'static str>, Option<Index>) {
+        let selected = self.select(ledger, subscription);
+        if selected != Some(PolicyKind::End.as_str())
+            || subscription.target.format() != Format::Plain
+        {
+            return (selected, None);
+        }
+        let cursor = Progress(subscription.id).cursor(&ledger.pages, &self.current.uid);
+        let open = self.matching(ledger, &subscription.filter).filter(|found| found.at >= cursor);
+        match open.filter(|found| found.kind == PolicyKind::Start).map(|start| start.at).max() {
+            Some(start) => (Some(PolicyKind::Start.as_str()), Some(start + 1)),
+            None => (selected, None),
+        }
     }
 
     fn matching(&self, ledger: &Ledger, filter: &Filter) -> impl Iterator<Item = &Transition> {
@@ -94,7 +118,7 @@ impl<'a> Selector<'a> {
 
 /// The cursor that selects an event's entries from this time on, by their authors' clocks.
 pub(super) fn cursor_at(ledger: &Ledger, uid: &str, time: i64) -> Index {
-    let mut entries = ledger.history_of(uid).into_iter();
+    let mut entries = ledger.events.past(&ledger.pages, &ledger.events.about(uid)).into_iter();
     entries.find(|at| ledger.graph.node(*at).time >= time).unwrap_or_else(|| ledger.graph.len())
 }
 
@@ -112,17 +136,14 @@ impl Concern {
         Some(Self { entry, current: Current::of(ledger, uid, DeliveryState::Tentative) })
     }
 
-    /// Whether the system subscribes to the event's newest version.
-    pub(crate) fn is_of(&self, system: &System) -> bool {
-        let filter = &system.filter;
-        self.current.changed >= system.since && filter.matches(&self.current.facts(filter, true))
-    }
-
-    /// Whether the system subscribes to an earlier transition of the policy.
-    pub(crate) fn was_of(&self, ledger: &Ledger, system: &System) -> bool {
-        self.current.tracks_history(&system.filter)
-            && Selector::new(&self.current, true)
-                .matching(ledger, &system.filter)
-                .any(|transition| ledger.graph.node(transition.at).time >= system.since)
+    /// Whether the system subscribes to the newest version or to an earlier transition.
+    pub(crate) fn is_of(&self, ledger: &Ledger, system: &System) -> bool {
+        let (current, filter) = (&self.current, &system.filter);
+        current.changed_at(ledger, filter) >= system.since
+            && filter.matches(&current.facts(filter, true))
+            || current.tracks_history(filter)
+                && Selector::new(current, true)
+                    .matching(ledger, filter)
+                    .any(|transition| ledger.graph.node(transition.at).time >= system.since)
     }
 }

@@ -3,6 +3,7 @@
 //! Deliveries carry only a policy's newest state, which names only the last publication's type.
 //! Filters consult the history so that a later publication cannot hide an earlier one.
 
+use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::approvals::{What, object};
@@ -23,6 +24,8 @@ pub(super) struct Transition {
     pub(super) kind: PolicyKind,
     /// The office that edited the policy.
     pub(super) office: OfficeId,
+    /// The policy's last day after this change.
+    pub(super) end: Option<Date>,
 }
 
 /// The type of a policy's version, or `None` for an ordinary event.
@@ -31,13 +34,17 @@ pub(super) fn kind_of(event: &Object) -> Option<PolicyKind> {
     Some(kind(policy.get("type").and_then(Value::as_str), is_canceled(event)))
 }
 
+pub(super) fn end_of(event: &Object) -> Option<Date> {
+    event.get("fasti:policy")?["end"].as_str()?.parse().ok()
+}
+
 pub(super) fn is_canceled(event: &Object) -> bool {
     event::STATUSES.iter().any(|name| event.get(*name).is_some_and(|value| value == "cancelled"))
 }
 
 /// The transitions of the working copy, in the order of arrival.
 pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
-    let (mut types, mut statuses) = (FieldHistory::default(), FieldHistory::default());
+    let [mut types, mut statuses, mut ends]: [FieldHistory; 3] = Default::default();
     let mut transitions = Vec::new();
     for at in ledger.history_of(uid) {
         let Some(edit) = edit_of(&ledger.graph, at) else { continue };
@@ -49,9 +56,11 @@ pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
         });
         let sets_type = types.add(at, written.remove("fasti:policy/type"));
         statuses.add(at, written.remove("status"));
+        ends.add(at, written.remove("fasti:policy/end"));
+        let end = ends.seen_by(ledger, at).and_then(|day| day.parse().ok());
         // Every policy began with a start, even if that entry was erased.
         let is_first = transitions.is_empty();
-        let mut add = |kind| transitions.push(Transition { at, kind, office });
+        let mut add = |kind| transitions.push(Transition { at, kind, office, end });
         if is_first {
             add(PolicyKind::Start);
         }
@@ -68,8 +77,7 @@ pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
 /// The transitions of the approved version. An approval covers the edits since the previous one.
 pub(super) fn of_decisions(ledger: &Ledger, uid: &str, edits: &[Transition]) -> Vec<Transition> {
     let statements = ledger.approvals.policies.get(uid).into_iter().flat_map(|policy| &policy.said);
-    let end = |event: &Object| event.get("fasti:policy")?.get("end").cloned();
-    let mut previous: Option<(Index, Object)> = None;
+    let mut previous: Option<Index> = None;
     let mut transitions = Vec::new();
     for (&at, statement) in statements {
         let covered = edits.iter().filter(|edit| ledger.graph.is_ancestor(edit.at, &[at]));
@@ -77,23 +85,31 @@ pub(super) fn of_decisions(ledger: &Ledger, uid: &str, edits: &[Transition]) -> 
         match &statement.what {
             What::Approved(content) => {
                 let content = object(content);
-                let has_new_end = end(&content) != previous.as_ref().and_then(|(_, old)| end(old));
+                let end = end_of(&content);
                 let is_approved = |edit: &&Transition| {
                     !is_canceled(&content)
                         && (edit.kind == PolicyKind::Start
-                            || edit.kind == PolicyKind::End && has_new_end)
-                        && previous
-                            .as_ref()
-                            .is_none_or(|(old, _)| !ledger.graph.is_ancestor(edit.at, &[*old]))
+                            || edit.kind == PolicyKind::End && edit.end == end)
+                        && previous.is_none_or(|old| !ledger.graph.is_ancestor(edit.at, &[old]))
                 };
                 transitions
                     .extend(covered.filter(is_approved).map(|edit| Transition { at, ..*edit }));
-                transitions.extend(kind_of(&content).map(|kind| Transition { at, kind, office }));
-                previous = Some((at, content));
+                transitions.extend(kind_of(&content).map(|kind| Transition {
+                    at,
+                    kind,
+                    office,
+                    end,
+                }));
+                previous = Some(at);
             }
             What::Withdrawn | What::Superseded(_) => {
                 if previous.take().is_some() {
-                    transitions.push(Transition { at, kind: PolicyKind::Cancel, office });
+                    transitions.push(Transition {
+                        at,
+                        kind: PolicyKind::Cancel,
+                        office,
+                        end: None,
+                    });
                 }
             }
             What::Proposed(_) | What::TakenBack => {}

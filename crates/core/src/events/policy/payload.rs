@@ -2,7 +2,6 @@
 
 use serde_json::Value;
 
-use super::NO_END;
 use crate::error::Object;
 use crate::events::property::typos;
 
@@ -38,9 +37,6 @@ pub(crate) fn published(policy: &Object, event: &Object) -> Object {
     let mut fields = Object::new();
     for (name, member) in [("policy_id", "id"), ("start_date", "start"), ("end_date", "end")] {
         fields.extend(policy.get(member).map(|value| (name.to_owned(), value.clone())));
-    }
-    if policy.get(VERBATIM).is_some_and(|verbatim| verbatim["end_date"] == NO_END) {
-        fields.entry("end_date").or_insert_with(|| NO_END.into());
     }
     fields.extend(event.get("title").map(|title| ("title".to_owned(), title.clone())));
     for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
