@@ -14,8 +14,8 @@ use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
-    level, login, members, passwords, policies, probes, publish, records, report, retention,
-    sign_on, stream, subscriptions, undo, users,
+    level, login, members, passwords, person_erasures, policies, probes, publish, records, report,
+    retention, sign_on, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -132,6 +132,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
         READER   get    "/v1/erasures"                     erasures::list;
         OPERATOR post   "/v1/erasures"                     erasures::add;
+        OPERATOR post   "/v1/erasures/people"              person_erasures::add;
         OPERATOR put    "/v1/retention"                    retention::edit;
         OPERATOR get    "/v1/records"                      records::read;
         OPERATOR get    "/v1/backup"                       backup::stream;

@@ -15,6 +15,7 @@ pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod members;
 pub(crate) mod passwords;
+pub(crate) mod person_erasures;
 pub(crate) mod policies;
 pub(crate) mod probes;
 pub(crate) mod publish;

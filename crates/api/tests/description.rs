@@ -196,6 +196,11 @@ fn callers(tour: &mut Tour) {
     tour.get("/v1/status");
     tour.ask("PUT /v1/events/erased", json!({ "start": "2024-04-02T09:00:00", "title": "Kim" }));
     tour.get("/v1/records?person=Kim&from=2024-01-01");
+    tour.ask("PUT /v1/retention", json!({ "calendar": "default", "months": 1, "dry_run": true }));
+    tour.ask("POST /v1/erasures", json!({ "events": ["erased"], "dry_run": true }));
+    let plan =
+        tour.ask("POST /v1/erasures/people", json!({ "person": "Kim", "dry_run": true })).json();
+    assert!(plan["not_requested"].as_str().unwrap().contains("feature level 2"), "{plan}");
     tour.ask("POST /v1/erasures", json!({ "events": ["erased"] }));
     tour.get("/v1/erasures");
     tour.get("/v1/report");
@@ -217,6 +222,12 @@ fn members(tour: &mut Tour) {
     unknown.assert_problem(422, "invalid", "not 999");
     tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
+    tour.ask(
+        "PUT /v1/events/talk",
+        json!({ "start": "2024-04-02T09:00:00", "participants": { "1": { "name": "Pat" } } }),
+    );
+    tour.ask("POST /v1/erasures/people", json!({ "person": "Pat", "void_approvals": [] }));
+    tour.get("/v1/erasures");
     let members = tour.get("/v1/members").json();
     let mut members = members["members"].as_array().unwrap().iter();
     let boston = members.find(|it| it["name"] == "Boston").unwrap()["office"].as_str().unwrap();

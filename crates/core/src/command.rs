@@ -21,12 +21,13 @@ use crate::level::Level;
 pub use crate::model::{
     Act, AgendaView, ApprovalView, AsOf, Attendance, BookRequest, BookingState, BookingView,
     BookingsQuery, ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, Decision,
-    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ErasedView, ErasureState,
-    ErasureView, EventText, EventView, FormerMemberView, FreeView, HolderView, ImportEdit,
-    KeepEdit, KeptView, MemberView, NewResource, OccurrenceView, OfficeReach, OwnerView,
-    PolicyReport, PolicyState, PolicyView, ReachView, RecordView, Replay, Replayed, ReportView,
-    ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
-    SystemStatus, SystemView, UnconfirmedView, UndoneView, WinnerView, WrittenView,
+    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ErasedView, ErasurePlan,
+    ErasureState, ErasureView, EventSample, EventText, EventView, FormerMemberView, FreeView,
+    HolderView, ImportEdit, KeepEdit, KeepReason, KeptView, MemberView, NewResource,
+    OccurrenceView, OfficeReach, OwnerView, PersonErasureView, PolicyReport, PolicyState,
+    PolicyView, ReachView, RecordView, Replay, Replayed, ReportView, ResourceEdit, ResourceView,
+    Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach, SystemStatus, SystemView,
+    UnconfirmedView, UndoneView, WinnerView, WrittenView,
 };
 pub use crate::person::{Person, PersonRole};
 use crate::statement::{Admit, Invite, Remove, Succeed};
@@ -34,6 +35,9 @@ use crate::systems::{self, NewSubscription, Subscription, SubscriptionEdit};
 
 /// Policies that are told of at a time: each takes the core some 50 µs, for which others wait.
 pub const POLICIES_AT_ONCE: usize = 100;
+
+/// The maximum number of events in one [`ErasePerson`].
+pub const PERSON_EVENTS_AT_ONCE: usize = 32;
 
 /// Conflicts that are told of at a time: a liar can make any number.
 pub const CONFLICTS_AT_ONCE: usize = 200;
@@ -233,6 +237,52 @@ requests! {
             /// Whether what stands now is to stay, without its past.
             keep: bool,
         } for Admin;
+    }
+
+    /// The affected events.
+    ErasurePlan(ErasurePlan) {
+        /// Compute the effect of erasing events.
+        PlanErasure {
+            /// The events.
+            uids: BTreeSet<String>,
+        } for Anyone;
+        /// Remove a person from events and erase their history.
+        ErasePerson {
+            /// The person's name and addresses, from [`crate::Reader::find_person`].
+            names: BTreeSet<String>,
+            /// At most [`PERSON_EVENTS_AT_ONCE`] events.
+            uids: BTreeSet<String>,
+            /// The events that may lose their approvals. Other events with approvals are kept.
+            void_approvals: BTreeSet<String>,
+            /// Compute the effect and change nothing.
+            dry_run: bool,
+        } for Admin;
+    }
+
+    /// The plan for one page of events, and the cursor of the next page.
+    RetentionPlan((ErasurePlan, Option<String>)) {
+        /// Compute the effect of changing a retention period or a hold.
+        PlanRetention {
+            /// The change.
+            edit: KeepEdit,
+            /// The cursor. Empty for the first page.
+            after: String,
+        } for Anyone;
+    }
+
+    /// The request's progress.
+    PersonErasure(PersonErasureView) {
+        /// Ask every office to remove a person from its private events.
+        RequestPersonErasure {
+            /// The person's name and addresses. The log receives only salted hashes.
+            names: BTreeSet<String>,
+        } for Admin;
+    }
+
+    /// In the order of arrival.
+    PersonErasures(Vec<PersonErasureView>) {
+        /// The progress of all person erasures.
+        PersonErasures {} for Anyone;
     }
 
     /// By when that was said.

@@ -3,6 +3,8 @@
 pub mod address;
 pub(crate) mod document;
 pub mod event;
+pub(crate) mod names;
+pub(crate) mod people;
 pub(crate) mod place;
 pub mod policy;
 pub(crate) mod property;

@@ -9,6 +9,7 @@ pub(crate) mod ends;
 pub(crate) mod erasures;
 pub(crate) mod events;
 mod finish;
+mod holds;
 pub(crate) mod invited;
 mod levels;
 pub(crate) mod lost;
@@ -85,6 +86,8 @@ pub(crate) struct Ledger {
     /// Whose command is being carried out: of what is written meanwhile, and nothing else.
     pub(crate) person: Option<Person>,
     pub(crate) alarms: Vec<String>,
+    /// Audit records for the next step.
+    pub(crate) audits: Vec<String>,
 }
 
 /// What an entry's header says of what it is about, whether its body is there or not.
@@ -154,6 +157,7 @@ impl Ledger {
             is_hurried: false,
             person: None,
             alarms: Vec::new(),
+            audits: Vec::new(),
         }
     }
 
@@ -188,6 +192,13 @@ impl Ledger {
 
     pub(crate) fn context(&self) -> Context<'_> {
         Context { graph: &self.graph, network: &self.network, verifier: &*self.verifier }
+    }
+
+    /// Adds an audit record that lists these events, if there are any.
+    pub(crate) fn audit(&mut self, action: &str, uids: &BTreeSet<String>) {
+        if !uids.is_empty() {
+            self.audits.push(format!("{action}: {}", serde_json::json!(uids)));
+        }
     }
 
     // ---- Reading what is held ----
@@ -387,8 +398,15 @@ impl Ledger {
             }
             Statement::Review(_) => {}
             Statement::Erase(_) => drop(self.erasures.all.insert(at)),
-            Statement::Activate(activate) => drop(self.activations.insert(at, activate.level)),
-            Statement::Keep(keep) => self.retention.take(at, keep),
+            Statement::Activate(activate) => {
+                self.activations.insert(at, activate.level);
+                self.retention.needs_sweep = true;
+            }
+            Statement::Keep(keep) => {
+                self.retention.take(at, keep);
+                self.erasures.held.clear();
+            }
+            Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
             Statement::FourEyes(it) => drop(self.approvals.four_eyes.insert(at, it)),
             Statement::Reservation(said) => {
                 let Self { graph, membership, bookings, .. } = self;

@@ -11,8 +11,8 @@ use crate::command::{
 };
 use crate::disk::{Disk, DiskError, Pages, Table};
 use crate::edit::follow::Following;
-use crate::edit::keep::Walk;
-use crate::edit::levels;
+use crate::edit::sweep::Sweep;
+use crate::edit::{erase_person, levels, plan};
 use crate::error::{CommandError, Condition, apart};
 use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
@@ -113,6 +113,9 @@ const FOLLOW_AT_ONCE: usize = 32;
 /// that often.
 const CLOCKS_DIFFER: i64 = 86_400_000;
 
+/// Erasures destroyed per step. An office that returns can settle hundreds at once.
+const DESTROY_AT_ONCE: usize = 1;
+
 /// One node's state. See the crate's documentation for how to drive it.
 pub struct Core {
     ledger: Ledger,
@@ -134,7 +137,9 @@ pub struct Core {
     /// How many entries were held when nobody waited for our word.
     granted: Index,
     /// Looking for what has been kept long enough.
-    walk: Walk,
+    walk: Sweep,
+    /// Whether settled erasures are left for the next step.
+    destroying: bool,
     /// Events whose bookings are to follow them.
     following: Following,
     /// When all our bookings were last looked at.
@@ -220,7 +225,8 @@ impl Core {
             parked: Vec::new(),
             settled: false,
             granted: 0,
-            walk: Walk::default(),
+            walk: Sweep::default(),
+            destroying: false,
             following: Following::default(),
             followed: None,
             started: None,
@@ -277,30 +283,18 @@ impl Core {
         self.let_go(now);
     }
 
-    /// Looks for what has been kept long enough, and erases it if this office is the one that does so: of the admins that
-    /// are in touch the first.
+    /// Runs one batch of retention and erasure work, if any is due.
     fn let_go(&mut self, now: Now) {
-        let own = self.ledger.office();
+        let is_due = self.walk.next_due(&self.ledger).is_some_and(|due| due <= now.monotonic);
+        if !is_due || self.ledger.owes_refolds() {
+            return;
+        }
         // A clock that runs ahead must not erase what others keep.
-        let clock = || {
-            let others = self.gossip.latest.clock_of_others(&own);
-            others.map_or(now.wall, |it| now.wall.min(it.saturating_add(CLOCKS_DIFFER)))
-        };
-        let due = self.walk.go_on(&mut self.ledger, now, clock);
-        let due = self.ledger.let_go_own(due);
-        if due.is_empty() {
-            return;
-        }
-        let members = self.ledger.roster().members().iter();
-        let mut admins = members.filter(|it| it.1.roles.contains(&Role::Admin)).map(|it| it.0);
-        let first = admins.find(|it| **it == own || self.gossip.is_in_touch(it));
-        if first != Some(&own) {
-            return;
-        }
-        match self.may_write_by_itself(now) {
-            true => self.ledger.let_go(now.wall, due),
-            false => self.walk.begin_soon(now),
-        }
+        let others = self.gossip.latest.clock_of_others(&self.ledger.office());
+        let clock = others.map_or(now.wall, |it| now.wall.min(it.saturating_add(CLOCKS_DIFFER)));
+        let is_caught_up = self.gossip.is_current_with_admins(&self.ledger, now.wall)
+            && self.may_write_by_itself(now);
+        self.walk.run(&mut self.ledger, now, clock, is_caught_up);
     }
 
     /// Makes our bookings follow events that others moved, and go on as time does.
@@ -402,7 +396,7 @@ impl Core {
         if heard {
             self.outbox.acknowledged(now);
         }
-        if heard || !finished.appended.is_empty() {
+        if heard || self.destroying || !finished.appended.is_empty() {
             self.destroy_erased(now);
         }
         let Self { outbox, ledger, gossip, .. } = self;
@@ -422,6 +416,7 @@ impl Core {
             self.keys_expire = idempotency::expire(&mut self.ledger.pages, now);
         }
         effects.extend(std::mem::take(&mut self.ledger.alarms).into_iter().map(Effect::Alarm));
+        effects.extend(self.ledger.audits.drain(..).map(Effect::Audit));
         let may_write = self.ledger.may_write();
         if self.may_write_said.replace(may_write) != Some(may_write) {
             self.ledger.pages.put_as(Table::Meta, MAY_WRITE.as_bytes(), &may_write);
@@ -437,10 +432,13 @@ impl Core {
     /// Destroys what was erased, where every office that writes has heard of that.
     fn destroy_erased(&mut self, now: Now) {
         let Self { ledger, gossip, .. } = self;
+        self.destroying = !ledger.erasures.open.is_empty();
         if ledger.erasures.open.is_empty() || ledger.owes_refolds() {
             return;
         }
         let settled = gossip.settled_erasures(ledger, now.wall);
+        self.destroying = settled.len() > DESTROY_AT_ONCE;
+        let settled: BTreeSet<Index> = settled.into_iter().take(DESTROY_AT_ONCE).collect();
         if !settled.is_empty() {
             ledger.destroy(&settled);
         }
@@ -476,7 +474,10 @@ impl Core {
         if self.ledger.owes_refolds() {
             due = due.min((Instant::default(), "merge events anew"));
         }
-        if let Some(at) = self.walk.next_due() {
+        if self.destroying {
+            due = due.min((Instant::default(), "destroy erased events"));
+        }
+        if let Some(at) = self.walk.next_due(&self.ledger) {
             due = due.min((at, "let go what was kept long enough"));
         }
         due
@@ -687,6 +688,19 @@ impl Core {
                 let at = ledger.erase(time, &uids, keep)?;
                 Ok(ledger.erasure(gossip, at, time))
             }),
+            Command::PlanErasure(request) => {
+                request.reply(|request| plan::erasure(ledger, &request))
+            }
+            Command::PlanRetention(request) => {
+                request.reply(|request| plan::retention(ledger, request, time))
+            }
+            Command::ErasePerson(request) => {
+                request.reply(|request| erase_person::erase(ledger, time, &request))
+            }
+            Command::RequestPersonErasure(request) => {
+                request.reply(|request| erase_person::request(ledger, time, &request.names))
+            }
+            Command::PersonErasures(request) => request.reply(|_| Ok(erase_person::list(ledger))),
             Command::Erasures(it) => it.reply(|_| Ok(ledger.erasures(gossip, time))),
             Command::Conflicts(it) => it.reply(|it| {
                 ledger.bookings.refresh(&ledger.graph);
@@ -811,6 +825,7 @@ impl Core {
         if was_here && is_behind {
             self.outbox.tell_again(&mut self.ledger, &self.gossip, now, &said)?;
         }
+        outbox::origin::record(&mut self.ledger.pages, said.subscription, &said.uid, false);
         self.outbox.imported(said, heads);
         Ok(true)
     }

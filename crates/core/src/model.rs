@@ -2,6 +2,7 @@
 
 mod bookings;
 mod conflicts;
+mod plans;
 mod systems;
 
 use serde::ser::Error as _;
@@ -15,6 +16,7 @@ pub use bookings::{
 };
 pub(crate) use conflicts::conflict_id;
 pub use conflicts::{ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery};
+pub use plans::{ErasurePlan, EventSample, KeepReason, PersonErasureView};
 pub use systems::{
     DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, OfficeReach, ReachView, Replay,
     Replayed, SubscriptionView, SystemReach, SystemStatus, SystemView, UnconfirmedView,
@@ -332,6 +334,9 @@ pub struct ErasureView {
     pub state: ErasureState,
     /// Offices that have yet to hear of it: before, its text is nowhere shown, and not destroyed.
     pub waits_for: Vec<String>,
+    /// The number of its events that this node does not destroy because of a legal hold.
+    #[serde(default)]
+    pub held: u64,
 }
 
 /// The same in a report, which says nothing of who has heard of it.

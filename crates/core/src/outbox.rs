@@ -10,6 +10,7 @@
 mod answers;
 mod delivery;
 mod finality;
+pub(crate) mod origin;
 mod progress;
 pub(crate) mod reach;
 mod rows;
@@ -466,6 +467,11 @@ impl Outbox {
         let mut attempts = Vec::new();
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
+                if origin::must_keep_copy(ledger, line.subscription.id, &uid) {
+                    line.take(&uid);
+                    self.writes.push(Row::Owed(line.subscription.id, uid, None));
+                    continue;
+                }
                 let state = self.watched.get(&uid).copied().unwrap_or(DeliveryState::Settled);
                 let current = Current::of(ledger, &uid, state);
                 let subscription = Arc::clone(&line.subscription);
@@ -516,6 +522,7 @@ impl Outbox {
                 let row = Confirmed { version, kind, state, at: now.wall, attempts, applied };
                 self.writes.push(Row::Confirmed(id, uid.clone(), row));
                 if !receipt.is_empty() {
+                    origin::record(pages, id, &uid, true);
                     let agreed = Agreed { heads, receipt };
                     self.writes.push(Row::Agreed(id, uid.clone(), agreed));
                 }

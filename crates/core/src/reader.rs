@@ -25,7 +25,7 @@ use crate::model::{AgendaView, Appended, EventText, EventView, OccurrenceView};
 
 pub use collections::{Item, ItemHead, News};
 pub use present::present;
-pub use records::RECORDS_MAX;
+pub use records::{PersonMatches, RECORDS_MAX};
 
 /// Most events on one page.
 const PAGE_MAX: usize = 1000;

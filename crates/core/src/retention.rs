@@ -1,19 +1,29 @@
 //! How long calendars are kept, and what must not go meanwhile: a fold over what admins say. What nobody said anything of is
 //! kept for ever. Leaves to `edit` to look for what has been kept long enough.
 
+pub mod cleanup;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use self::cleanup::Cleanup;
 use crate::events::event::is_uid;
+pub use crate::events::names::HashedNames;
 use crate::events::place::is_name;
+use crate::ids::EntryHash;
+use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
+use crate::log::row::Verdict;
 
 /// The longest time, in months.
 pub(crate) const MONTHS_MAX: u16 = 1200;
 
 /// Longest reason of a hold in bytes.
 pub(crate) const HOLD_BYTES_MAX: usize = 200;
+
+/// The `person` of an erasure that retention wrote.
+pub(crate) const EXPIRY_ACTOR: &str = "fasti:retention";
 
 /// What is kept.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -57,18 +67,101 @@ pub(crate) struct Rule {
     pub(crate) holds: Vec<String>,
 }
 
+/// A legal hold in force.
+#[derive(Clone, Debug)]
+pub(crate) struct Hold {
+    pub(crate) reason: String,
+    /// The entries that placed or repeated it since the last release.
+    pub(crate) entries: Vec<Index>,
+}
+
+/// A snapshot of all periods and holds.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Rules {
+    pub(crate) months: BTreeMap<String, u16>,
+    pub(crate) holds: BTreeMap<Kept, Hold>,
+}
+
+impl Rules {
+    pub(crate) fn calendar_holds(&self) -> impl Iterator<Item = (&String, &Hold)> {
+        // Calendars sort before events.
+        self.holds.iter().map_while(|(what, hold)| match what {
+            Kept::Calendar(id) => Some((id, hold)),
+            Kept::Event(_) => None,
+        })
+    }
+
+    /// Changes the snapshot as writing this statement would.
+    pub(crate) fn apply(&mut self, Keep { what, months, hold }: Keep) {
+        if let Kept::Calendar(id) = &what {
+            self.months.remove(id);
+            self.months.extend(months.map(|months| (id.clone(), months)));
+        }
+        let entries = self.holds.remove(&what).map(|hold| hold.entries).unwrap_or_default();
+        self.holds.extend(hold.map(|reason| (what, Hold { reason, entries })));
+    }
+}
+
 /// All that was said, whether it counts or not.
 #[derive(Default)]
 pub(crate) struct Retention {
     said: BTreeMap<Kept, BTreeMap<Index, Keep>>,
     /// Whether something was said since somebody looked.
     pub(crate) is_new: bool,
+    /// Whether a request or an erasure arrived since the last sweep.
+    pub(crate) needs_sweep: bool,
+    pub(crate) expiry_requests: BTreeMap<About, Vec<Index>>,
+    pub(crate) person_requests: BTreeMap<Index, HashedNames>,
+    /// For each person request, the entries that answer it and their counts of remaining events.
+    pub(crate) completions: BTreeMap<EntryHash, BTreeMap<Index, u64>>,
 }
 
 impl Retention {
     pub(crate) fn take(&mut self, at: Index, keep: Keep) {
         self.said.entry(keep.what.clone()).or_default().insert(at, keep);
         self.is_new = true;
+    }
+
+    pub(crate) fn take_cleanup(&mut self, at: Index, cleanup: Cleanup) {
+        self.needs_sweep |= !matches!(cleanup, Cleanup::PersonErased(_));
+        match cleanup {
+            Cleanup::Expire(events) => {
+                for about in events {
+                    self.expiry_requests.entry(about).or_default().push(at);
+                }
+            }
+            Cleanup::ErasePerson(names) => drop(self.person_requests.insert(at, names)),
+            Cleanup::PersonErased(result) => {
+                self.completions.entry(result.request).or_default().insert(at, result.remaining);
+            }
+        }
+    }
+
+    /// The entries of all [`Keep`] statements.
+    pub(crate) fn entries(&self) -> impl Iterator<Item = Index> {
+        self.said.values().flat_map(|statements| statements.keys().copied())
+    }
+
+    pub(crate) fn rules(&self, graph: &Graph) -> Rules {
+        let mut rules = Rules::default();
+        for (what, statements) in &self.said {
+            let Rule { months, holds } = self.rule(graph, what);
+            if let (Kept::Calendar(id), Some(months)) = (what, months) {
+                rules.months.insert(id.clone(), months);
+            }
+            if holds.is_empty() {
+                continue;
+            }
+            let accepted = statements
+                .keys()
+                .copied()
+                .filter(|at| graph.node(*at).verdict == Verdict::Accepted);
+            let (mut entries, releases): (Vec<Index>, Vec<Index>) =
+                accepted.partition(|at| statements[at].hold.is_some());
+            entries.retain(|at| !graph.is_ancestor(*at, &releases));
+            rules.holds.insert(what.clone(), Hold { reason: holds.join("; "), entries });
+        }
+        rules
     }
 
     /// All of which something was said.

@@ -13,6 +13,7 @@ use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::level::{Activate, Feature};
 use crate::log::entry::{About, Link, Signature, Signer, Verifier};
 use crate::retention::Keep;
+use crate::retention::cleanup::{Cleanup, PERSON_ERASURE, PRIVATE_EXPIRY};
 
 /// What an office may do. A set of them belongs to each member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -216,11 +217,12 @@ const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 pub(crate) const ACTIVATE: u16 = 18;
 
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = 18;
+pub(crate) const NEWEST: u16 = 21;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the ledger refuses to write the kind and
 /// defers entries that have it.
-pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[];
+pub(crate) const GATED_KINDS: &[(u16, Feature)] =
+    &[(19, PRIVATE_EXPIRY), (20, PERSON_ERASURE), (21, PERSON_ERASURE)];
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
 pub(crate) fn is_erasable(kind: u16) -> bool {
@@ -257,6 +259,8 @@ pub enum Statement {
     FourEyes(FourEyes),
     /// Kind 18.
     Activate(Activate),
+    /// Kinds 19 to 21.
+    Cleanup(Cleanup),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
@@ -290,6 +294,7 @@ impl Statement {
             | Self::Review(_)
             | Self::Erase(_)
             | Self::Keep(_)
+            | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
             | Self::Reservation(_) => None,
@@ -314,6 +319,7 @@ impl Statement {
             | Self::Review(_)
             | Self::Erase(_)
             | Self::Keep(_)
+            | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
             | Self::Reservation(_) => false,
@@ -349,6 +355,9 @@ impl Statement {
             Self::Keep(it) => (16, postcard::to_stdvec(it)),
             Self::FourEyes(it) => (17, postcard::to_stdvec(it)),
             Self::Activate(activate) => (ACTIVATE, postcard::to_stdvec(activate)),
+            Self::Cleanup(Cleanup::Expire(events)) => (19, postcard::to_stdvec(events)),
+            Self::Cleanup(Cleanup::ErasePerson(names)) => (20, postcard::to_stdvec(names)),
+            Self::Cleanup(Cleanup::PersonErased(result)) => (21, postcard::to_stdvec(result)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -384,6 +393,9 @@ impl Statement {
             16 => exactly(body).map(Self::Keep),
             17 => exactly(body).map(Self::FourEyes),
             ACTIVATE => exactly(body).map(Self::Activate),
+            19 => exactly(body).map(Cleanup::Expire).map(Self::Cleanup),
+            20 => exactly(body).map(Cleanup::ErasePerson).map(Self::Cleanup),
+            21 => exactly(body).map(Cleanup::PersonErased).map(Self::Cleanup),
             _ => Err(Unreadable::Unknown),
         }
     }

@@ -72,6 +72,8 @@ pub enum Effect {
     Subscriptions(Vec<Arc<Subscription>>),
     /// Something that an operator should know, once.
     Alarm(String),
+    /// A record for the audit log: an action of the core and the events that it affected.
+    Audit(String),
 }
 
 /// What one or more inputs led to. Its effects are inside until [`Step::persist`] has made its

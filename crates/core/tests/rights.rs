@@ -9,8 +9,9 @@ use common::{World, signer};
 use fasti_core::collection::Place;
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, Discard,
-    EditCalendar, EditResource, Erase, FourEyes, ImportEdit, KeepEdit, NewResource, Object, Patch,
-    Propose, Put, RIGHTS, Resolve, ResourceEdit, Restore, Right, Save, Undo, Withdraw,
+    EditCalendar, EditResource, Erase, ErasePerson, FourEyes, ImportEdit, KeepEdit, NewResource,
+    Object, Patch, Propose, Put, RIGHTS, RequestPersonErasure, Resolve, ResourceEdit, Restore,
+    Right, Save, Undo, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -81,6 +82,14 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         .into(),
         Admit::new(&world.network, key.office(), &key).into(),
         ActivateLevel { level: Level::NEWEST, force: true }.into(),
+        ErasePerson {
+            names: ["Kim".into()].into(),
+            uids: BTreeSet::new(),
+            void_approvals: BTreeSet::new(),
+            dry_run: true,
+        }
+        .into(),
+        RequestPersonErasure { names: ["Kim".into()].into() }.into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
         Remove { office: key.office() }.into(),

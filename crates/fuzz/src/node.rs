@@ -122,6 +122,7 @@ impl Node {
                 Effect::Alarm(text) => assert_no_fault(&text),
                 Effect::Push { .. }
                 | Effect::Sync { .. }
+                | Effect::Audit(_)
                 | Effect::Serve { .. }
                 | Effect::Present { .. }
                 | Effect::Admit { .. }

@@ -337,6 +337,9 @@ pub struct KeepArgs {
     /// End a hold
     #[arg(long)]
     pub release: bool,
+    /// Show what would be erased, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
     /// Don't ask first, where something may be erased at once
     #[arg(long, short)]
     pub yes: bool,

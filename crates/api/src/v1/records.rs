@@ -5,6 +5,8 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse as _, Response};
 use fasti_core::CommandError;
+use fasti_core::command::Members;
+use fasti_core::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -34,17 +36,33 @@ fn begin(day: Date) -> i64 {
     TimeZone::UTC.to_timestamp(day.at(0, 0, 0, 0)).map_or(i64::MAX, |it| it.as_millisecond())
 }
 
-pub(crate) async fn read(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
-    let Asked { person, from, to } = query(&uri)?;
+pub(super) fn check_person(person: &str) -> Result<(), CommandError> {
     if person.trim().len() < 2 {
         let problem = "expected a name or a mail address".into();
-        return Err(CommandError::Invalid { path: "person".into(), problem }.into());
+        return Err(CommandError::Invalid { path: "person".into(), problem });
     }
+    Ok(())
+}
+
+/// The names of the offices whose private events this node cannot search.
+pub(super) async fn other_offices(app: &AppState) -> Result<Vec<String>, CommandError> {
+    let members = app.handle.ask(Members).await?.into_iter();
+    let others = members.filter(|member| !member.this && member.roles != [Role::Auditor]);
+    let mut names: Vec<String> = others.map(|member| member.name).collect();
+    names.sort();
+    Ok(names)
+}
+
+pub(crate) async fn read(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
+    let Asked { person, from, to } = query(&uri)?;
+    check_person(&person)?;
     let from = day(from)?.map_or(i64::MIN, begin);
     let to = day(to)?.map_or(i64::MAX, |day| begin(day.saturating_add(1.day())) - 1);
     let found = app.handle.read(move |it| Ok::<_, Problem>(it.records_of(&person, &(from..=to))?));
     let (records, more) = found.await?;
+    let offices = other_offices(&app).await?;
     // Not of whom: what is erased of them must not stand there.
     let done = audit::did("exported what is held of a person");
-    Ok((done, Json(json!({ "records": records, "more": more }))).into_response())
+    Ok((done, Json(json!({ "records": records, "more": more, "other_offices": offices })))
+        .into_response())
 }

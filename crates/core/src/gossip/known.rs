@@ -13,6 +13,9 @@ use crate::statement::{Role, Statement};
 /// A removed admin that was heard of no more for so long won't object: milliseconds. What it then brings back is asked for.
 const OBJECTION: i64 = 30 * 86_400_000;
 
+/// In a network that is not a full mesh, how recently each admin must have been heard from, in milliseconds.
+const ADMIN_SILENCE_MAX: i64 = 2 * 86_400_000;
+
 /// The other offices that write.
 pub(crate) fn others(ledger: &Ledger) -> impl Iterator<Item = &OfficeId> {
     let own = ledger.office();
@@ -68,6 +71,29 @@ impl Gossip {
         members.chain(contenders.map(|it| unaware(it.0, &[]))).collect()
     }
 
+    /// Whether this node should know of every legal hold: all admins are reachable, and no entries are outstanding.
+    pub(crate) fn is_current_with_admins(&self, ledger: &Ledger, wall: i64) -> bool {
+        if others(ledger).next().is_none() {
+            return ledger.is_member();
+        }
+        let is_reachable = |office: &OfficeId| {
+            *office == ledger.office()
+                || self.is_in_touch(office)
+                || !self.overlay.mesh
+                    && self.last_seen(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
+        };
+        let mut members = ledger.roster().members().iter();
+        let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
+        self.heard_of_ourselves
+            && !self.peers.is_empty()
+            && ledger.unverified == 0
+            && ledger.graph.deferred.is_empty()
+            && members.all(|(office, member)| {
+                !member.roles.contains(&Role::Admin) || is_reachable(office)
+            })
+            && offers.all(|line| ledger.graph.index(&line.hash).is_some())
+    }
+
     /// The offices that have yet to hear of an erasure.
     pub(crate) fn unaware_of(&self, ledger: &Ledger, erasure: Index, wall: i64) -> Vec<OfficeId> {
         let all = self.objectors(ledger, &BTreeSet::from([erasure]), wall);
@@ -77,6 +103,7 @@ impl Gossip {
     /// The erasures that nobody can make void any more, and that are not finished.
     pub(crate) fn settled_erasures(&self, ledger: &Ledger, wall: i64) -> BTreeSet<Index> {
         let mut open = ledger.erasures.open.clone();
+        open.retain(|at| !ledger.erasures.held.contains_key(at));
         if !is(Mutation::DestroyAtOnce) {
             for unaware in self.objectors(ledger, &open, wall).into_values() {
                 open.retain(|at| !unaware.contains(at));

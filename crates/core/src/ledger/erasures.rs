@@ -2,20 +2,25 @@
 //! that writes has heard of that. Not earlier: a removal that is on its way could make it void, after some had destroyed what
 //! others still have. Leaves to `gossip` who has heard of what.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Ledger, Place};
 use crate::disk::{Disk, DiskError, Table, read};
+use crate::events::event::takes_no_place;
 use crate::ledger::projection::renumber;
 use crate::log::entry::{About, Body, Erased};
 use crate::log::graph::Index;
 use crate::log::graph::bodies::Said;
 use crate::membership::removal::proposal;
+use crate::retention::EXPIRY_ACTOR;
 use crate::statement::{EDIT, Erase, Role, Statement, is_erasable};
 
 /// Names in [`Table::Meta`]: the erasures that are not finished, and how many are.
 const ERASING: &str = "erasing";
 const DESTROYED: &str = "destroyed";
+
+/// Prefix of the rows in [`Table::Meta`] that mark expired confidential events, which have no erasure entry.
+const EXPIRED_ROWS: &[u8] = b"expired/";
 
 /// How often something was destroyed on a disk: where that has risen, its file still holds it.
 ///
@@ -35,6 +40,10 @@ pub(crate) struct Erasures {
     pub(crate) missing: BTreeSet<Index>,
     /// How many peers were asked for them since another one was missed.
     pub(crate) asked: usize,
+    /// Open erasures that only a legal hold keeps from finishing, with the number of held events.
+    pub(crate) held: BTreeMap<Index, u64>,
+    /// Held events that those erasures hide.
+    pub(crate) to_reinstate: BTreeSet<String>,
 }
 
 impl Erasures {
@@ -91,6 +100,7 @@ impl Ledger {
             self.events.note_erasure(&self.pages, about, at);
         }
         self.erasures.all.insert(at);
+        self.retention.needs_sweep = true;
         self.open_erasure(at);
         if self.counts(at) {
             self.judge_erased(erase, at);
@@ -152,6 +162,7 @@ impl Ledger {
     /// Nobody can make these void any more: what they erase is destroyed.
     pub(crate) fn destroy(&mut self, settled: &BTreeSet<Index>) {
         let (mut destroyed, mut named_anew) = (false, Vec::new());
+        let rules = self.retention_rules();
         for at in settled {
             self.erasures.open.remove(at);
             let Some(Statement::Erase(erase)) = self.statement(*at).filter(|_| self.counts(*at))
@@ -166,6 +177,23 @@ impl Ledger {
                     _ => None,
                 });
                 if let Some(uid) = named.filter(|uid| self.events.about(uid) == *about) {
+                    let holds = self.holds_on(&rules, &uid);
+                    let mut placed = holds.iter().flat_map(|hold| &hold.entries);
+                    if placed.any(|hold| !self.graph.is_ancestor(*at, &[*hold])) {
+                        self.erasures.open.insert(*at);
+                        *self.erasures.held.entry(*at).or_default() += 1;
+                        self.erasures.to_reinstate.insert(uid);
+                        self.retention.needs_sweep = true;
+                        continue;
+                    }
+                    let is_last = self.erasures_of(&uid).all(|other| {
+                        other == *at
+                            || !self.erasures.open.contains(&other)
+                            || !self.graph.is_ancestor(*at, &[other])
+                    });
+                    if is_last && self.own(&uid).is_some() && self.event(&uid).is_none() {
+                        self.pages.remove(Table::Own, uid.as_bytes());
+                    }
                     named_anew.push(uid);
                 }
                 for entry in past {
@@ -188,10 +216,42 @@ impl Ledger {
         }
         self.pages.put_as(Table::Meta, ERASING.as_bytes(), &self.erasures.open);
         if destroyed {
-            let before: u64 =
-                self.pages.read_as(Table::Meta, DESTROYED.as_bytes()).unwrap_or_default();
-            self.pages.put_as(Table::Meta, DESTROYED.as_bytes(), &(before + 1));
+            self.note_destroyed();
         }
+    }
+
+    /// Makes the node rewrite its database file without the deleted bytes.
+    pub(super) fn note_destroyed(&mut self) {
+        let before: u64 = self.pages.read_as(Table::Meta, DESTROYED.as_bytes()).unwrap_or_default();
+        self.pages.put_as(Table::Meta, DESTROYED.as_bytes(), &(before + 1));
+    }
+
+    /// Destroys an expired confidential event.
+    pub(crate) fn expire_own(&mut self, uid: &str) {
+        self.forget_own(uid);
+        self.pages.put_as(Table::Meta, &self.expired_key(uid), &true);
+        self.note_destroyed();
+    }
+
+    pub(super) fn clear_expired(&mut self, uid: &str) {
+        let key = self.expired_key(uid);
+        if self.pages.read(Table::Meta, &key).is_some() {
+            self.pages.remove(Table::Meta, &key);
+        }
+    }
+
+    /// Whether retention, rather than a user, removed the event.
+    pub(crate) fn has_expired(&self, uid: &str) -> bool {
+        if self.pages.read(Table::Meta, &self.expired_key(uid)).is_some() {
+            // A formerly public event leaves a canceled placeholder.
+            return self.event(uid).is_none_or(|view| takes_no_place(&view.event));
+        }
+        let actor = self.erasures_of(uid).last().and_then(|at| self.person_of(at));
+        actor.as_deref() == Some(EXPIRY_ACTOR) && self.event(uid).is_none()
+    }
+
+    fn expired_key(&self, uid: &str) -> Vec<u8> {
+        [EXPIRED_ROWS, &self.events.about(uid).0[..]].concat()
     }
 
     /// An entry came without its body. Unless that was erased, somebody holds it back.
@@ -237,6 +297,7 @@ impl Ledger {
         self.set_verdict(at, verdict);
         match statement {
             Statement::Edit(edit) => self.refold(&edit.uid, at),
+            Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
             Statement::Approval(said) => {
                 let by = self.graph.author(at);
                 let approves = self.roster().had_role(&self.graph, at, Role::Approver);

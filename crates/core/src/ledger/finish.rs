@@ -117,7 +117,11 @@ impl Ledger {
             if let Some(why) = self.events.problem(&self.pages, &self.graph, &uid) {
                 self.leave(&uid, &why, self.graph.len().saturating_sub(1));
             }
-            if event.is_none() && self.was_erased(&uid) {
+            // Private details stay while a hold or a removal can still overturn the erasure.
+            if event.is_none()
+                && self.was_erased(&uid)
+                && self.erasures_of(&uid).all(|at| !self.erasures.open.contains(&at))
+            {
                 self.pages.remove(Table::Own, uid.as_bytes());
             }
             let (is_event, is_there) = (!is_calendar(&uid), event.is_some());

@@ -37,6 +37,11 @@ impl Ledger {
         Ok(())
     }
 
+    /// Applies [`Ledger::require`] to this node's next entry.
+    pub(crate) fn require_now(&self, feature: Feature) -> Result<(), CommandError> {
+        self.require(feature, &self.graph.tips().collect::<Vec<_>>())
+    }
+
     /// Applies [`Ledger::require`] to the feature that a statement kind belongs to, if any.
     pub(super) fn require_kind(&self, kind: u16, parents: &[Index]) -> Result<(), CommandError> {
         let gated = self.limits.gated_kinds.iter().find(|(gated, _)| *gated == kind);

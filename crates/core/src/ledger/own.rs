@@ -21,7 +21,7 @@ use crate::ledger::projection::{Placed, place_key};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::log::graph::Index;
 
-const PRIVACY: &str = "privacy";
+pub(super) const PRIVACY: &str = "privacy";
 
 /// What others read in place of a title.
 const BUSY: &str = "Busy";
@@ -60,7 +60,7 @@ pub(crate) struct Own {
     /// The network has nothing of it that counts here.
     pub(crate) is_alone: bool,
     /// What stands in place of the network's fields; none where there is nothing.
-    fields: FieldEdits,
+    pub(super) fields: FieldEdits,
     /// By this office's clock, in milliseconds since 1970.
     pub(crate) created: i64,
     pub(crate) updated: i64,
@@ -218,6 +218,9 @@ impl Ledger {
         };
         let is_alone = privacy == Privacy::Secret && !is_others;
         let is_gone = after.get(REMOVED) == Some(&Leaf::Bool(true));
+        if let Some(own) = &own {
+            self.check_private_edit(uid, own, &after, is_alone && is_gone)?;
+        }
         if is_others && told == after
             || privacy == Privacy::Public
             || is_alone && is_gone && !is_calendar(uid)
@@ -318,7 +321,21 @@ impl Ledger {
             return Err(CommandError::TooLarge { size: row.len(), max: BODY_BYTES_MAX });
         }
         self.pages.put(Table::Own, uid.as_bytes(), row);
+        self.clear_expired(uid);
         self.owned.insert(uid.to_owned());
+        Ok(())
+    }
+
+    /// Destroys the private details that `reduced` no longer has. Writes nothing to the log.
+    pub(crate) fn reduce_own(&mut self, uid: &str, reduced: &Flat) -> Result<(), CommandError> {
+        let Some(mut own) = self.own(uid) else { return Ok(()) };
+        for (path, leaf) in event::replace(&self.whole(uid), reduced) {
+            // Even the path of a removed field can contain an address.
+            own.fields.remove(&path);
+            own.fields.extend(leaf.map(|leaf| (path, Some(leaf))));
+        }
+        self.keep_own(uid, &own)?;
+        self.note_destroyed();
         Ok(())
     }
 

@@ -143,7 +143,10 @@ impl Ledger {
                 }
                 self.judge_erased(&erase, cause);
             }
-            Statement::Keep(_) => self.retention.is_new = true,
+            Statement::Keep(_) | Statement::Cleanup(_) => {
+                self.retention.is_new = true;
+                self.erasures.held.clear();
+            }
             Statement::Reservation(said) => {
                 self.unfold_reservation(at, &said);
                 if let Reservation::Book(book) = &said {

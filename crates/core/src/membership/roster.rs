@@ -9,6 +9,7 @@ use crate::log::entry::Verifier;
 use crate::log::graph::{Clock, Graph, Index};
 use crate::log::row::Rejection;
 use crate::mutation::{Mutation, is};
+use crate::retention::cleanup::Cleanup;
 use crate::statement::{Admit, Found, Invite, Remove, Role, Statement, Succeed};
 
 /// The roles of those who write.
@@ -308,6 +309,9 @@ impl Roster {
             | Statement::Keep(_)
             | Statement::FourEyes(_)
             | Statement::Activate(_) => may(&[Role::Admin]),
+            Statement::Cleanup(cleanup) if !cleanup.is_sound() => Err(Rejection::Malformed),
+            Statement::Cleanup(Cleanup::ErasePerson(_)) => may(&[Role::Admin]),
+            Statement::Cleanup(_) => may(&WRITERS),
             Statement::Remove(remove) => self.check_remove(context.graph, proposal, remove),
             Statement::Succeed(succeed) => {
                 may(&WRITERS)?;
@@ -471,6 +475,7 @@ impl Roster {
             | Statement::Keep(_)
             | Statement::FourEyes(_)
             | Statement::Activate(_)
+            | Statement::Cleanup(_)
             | Statement::Reservation(_) => {}
         }
     }

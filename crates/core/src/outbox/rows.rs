@@ -29,7 +29,7 @@ pub(crate) enum Row {
     Version(u64),
 }
 
-fn key(id: SubscriptionId, uid: &str) -> Vec<u8> {
+pub(super) fn key(id: SubscriptionId, uid: &str) -> Vec<u8> {
     [&id.0.to_be_bytes()[..], uid.as_bytes()].concat()
 }
 
@@ -42,6 +42,7 @@ impl Row {
             Self::Unsubscribed(id) => {
                 let of_it = id.0.to_be_bytes();
                 Progress(id).delete(pages);
+                super::origin::delete(pages, id);
                 pages.remove(Table::Subscriptions, &of_it);
                 for table in [Table::Owed, Table::Confirmed, Table::Agreed] {
                     pages.remove_all(table, &of_it);

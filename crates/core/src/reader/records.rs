@@ -9,14 +9,18 @@ use serde_json::{Value, json};
 use super::Reader;
 use crate::approvals::{Approval, object};
 use crate::booking::resource::Reservation;
-use crate::disk::DiskError;
-use crate::error::Object;
+use crate::disk::{DiskError, Table, read};
 use crate::events::event;
+use crate::events::names::{Names, normalize, tokens};
+use crate::events::people::{Search, identifiers, participants};
+use crate::events::place::is_calendar;
+use crate::ids::OfficeId;
+use crate::ledger::own::Own;
 use crate::log::entry::{Body, Link};
 use crate::log::row::Row;
 use crate::log::{self, Entries};
 use crate::model::RecordView;
-use crate::statement::Statement;
+use crate::statement::{Statement, is_erasable};
 
 /// Most records in an answer.
 pub const RECORDS_MAX: usize = 10_000;
@@ -27,8 +31,16 @@ const PARTICIPANTS: &str = "participants";
 /// In place of somebody else's name.
 const BLACK: &str = "█████";
 
-/// What stands for a person there.
-const NAMES: [&str; 2] = ["name", "email"];
+/// Where a node's data mentions a person.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PersonMatches {
+    /// The given name or address, and the addresses of participants with exactly that name.
+    pub names: BTreeSet<String>,
+    /// The events, including this office's private ones.
+    pub uids: BTreeSet<String>,
+    /// The number of records that erasing events does not remove, such as bookings and invitations.
+    pub other_records: u64,
+}
 
 impl Reader<'_> {
     /// What was written of a person in these milliseconds since 1970; and whether there is more than fits.
@@ -40,56 +52,136 @@ impl Reader<'_> {
         person: &str,
         time: &RangeInclusive<i64>,
     ) -> Result<(Vec<RecordView>, bool), DiskError> {
-        let (mut own, mut others) = (BTreeSet::from([person.to_lowercase()]), BTreeSet::new());
-        self.each_body(|row, body| {
-            if !others.contains(&*body.person) {
-                others.insert(body.person.to_string());
-            }
-            // Of millions of entries few name anybody.
-            if !String::from_utf8_lossy(&body.statement).contains(PARTICIPANTS) {
-                return true;
-            }
-            for participant in participants(&said(&row.entry.link)) {
-                let names = NAMES.iter().filter_map(|name| participant.get(*name)?.as_str());
-                let names: Vec<&str> = names.collect();
-                match names.iter().any(|it| it.eq_ignore_ascii_case(person)) {
-                    true => own.extend(names.iter().map(|it| it.to_lowercase())),
-                    false => others.extend(names.iter().map(|it| (*it).to_owned())),
-                }
-            }
-            true
-        })?;
-        others.retain(|it| !it.trim().is_empty() && !own.contains(&it.to_lowercase()));
-        // A name may be part of a longer one.
-        let mut others: Vec<String> = others.into_iter().collect();
-        others.sort_by_key(|it| std::cmp::Reverse(it.len()));
+        let people = self.people()?;
+        let mut own = aliases(person, &people);
+        // A report by address also covers the names used with that address.
+        let given = normalize(person);
+        own.extend(people.iter().filter(|names| names.contains(&given)).flatten().cloned());
+        let others = Names::new(people.iter().flatten().filter(|name| !own.contains(*name)));
+        let names = Names::new(&own);
         let (mut records, mut more) = (Vec::new(), false);
-        self.each_body(|row, body| {
-            let (link, by) = (&row.entry.link, &*body.person);
-            let is_own = own.contains(&by.to_lowercase());
-            let is_of_them = || {
-                let text = String::from_utf8_lossy(&body.statement).to_lowercase();
-                own.iter().any(|it| text.contains(it))
-            };
-            if !time.contains(&link.time) || !is_own && !is_of_them() {
-                return true;
-            }
-            let mut said = said(link);
-            if said.is_null() {
-                return true;
-            }
-            more = records.len() == RECORDS_MAX;
-            if !more {
-                black_out(&mut said, &others);
-                let event = said["event"].as_str().map(str::to_owned);
-                let by = if is_own || by.is_empty() { by } else { BLACK };
-                let (office, person) = (row.entry.log.author, by.to_owned());
-                records.push(RecordView { time: link.time, office, person, event, said });
+        self.each_record(&own, |mut record, _| {
+            if time.contains(&record.time) {
+                more = records.len() == RECORDS_MAX;
+                if !more {
+                    black_out(&mut record.said, &others, &names);
+                    record.event = record.said["event"].as_str().map(str::to_owned);
+                    if !record.person.is_empty() && !names.contains(&record.person) {
+                        record.person = BLACK.into();
+                    }
+                    records.push(record);
+                }
             }
             !more
         })?;
         records.sort_by_key(|it| it.time);
         Ok((records, more))
+    }
+
+    /// Finds the events from which to erase a person, given a name or an address.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn find_person(&self, person: &str) -> Result<PersonMatches, DiskError> {
+        let names = aliases(person, &self.people()?);
+        let (mut uids, mut other_records) = (BTreeSet::new(), 0);
+        self.each_record(&names, |record, can_erase| {
+            match record.event.filter(|uid| can_erase && !is_calendar(uid)) {
+                Some(uid) => drop(uids.insert(uid)),
+                None => other_records += 1,
+            }
+            true
+        })?;
+        Ok(PersonMatches { names, uids, other_records })
+    }
+
+    /// The normalized identifiers of each user and participant.
+    fn people(&self) -> Result<BTreeSet<Vec<String>>, DiskError> {
+        let (mut people, mut users) = (BTreeSet::new(), BTreeSet::new());
+        let mut add = |content: &Value| {
+            for participant in participants(content) {
+                let names = identifiers(participant).map(normalize);
+                people.insert(names.filter(|name| !name.is_empty()).collect::<Vec<_>>());
+            }
+        };
+        self.each_body(|row, body| {
+            if !users.contains(&*body.person) {
+                users.insert(body.person.to_string());
+            }
+            // Of millions of entries few name anybody.
+            if String::from_utf8_lossy(&body.statement).contains(PARTICIPANTS) {
+                add(&said(&row.entry.link));
+            }
+            true
+        })?;
+        self.each_private(|record| {
+            add(&record.said);
+            true
+        })?;
+        people.extend(users.iter().map(|user| vec![normalize(user)]));
+        Ok(people)
+    }
+
+    /// Visits the records by or about a person, and says whether each is erasable, until `each` returns false.
+    fn each_record(
+        &self,
+        person: &BTreeSet<String>,
+        mut each: impl FnMut(RecordView, bool) -> bool,
+    ) -> Result<(), DiskError> {
+        let names = Names::new(person);
+        let mentions = |content: &Value| Search::new(&names, content).mentions(content);
+        let first_words: Vec<&str> =
+            person.iter().filter_map(|name| name.get(tokens(name).first()?.clone())).collect();
+        let mut wants_more = true;
+        self.each_body(|row, body| {
+            let is_author = names.contains(&body.person);
+            let text = String::from_utf8_lossy(&body.statement).to_lowercase();
+            if !is_author && !first_words.iter().any(|word| text.contains(word)) {
+                return true;
+            }
+            let (link, office) = (&row.entry.link, row.entry.log.author);
+            let said = said(link);
+            if !said.is_null() && (is_author || mentions(&said)) {
+                let (event, person) =
+                    (said["event"].as_str().map(str::to_owned), body.person.to_string());
+                wants_more = each(
+                    RecordView { time: link.time, office, person, event, said },
+                    is_erasable(link.kind),
+                );
+            }
+            wants_more
+        })?;
+        self.each_private(|record| wants_more && (!mentions(&record.said) || each(record, true)))
+    }
+
+    /// Visits this office's private details, which are not in the log.
+    fn each_private(&self, mut each: impl FnMut(RecordView) -> bool) -> Result<(), DiskError> {
+        let mut uids: Vec<String> = Vec::new();
+        self.0.range(Table::Own, &[], &mut |uid, _| {
+            uids.push(String::from_utf8_lossy(uid).into_owned());
+            true
+        })?;
+        for uid in uids {
+            let Some(own) = read::<Own>(self.0, Table::Own, uid.as_bytes())? else { continue };
+            let stored = self.stored(&uid)?;
+            let office =
+                stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
+            let event = stored.map_or_else(
+                || event::unflatten(&own.over(event::Flat::new())),
+                |stored| stored.object(),
+            );
+            let said = json!({ "event": uid, "private": true, "set": event });
+            if !each(RecordView {
+                time: own.updated,
+                office,
+                person: String::new(),
+                event: Some(uid),
+                said,
+            }) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Gives each entry that was not erased, until `each` has enough.
@@ -132,45 +224,63 @@ fn words(statement: &Statement) -> Value {
         Statement::Reservation(_) => json!({ "about": "resources" }),
         Statement::Invite(it) => json!({ "about": "members", "invited": it.name }),
         Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
+        Statement::Cleanup(_) | Statement::Erase(_) => json!({ "about": "retention" }),
         Statement::FourEyes(_) => json!({ "about": "approval" }),
         Statement::Activate(activate) => json!({ "about": "members", "level": activate.level }),
         _ => json!({ "about": "members" }),
     }
 }
 
-/// Those of an event that were written at once.
-fn participants(said: &Value) -> impl Iterator<Item = &Object> {
-    let events = ["set", "proposed", "approved"].into_iter();
-    let all = events.filter_map(|name| said.get(name)?.get(PARTICIPANTS)?.as_object());
-    all.flat_map(|all| all.values().filter_map(Value::as_object))
+/// A name or an address, and the addresses used with it. An address that also appears under an unrelated name is a
+/// shared mailbox and does not identify the person.
+fn aliases(person: &str, people: &BTreeSet<Vec<String>>) -> BTreeSet<String> {
+    let person = normalize(person);
+    let words = |name: &str| -> BTreeSet<String> {
+        tokens(name).into_iter().map(|range| name[range].to_owned()).collect()
+    };
+    let used_with = |known: &String| -> BTreeSet<&String> {
+        people.iter().filter(|names| names.contains(known)).flatten().collect()
+    };
+    let own_words = words(&person);
+    let is_related = |name: &&String| {
+        // Ignores initials and word order, as in "Lee, K."
+        name.contains('@')
+            || words(name).iter().all(|word| word.len() == 1 || own_words.contains(word))
+            || words(name).is_superset(&own_words)
+    };
+    let addresses = used_with(&person)
+        .into_iter()
+        .filter(|address| address.contains('@') && used_with(address).iter().all(is_related));
+    addresses.cloned().chain([person.clone()]).collect()
 }
 
-fn black_out(value: &mut Value, names: &[String]) {
+fn black_out(value: &mut Value, names: &Names, own: &Names) {
     match value {
-        Value::String(text) => {
-            for name in names {
-                *text = without(text, name);
+        Value::String(text) => *text = without(text, names, own),
+        Value::Array(items) => items.iter_mut().for_each(|it| black_out(it, names, own)),
+        Value::Object(object) => {
+            for (index, (key, mut inner)) in std::mem::take(object).into_iter().enumerate() {
+                black_out(&mut inner, names, own);
+                // Participant IDs and keywords can be addresses or names.
+                let is_name = key.contains(['@', ' ']) && without(&key, names, own) != key;
+                object.insert(if is_name { format!("{BLACK}{index}") } else { key }, inner);
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|it| black_out(it, names)),
-        Value::Object(object) => object.values_mut().for_each(|it| black_out(it, names)),
         _ => {}
     }
 }
 
-/// A text without a name, where that stands by itself.
-fn without(text: &str, name: &str) -> String {
-    let (mut out, mut rest) = (String::new(), text);
-    while let Some(at) = rest.find(name) {
-        let (before, after) = (&rest[..at], &rest[at + name.len()..]);
-        let is_word = |it: Option<char>| it.is_some_and(char::is_alphanumeric);
-        out.push_str(before);
-        // What is copied already is what stands before.
-        let stands_alone = !is_word(out.chars().next_back()) && !is_word(after.chars().next());
-        out.push_str(if stands_alone { BLACK } else { name });
-        rest = after;
+/// A text without these names, except where one is part of a name in `own`.
+fn without(text: &str, names: &Names, own: &Names) -> String {
+    let (mut out, mut copied) = (String::new(), 0);
+    for range in names.find(text, own) {
+        if range.start >= copied {
+            out.push_str(&text[copied..range.start]);
+            out.push_str(BLACK);
+        }
+        copied = copied.max(range.end);
     }
-    out + rest
+    out + &text[copied..]
 }
 
 #[cfg(test)]
@@ -179,7 +289,10 @@ mod tests {
 
     #[test]
     fn names_are_blacked_out_where_they_stand_by_themselves() {
-        assert_eq!(without("Ann, Anna and Ann", "Ann"), format!("{BLACK}, Anna and {BLACK}"));
-        assert_eq!(without("Joann", "ann"), "Joann");
+        assert_eq!(
+            without("Ann, Anna and Ann", &Names::new(["Ann"]), &Names::default()),
+            format!("{BLACK}, Anna and {BLACK}")
+        );
+        assert_eq!(without("Joann", &Names::new(["ann"]), &Names::default()), "Joann");
     }
 }

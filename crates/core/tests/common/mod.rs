@@ -4,6 +4,7 @@
 
 pub mod history;
 pub mod mallory;
+pub mod records;
 pub mod systems;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -83,6 +84,7 @@ pub struct Office {
     pub admits: BTreeSet<OfficeId>,
     seed: u8,
     alarms: Vec<String>,
+    pub audits: Vec<String>,
 }
 
 pub struct World {
@@ -183,7 +185,10 @@ impl World {
         let core = Core::open(config, disk.0.clone(), self.now).unwrap();
         let id = core.office();
         let admits = BTreeSet::new();
-        self.offices.insert(id, Office { core, disk, signer, admits, seed, alarms: Vec::new() });
+        self.offices.insert(
+            id,
+            Office { core, disk, signer, admits, seed, alarms: Vec::new(), audits: Vec::new() },
+        );
         self.step(id);
         id
     }
@@ -356,6 +361,7 @@ impl World {
                 Effect::Deliver(attempts) => {
                     self.attempts.extend(attempts.into_iter().map(|attempt| (id, attempt)));
                 }
+                Effect::Audit(text) => self.offices.get_mut(&id).unwrap().audits.push(text),
                 Effect::Alarm(text) => self.offices.get_mut(&id).unwrap().alarms.push(text),
                 Effect::Admit { members, .. } => {
                     self.offices.get_mut(&id).unwrap().admits = members;

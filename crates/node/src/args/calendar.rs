@@ -165,6 +165,12 @@ pub enum EventCall {
         /// Take a person out of all events, and erase what these said before
         #[arg(long, value_name = "NAME", conflicts_with = "uids")]
         person: Option<String>,
+        /// With --person: also erase this event's history, which voids its approvals (repeatable)
+        #[arg(long, value_name = "UID", requires = "person")]
+        void_approvals: Vec<String>,
+        /// Show what would be erased, and change nothing
+        #[arg(long)]
+        dry_run: bool,
         /// Don't ask first
         #[arg(long, short)]
         yes: bool,

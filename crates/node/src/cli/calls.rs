@@ -15,6 +15,7 @@ pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod man;
 pub(crate) mod member;
+mod plan;
 pub(crate) mod policy;
 pub(crate) mod report;
 pub(crate) mod resource;

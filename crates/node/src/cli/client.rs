@@ -136,6 +136,16 @@ impl Client {
         }
     }
 
+    /// Sends a request that makes the node scan all events.
+    pub(crate) fn scan(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+        let request = self.request(method, path).header("content-type", "application/json");
+        let request = self.agent.configure_request(request.body(body.to_string())?);
+        match self.agent.run(request.timeout_global(Some(SEARCH_TIMEOUT)).build()) {
+            Ok(response) => self.answer(response).map(|(answer, _)| answer),
+            Err(error) => Err(self.silence(error)),
+        }
+    }
+
     pub(crate) fn post(&self, path: &str, body: &Value) -> anyhow::Result<Value> {
         self.ask("POST", path, None, Some(body)).map(|(answer, _)| answer)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use fasti_api::{Node as _, Record};
 use fasti_core::step::Appended;
 use fasti_core::{Effect, OfficeId, Reply, RequestId};
 use fasti_delivery::Deliverer;
@@ -13,6 +14,7 @@ use tokio::sync::oneshot;
 use super::chunks::ChunkServer;
 use super::shared::Shared;
 use super::system_log::SystemLog;
+use crate::folder::audit::INTERNAL;
 
 /// Callers that wait for a reply, by the number of their request.
 pub(crate) type Callers = BTreeMap<RequestId, oneshot::Sender<Reply>>;
@@ -60,7 +62,25 @@ impl EffectRunner {
                 }
                 Effect::Deliver(attempts) => self.deliverer.deliver(attempts),
                 Effect::Alarm(text) => tracing::warn!("{text}"),
+                Effect::Audit(action) => self.audit(action),
             }
+        }
+    }
+
+    fn audit(&self, did: String) {
+        let record = Record {
+            time: jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
+            person: None,
+            role: None,
+            from: "local".into(),
+            request: INTERNAL.into(),
+            did,
+            status: 200,
+            refused: None,
+            unrecorded: 0,
+        };
+        if let Err(error) = self.shared.audit(&record) {
+            tracing::error!(%error, "the audit log can't be written");
         }
     }
 }

@@ -260,6 +260,7 @@ impl Life {
                 }
                 Effect::Subscriptions(_) => {}
                 Effect::Deliver(attempts) => self.attempt_all(at, attempts)?,
+                Effect::Audit(_) => {}
                 Effect::Alarm(text) => self.oracles.alarmed(&mut self.world, at, text)?,
             }
         }

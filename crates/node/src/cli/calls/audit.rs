@@ -56,6 +56,7 @@ fn who(record: &Record) -> String {
         (Some(name), Some(role)) => format!("{name} ({})", word(role)),
         (Some(name), None) => name.clone(),
         (None, Some(_)) => "the node's token".into(),
+        (None, None) if record.request == audit::INTERNAL => "the node".into(),
         (None, None) => "a stranger".into(),
     }
 }

@@ -2,6 +2,7 @@
 
 mod automerge;
 mod erase;
+mod erase_person;
 mod files;
 mod history;
 
@@ -59,12 +60,17 @@ pub(crate) fn call(
         }
         EventCall::History { uid } => history::history(&client()?, &uid, json),
         EventCall::Restore(args) => history::restore(&client()?, &args, json),
-        EventCall::Erase { person: Some(person), yes, .. } => {
-            erase::person(&client()?, &person, yes, json)
+        EventCall::Erase { person: Some(person), void_approvals, yes, dry_run, .. } => {
+            erase_person::call(
+                &client()?,
+                &person,
+                &void_approvals,
+                erase::Options { yes, dry_run, json },
+            )
         }
-        EventCall::Erase { uids, past, yes, .. } => match uids.is_empty() {
+        EventCall::Erase { uids, past, yes, dry_run, .. } => match uids.is_empty() {
             true => erase::list(&client()?, json),
-            false => erase::erase(&client()?, &uids, past, yes, json),
+            false => erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, json }),
         },
         EventCall::Import(args) => files::import(client, &args, json),
         EventCall::Export(args) => files::export(&client()?, &args, json),

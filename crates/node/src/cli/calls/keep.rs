@@ -7,11 +7,12 @@ use serde_json::json;
 use crate::args::{KeepArgs, Term};
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
+use crate::cli::calls::plan::{DRY_RUN, describe};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table, time};
 
 pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Result<String> {
-    let KeepArgs { calendar, term, event, hold, release, yes } = args;
+    let KeepArgs { calendar, term, event, hold, release, dry_run, yes } = args;
     if calendar.is_none() && event.is_none() {
         return list(client, as_json);
     }
@@ -31,13 +32,24 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
         bail!("say for how long, such as 7y or ever; or --hold REASON, or --release");
     }
     let may_erase = release || matches!(term, Some(Term(Some(_)))) && hold.is_none();
+    let mut plan = String::new();
+    if dry_run || may_erase && !(yes && as_json) {
+        let mut preview = asked.clone();
+        preview["dry_run"] = json!(true);
+        let answer = client.scan("PUT", "/v1/retention", &preview)?;
+        plan = describe(&read(&answer)?, "To erase now");
+        if dry_run {
+            return Ok(if as_json { pretty(&answer) } else { plan + DRY_RUN });
+        }
+    }
     if may_erase && !yes {
-        ask::confirm(
-            "What has been kept for longer than this is erased now, at every office and for ever.\nGo on?",
-        )?;
+        let plan = std::mem::take(&mut plan);
+        ask::confirm(&format!(
+            "{plan}Every office also erases its own expired private events. This cannot be undone.\nGo on?"
+        ))?;
     }
     client.ask("PUT", "/v1/retention", None, Some(&asked))?;
-    list(client, as_json)
+    Ok(plan + &list(client, as_json)?)
 }
 
 fn list(client: &Client, as_json: bool) -> anyhow::Result<String> {

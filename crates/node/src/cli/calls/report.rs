@@ -31,19 +31,20 @@ pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::
     }
 }
 
-/// What is held of a person, and whether there is more.
+/// What is held of a person, whether there is more, and the offices that were not searched.
 pub(crate) fn records(
     client: &Client,
     person: &str,
     from: Option<Date>,
     to: Option<Date>,
-) -> anyhow::Result<(Vec<RecordView>, bool)> {
+) -> anyhow::Result<(Vec<RecordView>, bool, Vec<String>)> {
     let mut path = format!("/v1/records?person={}", path_segment(person));
     for (name, day) in [("from", from), ("to", to)] {
         path.extend(day.map(|day| format!("&{name}={day}")));
     }
     let answer = client.search(&path)?;
-    Ok((read(&answer["records"])?, answer["more"] == json!(true)))
+    let offices = answer.get("other_offices").map(read).transpose()?.unwrap_or_default();
+    Ok((read(&answer["records"])?, answer["more"] == json!(true), offices))
 }
 
 fn about(
@@ -52,12 +53,18 @@ fn about(
     args: &ReportArgs,
     as_json: bool,
 ) -> anyhow::Result<String> {
-    let (records, more) = records(client, person, args.from, args.to)?;
+    let (records, more, offices) = records(client, person, args.from, args.to)?;
     if as_json {
-        return Ok(pretty(&json!({ "records": records, "more": more })));
+        return Ok(pretty(&json!({ "records": records, "more": more, "other_offices": offices })));
     }
+    let note = match clean(&offices.join(", ")) {
+        offices if offices.is_empty() => offices,
+        offices => format!(
+            "Private events at other offices were not searched. Run this report at: {offices}\n"
+        ),
+    };
     if records.is_empty() {
-        return Ok(format!("nothing is held of {}\n", clean(person)));
+        return Ok(format!("nothing is held of {} at this office\n{note}", clean(person)));
     }
     let members = member::all(client)?;
     let mut out = String::new();
@@ -72,7 +79,7 @@ fn about(
     if more {
         out.push_str("there is more: ask for fewer days with --from and --to\n");
     }
-    Ok(out)
+    Ok(out + &note)
 }
 
 /// Writes it to standard output as it comes.

@@ -1,36 +1,44 @@
 //! `fasti event erase`
 
-use std::collections::BTreeSet;
-
-use anyhow::bail;
-use fasti_api::path_segment;
-use fasti_core::collection::is_calendar;
-use fasti_core::command::{ErasureState, ErasureView};
-use fasti_core::statement::ERASED_MAX;
+use fasti_core::command::{ErasureState, ErasureView, PersonErasureView};
 use jiff::Timestamp;
-use serde_json::{Map, Value, json};
+use serde_json::json;
 
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
-use crate::cli::calls::report;
+use crate::cli::calls::plan::{DRY_RUN, describe};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{GREEN, PLAIN, YELLOW, ago, cell, clean, pretty, signer, styled, table};
+
+#[derive(Clone, Copy)]
+pub(super) struct Options {
+    pub(super) yes: bool,
+    pub(super) dry_run: bool,
+    pub(super) json: bool,
+}
 
 pub(super) fn erase(
     client: &Client,
     uids: &[String],
     past: bool,
-    yes: bool,
-    json: bool,
+    Options { yes, dry_run, json }: Options,
 ) -> anyhow::Result<String> {
-    if !yes {
+    if dry_run || !yes {
+        let answer = client.post(
+            "/v1/erasures",
+            &json!({ "events": uids, "keep_present": past, "dry_run": true }),
+        )?;
+        let plan = describe(&read(&answer)?, if past { "History to erase" } else { "To erase" });
+        if dry_run {
+            return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
+        }
         let what = match past {
             true => "all that it said before, and all approvals of it",
             false => "all that was ever said of it",
         };
         let events = counted(uids.len() as u64, "event", "events");
         ask::confirm(&format!(
-            "This destroys {what}, at every office and for ever. Backups that were made before keep it.\nErase {events}?"
+            "{plan}This destroys {what}, at every office and for ever. Backups that were made before keep it.\nErase {events}?"
         ))?;
     }
     let answer = client.post("/v1/erasures", &json!({ "events": uids, "keep_present": past }))?;
@@ -47,67 +55,15 @@ pub(super) fn erase(
     })
 }
 
-/// Takes somebody out of all events, and then erases what these said before.
-pub(super) fn person(
-    client: &Client,
-    person: &str,
-    yes: bool,
-    json: bool,
-) -> anyhow::Result<String> {
-    let (records, more) = report::records(client, person, None, None)?;
-    let uids = records.into_iter().filter_map(|it| it.event);
-    let uids: BTreeSet<String> = uids.filter(|uid| !is_calendar(uid)).collect();
-    if uids.is_empty() {
-        return Ok(format!("no event says anything of {}\n", clean(person)));
-    }
-    let (mut left, mut named) = (Vec::new(), Vec::new());
-    for uid in uids {
-        let path = format!("/v1/events/{}", path_segment(&uid));
-        // What is gone already has nothing to be taken out of.
-        let Ok(mut event) = client.get(&path) else { continue };
-        let is_it = |it: &Value| {
-            let names = [&it["name"], &it["email"]].into_iter().filter_map(Value::as_str);
-            names.into_iter().any(|it| it.eq_ignore_ascii_case(person))
-        };
-        let participants = event["participants"].as_object().into_iter().flatten();
-        let out: Vec<String> =
-            participants.filter(|it| is_it(it.1)).map(|it| it.0.clone()).collect();
-        if !out.is_empty() {
-            let patch: Map<String, Value> = out.into_iter().map(|id| (id, Value::Null)).collect();
-            let patch = json!({ "participants": patch });
-            event = client.ask("PATCH", &path, None, Some(&patch)).map(|_| client.get(&path))??;
-        }
-        match event.to_string().to_lowercase().contains(&person.to_lowercase()) {
-            true => named.push(uid),
-            false => left.push(uid),
-        }
-    }
-    if !named.is_empty() {
-        bail!(
-            "{person} stands in the text of these as well: change that first (fasti event edit), then call this again: {}",
-            named.join(", ")
-        );
-    }
-    if left.is_empty() {
-        return Ok("all of these events were erased before\n".into());
-    }
-    let mut said = String::new();
-    for some in left.chunks(ERASED_MAX) {
-        said = erase(client, some, true, yes, json)?;
-    }
-    if more {
-        said.push_str("there is more: call this again\n");
-    }
-    Ok(said)
-}
-
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     let answer = client.get("/v1/erasures")?;
     if json {
         return Ok(pretty(&answer));
     }
     let erasures: Vec<ErasureView> = read(&answer["erasures"])?;
-    if erasures.is_empty() {
+    let people =
+        answer.get("people").map(read::<Vec<PersonErasureView>>).transpose()?.unwrap_or_default();
+    if erasures.is_empty() && people.is_empty() {
         return Ok("nothing was erased\n".into());
     }
     let now = Timestamp::now();
@@ -115,6 +71,10 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         let state = match it.state {
             ErasureState::Done => styled("destroyed", GREEN),
             ErasureState::Void => styled("void: its office was removed", PLAIN),
+            ErasureState::Pending if it.held > 0 => styled(
+                format!("a legal hold keeps {}", counted(it.held, "event", "events")),
+                YELLOW,
+            ),
             ErasureState::Pending => {
                 styled(format!("waits for {}", it.waits_for.join(", ")), YELLOW)
             }
@@ -122,5 +82,21 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         let by = signer(&it.by.name, it.by.person.as_deref());
         [cell(ago(it.by.time, now)), cell(by), cell(it.events.to_string()), state]
     });
-    Ok(table(["ERASED", "BY", "EVENTS", "STATE"], rows.collect()))
+    let requests = people.iter().map(|request| {
+        let pending = request.pending.iter().map(|office| format!("{office} is pending"));
+        let remaining = request
+            .remaining
+            .iter()
+            .map(|(office, count)| format!("still named in {count} at {office}"));
+        let open = pending.chain(remaining).collect::<Vec<_>>().join(", ");
+        let state = if open.is_empty() { styled("complete", GREEN) } else { styled(open, YELLOW) };
+        let by = signer(&request.by.name, request.by.person.as_deref());
+        [
+            cell(ago(request.by.time, now)),
+            cell(by),
+            cell(format!("private (person {:?})", request.by.entry)),
+            state,
+        ]
+    });
+    Ok(table(["ERASED", "BY", "EVENTS", "STATE"], rows.chain(requests).collect()))
 }

@@ -1,0 +1,263 @@
+//! Background work, a batch at a time: expiring events, reinstating held ones, and answering person erasures.
+//!
+//! None of it happens until the node has caught up with every admin, because any admin may have placed a hold.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::erase_person::PrivateScan;
+use super::expiry::{Expiry, assess, has_requested};
+use crate::error::CommandError;
+use crate::ledger::Ledger;
+use crate::model::KeptView;
+use crate::person::{Person, PersonRole};
+use crate::retention::cleanup::{Cleanup, PRIVATE_EXPIRY};
+use crate::retention::{EXPIRY_ACTOR, Kept, Rule, Rules};
+use crate::statement::{Role, Statement};
+use crate::time::{Instant, Now, SECOND};
+
+const SCAN_INTERVAL: u64 = 86_400 * SECOND;
+const BATCH: usize = 64;
+/// How long the node must have been caught up. A new link needs time to announce its entries.
+const QUIET_TIME: u64 = 2 * SECOND;
+/// How long work may be blocked before operators are warned.
+const WARN_AFTER: u64 = 600 * SECOND;
+
+#[derive(Default)]
+pub(crate) struct Sweep {
+    wake: Option<Instant>,
+    next_scan: Option<Instant>,
+    scan: Option<Scan>,
+    /// The result of the last complete scan, by calendar.
+    upcoming: BTreeMap<String, Upcoming>,
+    /// A scan skipped expired events because the node was not caught up.
+    postponed: bool,
+    caught_up_since: Option<Instant>,
+    warn_at: Option<Instant>,
+    person: Option<PrivateScan>,
+}
+
+#[derive(Default)]
+struct Scan {
+    rules: Rules,
+    after: String,
+    upcoming: BTreeMap<String, Upcoming>,
+    warned_of_level: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Upcoming {
+    count: u64,
+    first: i64,
+}
+
+/// This office's share of the expired events in a batch.
+#[derive(Default)]
+struct Expired {
+    confidential: BTreeSet<String>,
+    to_request: BTreeSet<String>,
+    to_erase: BTreeSet<String>,
+}
+
+impl Sweep {
+    pub(crate) fn next_due(&self, ledger: &Ledger) -> Option<Instant> {
+        let has_news = ledger.retention.is_new || ledger.retention.needs_sweep;
+        has_news.then(Instant::default).or(self.wake)
+    }
+
+    /// Does one batch. `clock` is the Unix time in milliseconds that other offices confirm.
+    pub(crate) fn run(&mut self, ledger: &mut Ledger, now: Now, clock: i64, is_caught_up: bool) {
+        let instant = now.monotonic;
+        self.caught_up_since = is_caught_up.then(|| self.caught_up_since.unwrap_or(instant));
+        let is_ready = self.caught_up_since.is_some_and(|since| since.after(QUIET_TIME) <= instant);
+        if std::mem::take(&mut ledger.retention.is_new) {
+            (self.scan, self.next_scan) = (None, Some(instant));
+        }
+        if std::mem::take(&mut ledger.retention.needs_sweep) || self.postponed && is_ready {
+            self.next_scan = Some(instant);
+        }
+        if self.scan.is_none() && self.next_scan.is_some_and(|due| due <= instant) {
+            self.begin(ledger, instant);
+        }
+        self.scan_batch(ledger, now.wall, clock.div_euclid(1000), is_ready);
+        if is_ready {
+            reinstate(ledger, now.wall);
+            self.person = self.person.take().and_then(|scan| scan.advance(ledger, now.wall));
+        }
+        self.person = self.person.take().or_else(|| PrivateScan::next(ledger));
+        let has_work =
+            self.postponed || self.person.is_some() || !ledger.erasures.to_reinstate.is_empty();
+        self.wake = if self.scan.is_some() || has_work && is_ready {
+            Some(Instant::default())
+        } else if has_work {
+            Some(instant.after(QUIET_TIME))
+        } else {
+            self.caught_up_since = None;
+            self.next_scan
+        };
+        self.warn_at =
+            (has_work && !is_ready).then(|| self.warn_at.unwrap_or(instant.after(WARN_AFTER)));
+        if self.warn_at.is_some_and(|due| due <= instant) {
+            self.warn_at = Some(instant.after(SCAN_INTERVAL));
+            ledger.alarms.push("retention and person erasure are paused until this node has caught up with every admin office".into());
+        }
+    }
+
+    /// The periods and holds, with the events that are overdue or expire within a month.
+    pub(crate) fn kept(&self, ledger: &Ledger) -> Vec<KeptView> {
+        let view = |what: &Kept| {
+            let Rule { months, holds } = ledger.retention.rule(&ledger.graph, what);
+            let (calendar, event) = match what {
+                Kept::Calendar(id) => (Some(id.clone()), None),
+                Kept::Event(uid) => (None, Some(uid.clone())),
+            };
+            let upcoming = calendar.as_ref().and_then(|id| {
+                self.upcoming.get(id).or_else(|| self.scan.as_ref()?.upcoming.get(id))
+            });
+            let going = upcoming.map_or(0, |upcoming| upcoming.count);
+            let next = upcoming.map(|upcoming| upcoming.first.saturating_mul(1000));
+            KeptView { calendar, event, months, holds, going, next }
+        };
+        let all = ledger.retention.all().map(view);
+        all.filter(|view| view.months.is_some() || !view.holds.is_empty()).collect()
+    }
+
+    fn begin(&mut self, ledger: &Ledger, now: Instant) {
+        let rules = ledger.retention_rules();
+        self.postponed = false;
+        if rules.months.is_empty() {
+            (self.next_scan, self.upcoming) = (None, BTreeMap::new());
+        } else {
+            self.next_scan = Some(now.after(SCAN_INTERVAL));
+            self.scan = Some(Scan { rules, ..Scan::default() });
+        }
+    }
+
+    fn scan_batch(&mut self, ledger: &mut Ledger, time: i64, clock: i64, is_ready: bool) {
+        let Some(mut scan) = self.scan.take() else { return };
+        let mut uids = ledger.events_after(&scan.after, BATCH);
+        let mut expired = Expired::default();
+        for uid in &uids {
+            match assess(ledger, &scan.rules, uid, clock) {
+                Expiry::At { second, calendar } => {
+                    let upcoming = scan
+                        .upcoming
+                        .entry(calendar)
+                        .or_insert(Upcoming { count: 0, first: second });
+                    *upcoming = Upcoming {
+                        count: upcoming.count + 1,
+                        first: upcoming.first.min(second).max(clock),
+                    };
+                    if second <= clock {
+                        expired.add(ledger, uid, clock);
+                    }
+                }
+                Expiry::Requested if is_first_admin(ledger) => {
+                    expired.to_erase.insert(uid.clone());
+                }
+                Expiry::Requested | Expiry::Distant | Expiry::Kept(_) => {}
+            }
+        }
+        if !expired.to_request.is_empty()
+            && let Err(error) = ledger.require_now(PRIVATE_EXPIRY)
+        {
+            expired.to_request.clear();
+            if !std::mem::replace(&mut scan.warned_of_level, true) {
+                ledger.alarms.push(format!("expired private events are kept: {error}"));
+            }
+        }
+        if !is_ready {
+            self.postponed |= !expired.is_empty();
+        } else if let Err(error) = expired.carry_out(ledger, time) {
+            ledger.alarms.push(format!("expired events could not be erased: {error}"));
+        }
+        match (uids.len(), uids.pop_last()) {
+            (BATCH, Some(after)) => self.scan = Some(Scan { after, ..scan }),
+            _ => self.upcoming = scan.upcoming,
+        }
+    }
+}
+
+impl Expired {
+    fn add(&mut self, ledger: &Ledger, uid: &str, clock: i64) {
+        let is_alone = ledger.own(uid).is_some_and(|own| own.is_alone);
+        if is_alone {
+            self.confidential.insert(uid.to_owned());
+        }
+        let (mut owners, office) = (ledger.private_owners(uid), ledger.origin());
+        if !owners.remove(&office) {
+            if !is_alone && is_first_admin(ledger) {
+                self.to_erase.insert(uid.to_owned());
+            }
+        } else if !is_alone
+            && ledger.check_admin("erase events").is_ok()
+            && owners.iter().all(|owner| has_requested(ledger, uid, *owner, clock))
+        {
+            self.to_erase.insert(uid.to_owned());
+        } else if ledger.may_write() && !has_requested(ledger, uid, office, clock) {
+            self.to_request.insert(uid.to_owned());
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.confidential.is_empty() && self.to_request.is_empty() && self.to_erase.is_empty()
+    }
+
+    fn carry_out(self, ledger: &mut Ledger, time: i64) -> Result<(), CommandError> {
+        let Self { confidential, to_request, to_erase } = self;
+        if !confidential.is_empty() {
+            confidential.iter().for_each(|uid| ledger.expire_own(uid));
+            ledger.audit("destroyed expired confidential events", &confidential);
+            ledger.retention.needs_sweep = true;
+        }
+        if !to_request.is_empty() {
+            let events: BTreeSet<_> =
+                to_request.iter().map(|uid| ledger.events.about(uid)).collect();
+            ledger
+                .write(&Statement::Cleanup(Cleanup::Expire(events.into_iter().collect())), time)?;
+            ledger.audit("requested the erasure of expired private events", &to_request);
+        }
+        if !to_erase.is_empty() {
+            ledger.person = Some(Person { name: EXPIRY_ACTOR.into(), role: PersonRole::Operator });
+            let written = ledger.write_erasure(time, &to_erase);
+            ledger.person = None;
+            let entry = ledger.graph.node(written?).hash;
+            ledger.audit(&format!("erased expired events in entry {entry:?}"), &to_erase);
+            let events = match to_erase.len() {
+                1 => "an event has".to_owned(),
+                count => format!("{count} events have"),
+            };
+            ledger.alarms.push(format!(
+                "{events} been kept long enough, and will be gone from every office"
+            ));
+        }
+        Ok(())
+    }
+}
+
+/// Writes held events again that an office erased without knowing of the hold.
+fn reinstate(ledger: &mut Ledger, time: i64) {
+    let mut reinstated = BTreeSet::new();
+    for _ in 0..BATCH {
+        let Some(uid) = ledger.erasures.to_reinstate.pop_first() else { break };
+        let is_responsible =
+            is_first_admin(ledger) || ledger.may_write() && ledger.own(&uid).is_some();
+        if !is_responsible || !ledger.merged(&uid).is_empty() {
+            continue;
+        }
+        let fields = ledger.surviving_fields(&uid);
+        match ledger.rewrite(time, &uid, fields) {
+            Ok(()) => drop(reinstated.insert(uid)),
+            Err(error) => {
+                ledger.alarms.push(format!("held event {uid:?} could not be reinstated: {error}"))
+            }
+        }
+    }
+    ledger.audit("reinstated erased events that are under a legal hold", &reinstated);
+}
+
+fn is_first_admin(ledger: &Ledger) -> bool {
+    let mut members = ledger.roster().members().iter();
+    members
+        .find(|(_, member)| member.roles.contains(&Role::Admin))
+        .is_some_and(|(office, _)| *office == ledger.office())
+}

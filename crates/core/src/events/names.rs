@@ -1,0 +1,154 @@
+//! Finds whole names and mail addresses in text, given either the names or their salted hashes.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+/// Names in a form that can be replicated. It confirms a guess, but cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HashedNames {
+    salt: [u8; 16],
+    /// The token count and hash of each name, sorted.
+    hashes: Vec<(u8, [u8; 32])>,
+}
+
+pub(crate) const NAMES_MAX: usize = 64;
+pub(crate) const TOKENS_MAX: usize = 16;
+
+impl HashedNames {
+    pub(crate) fn new(salt: [u8; 16], names: &BTreeSet<String>) -> Self {
+        let entry = |name: &String| {
+            (u8::try_from(tokens(name).len()).unwrap_or(u8::MAX), hash(&salt, &normalize(name)))
+        };
+        let sorted: BTreeSet<_> = names.iter().map(entry).collect();
+        Self { salt, hashes: sorted.into_iter().collect() }
+    }
+
+    pub(crate) fn is_sound(&self) -> bool {
+        (1..=NAMES_MAX).contains(&self.hashes.len())
+            && self.hashes.is_sorted_by(|a, b| a < b)
+            && self.hashes.iter().all(|(count, _)| (1..=TOKENS_MAX).contains(&usize::from(*count)))
+    }
+}
+
+/// A set of names and addresses to search for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Names {
+    plain: BTreeSet<String>,
+    hashed: Option<HashedNames>,
+    token_counts: BTreeSet<usize>,
+}
+
+impl Names {
+    pub(crate) fn new(names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        let mut all = Self::default();
+        names.into_iter().for_each(|name| all.add(name.as_ref()));
+        all
+    }
+
+    pub(crate) fn from_hashes(hashed: &HashedNames) -> Self {
+        let token_counts = hashed.hashes.iter().map(|(count, _)| usize::from(*count)).collect();
+        Self { plain: BTreeSet::new(), hashed: Some(hashed.clone()), token_counts }
+    }
+
+    pub(crate) fn add(&mut self, name: &str) {
+        let count = tokens(name).len();
+        if (1..=TOKENS_MAX).contains(&count) {
+            self.token_counts.insert(count);
+            self.plain.insert(normalize(name));
+        }
+    }
+
+    /// Whether the entire text is one of the names.
+    pub(crate) fn contains(&self, text: &str) -> bool {
+        let text = normalize(text);
+        self.plain.contains(&text)
+            || self.hashed.as_ref().is_some_and(|HashedNames { salt, hashes }| {
+                let wanted = hash(salt, &text);
+                hashes.iter().any(|(_, known)| *known == wanted)
+            })
+    }
+
+    /// The byte ranges of all matches, except those inside a longer name from `others`.
+    pub(crate) fn find(&self, text: &str, others: &Self) -> Vec<Range<usize>> {
+        let tokens = tokens(text);
+        let mut found = self.matches(text, &tokens);
+        if !found.is_empty() {
+            let longer = others.matches(text, &tokens);
+            found.retain(|own| {
+                !longer
+                    .iter()
+                    .any(|other| other != own && other.start <= own.start && own.end <= other.end)
+            });
+        }
+        found.sort_by_key(|range| range.start);
+        found
+    }
+
+    fn matches(&self, text: &str, tokens: &[Range<usize>]) -> Vec<Range<usize>> {
+        let windows = self.token_counts.iter().flat_map(|count| tokens.windows((*count).max(1)));
+        windows.filter_map(span).filter(|range| self.contains(&text[range.clone()])).collect()
+    }
+}
+
+/// Lowercase, from the first token to the last, with single spaces and no backslashes.
+pub(crate) fn normalize(name: &str) -> String {
+    let name = name[span(&tokens(name)).unwrap_or_default()].replace('\\', "").to_lowercase();
+    name.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The byte ranges of the words and mail addresses in a text.
+pub(crate) fn tokens(text: &str) -> Vec<Range<usize>> {
+    let mut found = Vec::new();
+    // No address starts before `plain_until`. This keeps the scan linear.
+    let (mut at, mut plain_until) = (0, 0);
+    while let Some(first) = text[at..].chars().next() {
+        let rest = &text[at..];
+        if !first.is_alphanumeric() {
+            // An escaped line break in iCalendar.
+            at += if rest.starts_with("\\n") { 2 } else { first.len_utf8() };
+            continue;
+        }
+        let mut length = joined(rest, "-").max(first.len_utf8());
+        if at >= plain_until {
+            let local = joined(rest, "-._+%'");
+            plain_until = at + local;
+            let domain = rest[local..].strip_prefix('@').map_or(0, |domain| joined(domain, "-."));
+            if domain > 0 {
+                length = local + 1 + domain;
+            }
+        }
+        found.push(at..at + length);
+        at += length;
+    }
+    found
+}
+
+/// The length of the leading letters and digits, with single joiners between them.
+fn joined(text: &str, joiners: &str) -> usize {
+    let mut end = 0;
+    for (at, character) in text.char_indices() {
+        // Chinese and Japanese have no spaces, so each character is a token.
+        if character.is_alphanumeric() && !('\u{3040}'..='\u{9fff}').contains(&character) {
+            end = at + character.len_utf8();
+        } else if at != end || !joiners.contains(character) {
+            break;
+        }
+    }
+    end
+}
+
+fn span(tokens: &[Range<usize>]) -> Option<Range<usize>> {
+    Some(tokens.first()?.start..tokens.last()?.end)
+}
+
+fn hash(salt: &[u8; 16], name: &str) -> [u8; 32] {
+    Sha256::new()
+        .chain_update(b"fasti/person/1\0")
+        .chain_update(salt)
+        .chain_update(name)
+        .finalize()
+        .into()
+}

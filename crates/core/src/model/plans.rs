@@ -1,0 +1,91 @@
+//! The effect of a retention change or an erasure, before or after it is carried out.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::SignatureView;
+
+/// The maximum number of examples in an [`EventSample`].
+const EXAMPLES_MAX: usize = 20;
+
+/// The events that an operation affects, and those that it spares.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErasurePlan {
+    /// Events that lose data.
+    pub erased: EventSample,
+    /// The UID of every such event that has a proposal or an approval, which is erased too.
+    pub approvals: Vec<String>,
+    /// Events that are kept, by reason.
+    pub kept: BTreeMap<KeepReason, EventSample>,
+}
+
+/// A number of events, with the first few as examples.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventSample {
+    /// The total.
+    pub count: u64,
+    /// Titles by UID.
+    pub examples: BTreeMap<String, String>,
+}
+
+/// Why an event is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum KeepReason {
+    /// A legal hold covers it, or may cover it.
+    Held,
+    /// It is a policy that has not ended.
+    InEffect,
+    /// It was moved recently.
+    Moved,
+    /// Its dates or its calendar have an open conflict.
+    Conflict,
+    /// Erasing it would reinstate the policy that it superseded.
+    Supersedes,
+    /// It is private, and only its own office knows its calendar.
+    Private,
+    /// It expires within 30 days.
+    ExpiresSoon,
+    /// It has a proposal or an approval that the request did not name.
+    Approved,
+    /// Its free text or its UID mentions the person.
+    Text,
+    /// It exists only in entries that this node cannot rewrite.
+    Unavailable,
+}
+
+/// The progress of removing a person from every office's private events.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PersonErasureView {
+    /// The request.
+    #[serde(flatten)]
+    pub by: SignatureView,
+    /// The offices that have not reported a result.
+    pub pending: Vec<String>,
+    /// The number of private events that still mention the person, for each office that has any.
+    pub remaining: BTreeMap<String, u64>,
+}
+
+impl ErasurePlan {
+    /// Adds the plan for another batch of events.
+    pub fn merge(&mut self, other: Self) {
+        self.erased.merge(other.erased);
+        self.approvals.extend(other.approvals);
+        for (reason, sample) in other.kept {
+            self.kept.entry(reason).or_default().merge(sample);
+        }
+    }
+}
+
+impl EventSample {
+    pub(crate) fn add(&mut self, uid: &str, title: String) {
+        self.merge(Self { count: 1, examples: BTreeMap::from([(uid.to_owned(), title)]) });
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.count += other.count;
+        let room = EXAMPLES_MAX.saturating_sub(self.examples.len());
+        self.examples.extend(other.examples.into_iter().take(room));
+    }
+}

@@ -1,0 +1,81 @@
+//! `fasti event erase --person`
+
+use anyhow::bail;
+use fasti_core::command::{ErasurePlan, PersonErasureView};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::erase::Options;
+use crate::cli::ask;
+use crate::cli::calls::plan::{DRY_RUN, describe};
+use crate::cli::client::{Client, read};
+use crate::cli::print::{clean, pretty};
+
+const PATH: &str = "/v1/erasures/people";
+
+#[derive(Deserialize)]
+struct Outcome {
+    names: Vec<String>,
+    plan: ErasurePlan,
+    other_records: u64,
+    other_offices: Vec<String>,
+    not_requested: Option<String>,
+    request: Option<PersonErasureView>,
+}
+
+pub(super) fn call(
+    client: &Client,
+    person: &str,
+    void_approvals: &[String],
+    options: Options,
+) -> anyhow::Result<String> {
+    let send = |dry_run: bool| {
+        client.scan(
+            "POST",
+            PATH,
+            &json!({ "person": person, "void_approvals": void_approvals, "dry_run": dry_run }),
+        )
+    };
+    if options.dry_run || !options.yes {
+        let answer = send(true)?;
+        let text = summary(&read(&answer)?, "To remove the person from, erasing the history");
+        if options.dry_run {
+            return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
+        }
+        ask::confirm(&format!("{text}This cannot be undone. Erase this person?"))?;
+    }
+    let mut answer = send(false)?;
+    // Fasti 0.1 printed the fields of the last erasure at the top level.
+    for (key, value) in answer["erasure"].as_object().cloned().unwrap_or_default() {
+        answer[key] = value;
+    }
+    let outcome: Outcome = read(&answer)?;
+    let text =
+        if options.json { pretty(&answer) } else { summary(&outcome, "Person and history erased") };
+    if !outcome.plan.kept.is_empty() {
+        anstream::print!("{text}");
+        bail!("the erasure is incomplete: some events still name the person");
+    }
+    Ok(text)
+}
+
+fn summary(outcome: &Outcome, heading: &str) -> String {
+    let mut text =
+        format!("Searched for: {}\n{}", outcome.names.join(", "), describe(&outcome.plan, heading));
+    if outcome.other_records > 0 {
+        text.push_str(&format!(
+            "Other records that remain, such as bookings: {}\n",
+            outcome.other_records
+        ));
+    }
+    let offices = outcome.other_offices.join(", ");
+    text.push_str(&match (&outcome.not_requested, &outcome.request) {
+        _ if offices.is_empty() => String::new(),
+        (Some(reason), _) => format!("Private events at {offices} are not covered: {reason}\n"),
+        (None, Some(_)) => {
+            format!("Pending offices: {offices}. Run `fasti event erase` to see their results.\n")
+        }
+        (None, None) => format!("Offices that will also search their private events: {offices}\n"),
+    });
+    clean(&text) + "Backups, audit logs, user accounts and sent mail are not changed.\n"
+}
