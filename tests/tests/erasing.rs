@@ -98,3 +98,45 @@ fn what_is_held_of_a_person_is_told_and_erased() {
     let status = says(&core, &["status"]);
     assert!(status.contains("nothing within a month"), "{status}");
 }
+
+#[test]
+fn dry_runs_change_nothing_and_the_audit_log_lists_what_was_erased() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = [0, 1].map(|at| cluster.nodes[at].dir().to_owned());
+    let api = cluster.nodes[1].api();
+    for (uid, year, privacy) in [("old-talk", 2010, "public"), ("visit", 2090, "private")] {
+        let event = json!({
+            "title": "Knee surgery", "start": format!("{year}-04-01T09:00:00"), "privacy": privacy,
+            "participants": { "1": { "name": "Kim Lee" } },
+        });
+        api.send("PUT", &format!("/v1/events/{uid}"), &event).unwrap();
+    }
+    cluster.wait_until_equal().unwrap();
+    let entries = || cluster.nodes[0].api().get("/v1/status").unwrap()["entries"].as_u64().unwrap();
+    let before = entries();
+    for command in [
+        ["keep", "default", "7y"],
+        ["event", "erase", "old-talk"],
+        ["event", "erase", "--person=Kim Lee"],
+    ] {
+        let plan = says(&core, &[&command[..], &["--dry-run"]].concat());
+        assert!(plan.contains("1 event\n  old-talk  \"Knee surgery\""), "{plan}");
+        // Without a terminal, the command stops at its question.
+        let unconfirmed = fasti().says(&core, &command).unwrap();
+        assert!(unconfirmed.err.contains("add --yes"));
+        assert_eq!(entries(), before);
+    }
+
+    says(&core, &["keep", "default", "7y", "--yes"]);
+    wait_for("the audit record", || Ok(says(&core, &["audit"]).contains("[\"old-talk\"]")))
+        .unwrap();
+    let result = says(&core, &["event", "erase", "--person", "Kim Lee", "--yes"]);
+    assert!(result.contains("Pending offices: Denver"), "{result}");
+    wait_for("Denver's result", || Ok(says(&core, &["event", "erase"]).contains("complete")))
+        .unwrap();
+    wait_for("clean directories", || {
+        Ok(!has(&denver, "Kim Lee") && !has(&core, "Kim Lee") && !has(&core, "Knee"))
+    })
+    .unwrap();
+    assert_eq!(api.get("/v1/events/visit").unwrap()["title"], "Knee surgery");
+}

@@ -1,0 +1,163 @@
+//! Reporting on a person, and erasing one.
+#![allow(clippy::unwrap_used)]
+
+use fasti_calendar::ical;
+use fasti_core::command::{KeepReason, PersonErasures, Policy, PolicyState, RequestPersonErasure};
+use fasti_core::{OfficeId, Reader};
+use serde_json::{Value, json};
+
+use crate::common::World;
+use crate::common::records::{
+    approve, erase_person, heal, hold, isolate, network, old, set, stores,
+};
+
+const KIM: &str = "ATTENDEE;CN=Kim Lee;X-NUM-GUESTS=0:mailto:kim@example.org";
+
+/// A series with one changed occurrence, as a calendar app sends it.
+fn meeting(class: &str, attendee: &str) -> Value {
+    let common = format!(
+        "BEGIN:VEVENT\nUID:a\nSUMMARY:Talk\nCLASS:{class}\n{attendee}\nATTENDEE;CN=Ann Ortega;X-SEAT=4:mailto:joakim@example.org"
+    );
+    let changed = common.replace("ATTENDEE", "ATTENDEE;PARTSTAT=DECLINED");
+    let text = format!(
+        "BEGIN:VCALENDAR\nVERSION:2.0\n{common}\nDTSTART:20240401T090000Z\nRRULE:FREQ=DAILY\nEND:VEVENT\n\
+         {changed}\nRECURRENCE-ID:20240402T090000Z\nDTSTART:20240402T100000Z\nEND:VEVENT\nEND:VCALENDAR\n"
+    );
+    let mut event = ical::read(text.replace('\n', "\r\n").as_bytes()).events.remove(0).1;
+    event.shift_remove("uid");
+    Value::Object(event)
+}
+
+fn report(world: &World, at: OfficeId, person: &str) -> String {
+    json!(Reader(&*world.offices[&at].disk.0).records_of(person, &(0..=i64::MAX)).unwrap().0)
+        .to_string()
+}
+
+#[test]
+fn only_whole_names_and_addresses_match() {
+    for (person, mut event, expected) in [
+        ("Eva", json!({"title": "Evaluation rules"}), false),
+        ("Eva", json!({"title": "Ask EVA's team"}), true),
+        ("Eva", json!({"participants": {"1": {"name": "Eva Novak"}}}), false),
+        ("Kim Lee", json!({"title": "Kim Lee-Park"}), false),
+        ("Kim Lee", json!({"keywords": {"kim  lee": true}}), true),
+        ("kim@example.org", json!({"title": "jo.kim@example.org, kim@example.org.uk"}), false),
+        ("kim@example.org", json!({"title": "Write to Kim@Example.org."}), true),
+        ("Sofia", json!({"timeZone": "Europe/Sofia"}), false),
+        ("Émile", json!({"title": "avec éMILE"}), true),
+        ("山田太郎", json!({"title": "山田太郎さんと面談"}), true),
+    ] {
+        let (mut world, at) = World::new();
+        event["start"] = json!("2024-04-01T09:00:00");
+        world.put(at, "a", event.clone());
+        assert_eq!(report(&world, at, person) != "[]", expected, "{person} in {event}");
+    }
+}
+
+#[test]
+fn a_report_covers_private_events_and_hides_other_people() {
+    let (mut world, at) = World::new();
+    world.put(at, "named", meeting("CONFIDENTIAL", KIM));
+    world.put(at, "address-only", meeting("PUBLIC", "ATTENDEE:mailto:KIM@example.org"));
+    world.put(at, "text", old("Dismissal of Kim Lee", "default", "private"));
+    let report = report(&world, at, "Kim Lee");
+    for expected in ["\"named\"", "address-only", "Dismissal of Kim Lee", "X-NUM-GUESTS"] {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+    assert!(!report.contains("Ortega") && !report.contains("joakim"), "{report}");
+}
+
+#[test]
+fn a_person_is_erased_at_every_office_and_again_after_a_restore() {
+    let (mut world, ids @ [admin, _, boston]) = network();
+    world.put(admin, "public", meeting("PUBLIC", KIM));
+    world.put(admin, "own", meeting("PRIVATE", KIM));
+    world.put(boston, "private", meeting("PRIVATE", "ORGANIZER:mailto:kim@example.org"));
+    world.put(boston, "secret", meeting("CONFIDENTIAL", KIM));
+    world.settle();
+    let backup = world.offices[&boston].disk.clone();
+    let before = (world.status(admin).entries, world.event(admin, "own"));
+    let plan = erase_person(&mut world, admin, "Kim Lee", &[], true);
+    assert_eq!((plan.erased.count, plan.kept.len()), (2, 0), "{plan:?}");
+    assert_eq!((world.status(admin).entries, world.event(admin, "own")), before);
+
+    isolate(&mut world, boston);
+    assert_eq!(erase_person(&mut world, admin, "Kim Lee", &[], false), plan);
+    assert_eq!(world.ask(admin, PersonErasures).unwrap()[0].pending, ["Boston"]);
+    for _ in 0..2 {
+        heal(&mut world);
+        let progress = world.ask(admin, PersonErasures).unwrap().remove(0);
+        assert!(progress.pending.is_empty() && progress.remaining.is_empty(), "{progress:?}");
+        for at in ids {
+            assert!(!stores(&world, at, "Kim Lee") && !stores(&world, at, ":kim@example.org"));
+        }
+        for uid in ["public", "private", "secret"] {
+            let text = ical::write(&[world.event(boston, uid).unwrap().event]);
+            assert!(
+                text.contains("CN=Ann Ortega;X-SEAT=4") && text.contains("SUMMARY:Talk"),
+                "{text}"
+            );
+        }
+        world.restore(boston, backup.clone());
+    }
+}
+
+#[test]
+fn approvals_holds_and_free_text_remain_and_are_reported() {
+    let (mut world, [admin, _, boston]) = network();
+    world.publish(admin, "YSP", "2024-04-01");
+    world.patch(admin, "policy-YSP", json!({"description": "by Kim Lee"}));
+    world.patch(admin, "policy-YSP", json!({"description": null}));
+    approve(&mut world, admin, "YSP");
+    for (at, class) in [(admin, "PUBLIC"), (boston, "PRIVATE")] {
+        world.put(at, class, meeting(class, KIM));
+        world.put(
+            at,
+            &format!("text-{class}"),
+            old("Dismissal of Kim Lee", "staff", &class.to_lowercase()),
+        );
+    }
+    set(&mut world, admin, hold("default", Some("case 12")));
+    let plan = erase_person(&mut world, admin, "Kim Lee", &[], false);
+    assert_eq!(plan.erased.count, 0);
+    for (reason, uid) in [
+        (KeepReason::Approved, "policy-YSP"),
+        (KeepReason::Held, "PUBLIC"),
+        (KeepReason::Text, "text-PUBLIC"),
+    ] {
+        assert_eq!(plan.kept[&reason].examples.keys().collect::<Vec<_>>(), [uid]);
+    }
+    assert_eq!(world.ask(admin, PersonErasures).unwrap()[0].remaining["Boston"], 2);
+    let state =
+        |world: &mut World| world.ask(boston, Policy { policy: "YSP".into() }).unwrap().state;
+    assert_eq!(state(&mut world), PolicyState::Approved);
+    assert_eq!(
+        erase_person(&mut world, admin, "Kim Lee", &["policy-YSP"], false).approvals,
+        ["policy-YSP"]
+    );
+    assert_eq!(state(&mut world), PolicyState::Draft);
+}
+
+#[test]
+fn namesakes_and_users_of_a_shared_mailbox_stay() {
+    let (mut world, [admin, ..]) = network();
+    world.put(admin, "kim", meeting("PUBLIC", KIM));
+    world.put(admin, "namesake", meeting("PUBLIC", "ATTENDEE;CN=Kim Lee:mailto:desk@example.org"));
+    world.put(admin, "colleague", meeting("PUBLIC", "ATTENDEE;CN=Pat Poe:mailto:desk@example.org"));
+    for (person, expected) in [("kim@example.org", "kim"), ("Pat Poe", "colleague")] {
+        let plan = erase_person(&mut world, admin, person, &[], false);
+        assert_eq!(plan.erased.examples.keys().collect::<Vec<_>>(), [expected]);
+    }
+}
+
+#[test]
+fn the_request_is_refused_by_name_before_activation() {
+    let (mut world, admin) = World::new();
+    let refused = world.ask(admin, RequestPersonErasure { names: ["Kim Lee".into()].into() });
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("\"erasing a person at other offices\" requires feature level 2")
+    );
+}

@@ -1,0 +1,251 @@
+//! Retention periods and legal holds, combined with privacy, policies, moves, partitions and synced calendars.
+#![allow(clippy::unwrap_used)]
+
+use fasti_core::command::{
+    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepReason, PlanRetention,
+};
+use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
+use fasti_core::policy::PolicyEvent;
+use serde_json::json;
+
+use crate::common::World;
+use crate::common::records::{
+    activate, approve, heal, hold, isolate, network, old, pass_days, period, set, stores,
+};
+use crate::common::systems::{answer, sent};
+
+#[test]
+fn private_events_expire_only_at_the_request_of_their_office() {
+    let (mut world, ids) = World::of(2);
+    let (admin, boston) = (ids[0], ids[1]);
+    for calendar in ["legal", "staff", "default"] {
+        world.put(boston, calendar, old(&format!("zebra-{calendar}"), calendar, "private"));
+    }
+    for uid in ["annotated", "relabeled", "rewritten"] {
+        world.put(boston, uid, old("Review", "staff", "private"));
+    }
+    world.put(admin, "own", old("Dentist", "default", "private"));
+    world.settle();
+    world.ask(admin, Erase { uids: ["rewritten".into()].into(), keep: true }).unwrap();
+    world.patch(admin, "rewritten", json!({"description": "a local note"}));
+    world.patch(admin, "annotated", json!({"description": "a local note"}));
+    world.patch(admin, "relabeled", json!({"privacy": "public"}));
+    for edit in [hold("legal", Some("case 12")), period("legal", 1), period("default", 1)] {
+        set(&mut world, admin, edit);
+    }
+    pass_days(&mut world, 40);
+    assert!(world.event(admin, "own").is_none());
+    assert!(world.event(boston, "default").is_some());
+    assert!(
+        world
+            .alarms(boston)
+            .concat()
+            .contains("\"expiry of private events\" requires feature level 2")
+    );
+
+    activate(&mut world, admin);
+    world.settle();
+    assert!(world.event(admin, "default").is_none() && !stores(&world, boston, "zebra-default"));
+    for uid in ["legal", "staff", "annotated", "relabeled", "rewritten"] {
+        assert_ne!(world.event(boston, uid).expect(uid).event["title"], "Busy");
+    }
+    let refused = world.ask(admin, Erase { uids: ["legal".into()].into(), keep: false });
+    assert!(refused.unwrap_err().to_string().contains("legal hold"));
+}
+
+#[test]
+fn policies_in_effect_do_not_expire() {
+    let (mut world, admin) = World::new();
+    for policy in ["PUBLISHED", "APPROVED", "ENDED", "END-PENDING"] {
+        world.publish(admin, policy, "2010-04-01");
+    }
+    approve(&mut world, admin, "APPROVED");
+    approve(&mut world, admin, "END-PENDING");
+    for policy in ["ENDED", "END-PENDING"] {
+        let end = json!({"type": "policy_end", "payload": {"policy_id": policy, "end_date": "2011-01-01"}});
+        world.ask(admin, PolicyEvent::from_json(end).unwrap()).unwrap();
+    }
+    set(&mut world, admin, period("policies", 84));
+    pass_days(&mut world, 40);
+    assert!(world.event(admin, "policy-ENDED").is_none());
+    for uid in ["policy-PUBLISHED", "policy-APPROVED", "policy-END-PENDING"] {
+        assert!(world.event(admin, uid).is_some(), "{uid}");
+    }
+}
+
+#[test]
+fn an_event_moved_into_the_past_is_kept_for_30_days() {
+    let (mut world, [admin, _, boston]) = network();
+    let all = ["public", "private", "secret"];
+    for privacy in all {
+        world.put(boston, privacy, json!({"start": "2027-04-01T09:00:00", "privacy": privacy}));
+        world.put(boston, &format!("created-{privacy}"), old("Imported", "default", privacy));
+        world.settle();
+        world.patch(boston, privacy, json!({"start": "2017-04-01T09:00:00"}));
+    }
+    set(&mut world, admin, period("default", 12));
+    assert_eq!(
+        all.map(|privacy| world.event(boston, &format!("created-{privacy}")).is_some()),
+        [false; 3]
+    );
+    world.restart(boston);
+    pass_days(&mut world, 29);
+    assert_eq!(all.map(|uid| world.event(boston, uid).is_some()), [true; 3]);
+    pass_days(&mut world, 3);
+    assert_eq!(all.map(|uid| world.event(boston, uid).is_some()), [false; 3]);
+}
+
+#[test]
+fn editors_cannot_end_a_hold() {
+    let (mut world, [admin, _, boston]) = network();
+    let away = json!({"fasti:calendar": "default"});
+    for privacy in ["public", "private", "secret"] {
+        world.put(boston, privacy, old("Evidence", "legal", privacy));
+    }
+    world.put(boston, "left-earlier", old("Lunch", "legal", "public"));
+    world.patch(boston, "left-earlier", away.clone());
+    world.settle();
+    set(&mut world, admin, hold("legal", Some("case 12")));
+    world.patch(boston, "public", away.clone());
+    for uid in ["private", "secret"] {
+        for patch in [away.clone(), json!({"title": "Nothing"}), json!({"title": null})] {
+            assert!(
+                world.try_patch(boston, uid, patch).unwrap_err().to_string().contains("case 12")
+            );
+        }
+        world.patch(boston, uid, json!({"description": "an addition"}));
+    }
+    let discard = |uid: &str| Discard { uid: uid.into(), condition: Default::default() };
+    assert!(world.ask(boston, discard("secret")).is_err());
+    world.ask(boston, discard("private")).unwrap();
+    set(&mut world, admin, period("default", 1));
+    set(&mut world, admin, period("legal", 1));
+    pass_days(&mut world, 40);
+    assert!(world.event(boston, "left-earlier").is_none());
+    for uid in ["public", "private", "secret"] {
+        assert_eq!(world.event(boston, uid).expect(uid).event["title"], "Evidence");
+    }
+    set(&mut world, admin, hold("legal", None));
+    assert!(!stores(&world, boston, "Evidence"));
+}
+
+#[test]
+fn a_hold_wins_over_a_concurrent_erasure() {
+    let (mut world, [admin, other, boston]) = network();
+    world.put(boston, "public", old("First draft", "legal", "public"));
+    world.patch(boston, "public", json!({"title": "Evidence"}));
+    world.put(boston, "private", old("zebra", "legal", "private"));
+    world.put(boston, "free", old("Lunch", "default", "public"));
+    world.settle();
+    isolate(&mut world, other);
+    set(&mut world, other, hold("legal", Some("case 12")));
+    let uids = ["public", "private", "free"].map(String::from).into();
+    world.ask(admin, Erase { uids, keep: false }).unwrap();
+    world.settle();
+    world.restart(boston);
+    heal(&mut world);
+    for at in [admin, other, boston] {
+        world.restart(at);
+        world.settle();
+        assert_eq!(world.event(at, "public").unwrap().event["title"], "Evidence");
+        assert!(stores(&world, at, "First draft") && !stores(&world, at, "Lunch"));
+    }
+    assert_eq!(world.ask(boston, Erasures).unwrap()[0].held, 2);
+    set(&mut world, other, hold("legal", None));
+    assert!(!stores(&world, boston, "First draft"));
+    assert_eq!(world.event(boston, "private").unwrap().event["title"], "zebra");
+}
+
+#[test]
+fn a_restored_or_partitioned_node_expires_nothing_until_it_hears_from_the_admins() {
+    let (mut world, [admin, _, boston]) = network();
+    set(&mut world, admin, period("legal", 1));
+    world.put(boston, "secret", old("zebra", "legal", "secret"));
+    let backup = world.offices[&boston].disk.clone();
+    set(&mut world, admin, hold("legal", Some("case 12")));
+    isolate(&mut world, boston);
+    world.restore(boston, backup);
+    world.settle_for(700);
+    assert!(world.alarms(boston).concat().contains("paused"));
+    heal(&mut world);
+    assert!(world.event(boston, "secret").is_some());
+}
+
+#[test]
+fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
+    let (mut world, admin) = World::new();
+    for number in 0..150 {
+        world.put(admin, &format!("old-{number}"), old("zebra", "policies", "public"));
+    }
+    world.publish(admin, "YSP", "2010-04-01");
+    let (mut plan, mut cursor) = (ErasurePlan::default(), Some(String::new()));
+    while let Some(after) = cursor {
+        let (page, next) =
+            world.ask(admin, PlanRetention { edit: period("policies", 12), after }).unwrap();
+        plan.merge(page);
+        cursor = next;
+    }
+    assert_eq!((plan.erased.count, plan.kept[&KeepReason::InEffect].count), (150, 1));
+    assert_eq!((plan.erased.examples.len(), &*plan.erased.examples["old-0"]), (20, "zebra"));
+    world.settle();
+    assert_eq!(world.status(admin).events, 151);
+    set(&mut world, admin, period("policies", 12));
+    assert_eq!(world.status(admin).events, 1);
+    assert_eq!(world.offices[&admin].audits.concat().matches("\"old-").count(), 150);
+    assert!(!stores(&world, admin, "zebra"));
+}
+
+#[test]
+fn expiry_does_not_delete_meetings_from_an_external_calendar() {
+    let (mut world, [admin, _, boston]) = network();
+    let target = Target { url: "caldav://calendar.example".into(), options: "{}".into() };
+    let system = NewSubscription {
+        name: "outlook".into(),
+        target,
+        filter: Filter::default(),
+        start: Start::Now,
+        secret: Secret(vec![7; 32]),
+    };
+    let subscription = world.ask(boston, system).unwrap().id;
+    let canceled = |world: &mut World| {
+        let mut uids = std::collections::BTreeSet::new();
+        for _ in 0..3 {
+            world.settle();
+            for attempt in sent(world) {
+                answer(
+                    world,
+                    boston,
+                    &attempt,
+                    Outcome::Confirmed { applied: None, receipt: vec![1] },
+                );
+                uids.extend(
+                    (attempt.delivery.kind == "event_cancel").then_some(attempt.delivery.uid),
+                );
+            }
+        }
+        uids.into_iter().collect::<Vec<_>>()
+    };
+    let imports = [("a", "public"), ("b", "private"), ("c", "secret"), ("manual", "public")];
+    for (uid, privacy) in imports {
+        let event = old("Meeting", "default", privacy).as_object().cloned();
+        world
+            .ask(
+                boston,
+                ImportEdit {
+                    subscription,
+                    uid: uid.into(),
+                    event,
+                    before: None,
+                    calendar: None,
+                    receipt: vec![1],
+                },
+            )
+            .unwrap();
+    }
+    world.put(admin, "exported", old("Meeting", "default", "public"));
+    assert!(canceled(&mut world).is_empty());
+    world.ask(admin, Erase { uids: ["manual".into()].into(), keep: false }).unwrap();
+    set(&mut world, admin, period("default", 12));
+    assert_eq!(canceled(&mut world), ["exported", "manual"]);
+    assert!(imports.iter().all(|(uid, _)| world.event(boston, uid).is_none()));
+}
