@@ -225,7 +225,10 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
     fs::remove_file(other.join("notes")).unwrap();
     does(&other, &["restore", text(&file)]);
     assert_eq!(mode(&other), 0o700);
-    assert_eq!(names_in(&other), BTreeSet::from(["fasti.redb", "office.key"].map(String::from)));
+    assert_eq!(
+        names_in(&other),
+        BTreeSet::from(["audit", "fasti.redb", "office.key"].map(String::from))
+    );
     for name in ["fasti.redb", "office.key"] {
         assert_eq!(mode(&other.join(name)), 0o600, "{name}");
     }
@@ -255,7 +258,7 @@ fn a_folder_that_is_there_is_filled_and_not_replaced() {
     let before = folder();
     does(&dir, &["restore", text(&file)]);
     assert_eq!((folder(), mode(&dir)), (before, 0o700));
-    let names = ["fasti.redb", "lost+found", "office.key"].map(String::from);
+    let names = ["audit", "fasti.redb", "lost+found", "office.key"].map(String::from);
     assert_eq!(names_in(&dir), BTreeSet::from(names));
 }
 
@@ -373,7 +376,7 @@ fn a_node_takes_backups_by_itself_tries_them_and_keeps_them_for_their_time() {
     assert_eq!(status(core), Value::Null);
 
     // What is wrong is said wherever somebody may look.
-    run(core, "1s", "1h");
+    run(core, "1s", "8s");
     wait_for("it to miss the folder", || Ok(status(core)["problem"].is_string())).unwrap();
     let told = "there is no folder";
     assert!(status(core)["problem"].as_str().unwrap().starts_with(told), "{}", status(core));

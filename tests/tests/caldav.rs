@@ -318,3 +318,133 @@ fn two_offices_that_share_one_calendar_make_one_event_of_each() {
         assert!(!shown.contains("problem"), "{shown}");
     }
 }
+
+impl World {
+    fn with_policies(count: usize) -> Self {
+        let world = Self::new();
+        for at in 0..count {
+            world.core().api().publish(&format!("P{at}"), "2030-04-01", "Old").unwrap();
+        }
+        world.subscribe();
+        world.wait_until_delivered();
+        world
+    }
+
+    fn wait_until_delivered(&self) {
+        self.cluster.wait_until_equal().unwrap();
+        self.wait_for("settled deliveries", || {
+            let confirmed = self.denver().api().text("/v1/deliveries?status=confirmed").unwrap();
+            let system = self.system();
+            system["pending"] == 0 && system["backlog"] == false && !confirmed.contains("tentative")
+        });
+    }
+
+    fn system(&self) -> Value {
+        self.denver().api().get("/v1/subscriptions/Calendar").unwrap()
+    }
+
+    fn wait_for_problem(&self, text: &str) {
+        self.wait_for(text, || self.system()["problem"].to_string().contains(text));
+    }
+
+    fn resolve(&self, keep: &str) {
+        self.denver().call(&["system", "resolve", "Calendar", "--keep", keep]).unwrap();
+        self.wait_for("the hold to end", || self.system()["problem"].is_null());
+        self.wait_until_delivered();
+    }
+
+    /// The title of each policy at the other office, or "cancelled".
+    fn policies<const N: usize>(&self) -> [Value; N] {
+        self.cluster.wait_until_equal().unwrap();
+        std::array::from_fn(|at| {
+            let event = event(self.core(), &format!("policy-P{at}"));
+            event[if event["status"] == "cancelled" { "status" } else { "title" }].clone()
+        })
+    }
+
+    /// The server is restored to before two edits, a cancellation and a new event.
+    fn rolled_back() -> Self {
+        let mut world = Self::with_policies(4);
+        let folder = world.radicale.folder();
+        let file = |at: usize| folder.join(format!("policy-P{at}.ics"));
+        let backup = [0, 1, 2].map(|at| (file(at), std::fs::read(file(at)).unwrap()));
+        for policy in ["P0", "P1", "P4"] {
+            world.core().api().publish(policy, "2030-04-01", "New").unwrap();
+        }
+        world.core().call(&["event", "cancel", "policy-P2"]).unwrap();
+        world.wait_until_delivered();
+        world.radicale.end();
+        backup.iter().for_each(|(path, bytes)| std::fs::write(path, bytes).unwrap());
+        std::fs::remove_file(file(4)).unwrap();
+        world.radicale.go_on().unwrap();
+        world.wait_for_problem("3 events went back");
+        world.cluster.nodes[1].stop().unwrap();
+        world.cluster.nodes[1].start().unwrap();
+        world.wait_for_problem("3 events went back");
+        let dry_run = ["system", "resolve", "Calendar", "--keep", "remote", "--dry-run"];
+        assert!(world.denver().call(&dry_run).unwrap().starts_with("4 events"));
+        assert_eq!(world.policies::<5>(), ["New", "New", "cancelled", "Old", "New"]);
+        assert!(world.there("policy-P0.ics").contains("SUMMARY:Old"));
+        world
+    }
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_rollback_is_held_and_can_be_rejected() {
+    let world = World::rolled_back();
+    world.resolve("fasti");
+    for (at, line) in [(0, "SUMMARY:New"), (2, "STATUS:CANCELLED"), (4, "SUMMARY:New")] {
+        assert!(world.there(&format!("policy-P{at}.ics")).contains(line), "P{at}");
+    }
+    assert_eq!(world.policies::<5>(), ["New", "New", "cancelled", "Old", "New"]);
+
+    // One user's edit and undo are not a rollback.
+    let original = world.there("policy-P3.ics");
+    for title in ["Typo", "Old", "Typo"] {
+        let text = original.replace("SUMMARY:Old", &format!("SUMMARY:{title}"));
+        world.radicale.write("policy-P3.ics", &text).unwrap();
+        world.wait_for(title, || event(world.core(), "policy-P3")["title"] == title);
+        world.wait_until_delivered();
+    }
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn an_accepted_rollback_names_the_system_in_history() {
+    let world = World::rolled_back();
+    world.resolve("remote");
+    assert_eq!(world.policies::<5>(), ["Old", "Old", "Old", "Old", "cancelled"]);
+    let history = world.core().call(&["event", "history", "policy-P0"]).unwrap();
+    assert!(history.contains("Denver (system:Calendar)"), "{history}");
+    // Undo without a name covers the office's systems.
+    world.denver().call(&["undo", "--since", "2020-01-01"]).unwrap();
+    assert_eq!(world.policies::<2>(), ["New", "New"]);
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn slow_emptying_is_held_across_a_restart() {
+    let mut world = World::with_policies(8);
+    let delete = |world: &World, at: usize| {
+        world.radicale.delete(&format!("policy-P{at}.ics")).unwrap();
+    };
+    for at in 0..4 {
+        delete(&world, at);
+        world.wait_for("a cancellation", || world.policies::<4>()[at] == "cancelled");
+    }
+    world.cluster.nodes[1].stop().unwrap();
+    world.cluster.nodes[1].start().unwrap();
+    for at in 4..8 {
+        delete(&world, at);
+        world.wait_for_problem(&format!("{} events were gone", at - 3));
+    }
+    world.wait_for_problem("4 recent deletions were already applied");
+    assert_eq!(world.policies::<8>()[4..], ["Old"; 4]);
+    world.resolve("fasti");
+    // The decision resets the count.
+    delete(&world, 4);
+    world.wait_for("a cancellation", || world.policies::<5>()[4] == "cancelled");
+    world.denver().call(&["undo", "--person", "system:Calendar", "--since", "2020-01-01"]).unwrap();
+    assert_eq!(world.policies::<8>(), ["Old"; 8]);
+}

@@ -176,8 +176,10 @@ fn a_node_that_was_restored_tells_its_systems_everything_again() {
 fn subscriptions_are_the_operator_s_and_keep_their_secrets() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
+    let mut offline = System::start(0).unwrap();
+    offline.stop();
     // The shortest that there is, as the API takes it.
-    let wanted = json!({ "name": "NMB-Office-1", "callback_url": "https://nobody.invalid/fasti" });
+    let wanted = json!({ "name": "NMB-Office-1", "callback_url": offline.url });
     let made = node.api().send("POST", "/v1/subscriptions", &wanted).unwrap();
     assert!(made["secret"].as_str().unwrap().starts_with("whsec_"));
     let secret = made["secret"].as_str().unwrap();
@@ -189,13 +191,12 @@ fn subscriptions_are_the_operator_s_and_keep_their_secrets() {
         assert!(!shown.to_string().contains(secret), "{shown}");
     }
     let all = fasti().prints(node.dir(), &["system", "list"]);
-    assert!(all.contains("NMB-Office-1") && all.contains("https://nobody.invalid/fasti"), "{all}");
+    assert!(all.contains("NMB-Office-1") && all.contains(&offline.url), "{all}");
     let said = fasti().says(node.dir(), &["system", "test", "NMB-Office-1"]).unwrap();
     assert!(said.status == 1 && said.err.contains("not delivered"), "{said:?}");
     let said = fasti().says(node.dir(), &["system", "add", "x", "gopher://x"]).unwrap();
     assert!(said.status == 1 && said.err.contains("https://"), "{said:?}");
-    let said =
-        fasti().says(node.dir(), &["system", "add", "NMB-Office-1", "https://x.example/"]).unwrap();
+    let said = fasti().says(node.dir(), &["system", "add", "NMB-Office-1", &offline.url]).unwrap();
     assert!(said.status == 1 && said.err.contains("already"), "{said:?}");
     let rotated = told(node.dir(), &["system", "rotate", "NMB-Office-1"]);
     assert_ne!(rotated["secret"], made["secret"]);

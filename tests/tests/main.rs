@@ -32,5 +32,7 @@ mod page;
 mod private;
 mod publish_subscribe;
 mod published;
+mod restore;
 mod secrets;
+mod subscription_urls;
 mod upgrade;

@@ -53,7 +53,8 @@ fn the_numbers_and_rules_are_as_prometheus_wants_them() {
     core.run_with(&["--http", "127.0.0.1:0", "--backup-dir", &backups]);
     core.start().unwrap();
     let core = &cluster.nodes[0];
-    let system = json!({ "name": "Scheduling", "callback_url": "http://127.0.0.1:1/" });
+    let system =
+        json!({ "name": "Scheduling", "callback_url": "http://127.0.0.1:1/", "kind": "webhook" });
     core.api().send("POST", "/v1/subscriptions", &system).unwrap();
     core.api().publish("A", "2024-04-01", "").unwrap();
     let numbers = cluster.root().join("metrics");
@@ -77,7 +78,8 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
     let (_, token) = api.address();
     let user = api.send("POST", "/v1/users", &json!({ "name": "ann" })).unwrap();
     api.send("POST", "/v1/session", &json!({ "token": token })).unwrap();
-    let system = json!({ "name": "Scheduling", "callback_url": "http://127.0.0.1:1/" });
+    let system =
+        json!({ "name": "Scheduling", "callback_url": "http://127.0.0.1:1/", "kind": "webhook" });
     api.send("POST", "/v1/subscriptions", &system).unwrap();
     for policy in ["A", "B", "C"] {
         api.publish(policy, "2024-04-01", "").unwrap();

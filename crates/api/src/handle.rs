@@ -37,6 +37,9 @@ pub type Tested = Pin<Box<dyn Future<Output = Result<String, String>> + Send>>;
 /// Steps that were tried, and what came of each.
 pub type Checked = Pin<Box<dyn Future<Output = Vec<(String, Result<(), String>)>> + Send>>;
 
+/// The result of work on an external system.
+pub type Pending<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
 /// What the node provides besides the core.
 pub trait Node: Send + Sync + 'static {
     /// This office.
@@ -136,6 +139,20 @@ pub trait Node: Send + Sync + 'static {
     /// Whether a target is only read, and wants no changes.
     fn target_is_read_only(&self, _: &Target) -> bool {
         false
+    }
+
+    /// Whether a would-be webhook answers a GET with iCalendar.
+    fn target_serves_calendar(&self, _: Target) -> Pending<bool> {
+        Box::pin(async { false })
+    }
+
+    /// The UIDs of a synced calendar's held changes. With `accept`, they are imported first.
+    fn resolve_held(
+        &self,
+        _: Arc<Subscription>,
+        _accept: bool,
+    ) -> Pending<Result<Vec<String>, String>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// How a target is reached, without what is secret in that.

@@ -35,7 +35,7 @@ mod v1;
 pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Identity, Provider, SignOn};
 pub use handle::{
-    Backups, Checked, CoreEnd, Handle, Metric, MetricKind, Node, Record, Request, Tested,
+    Backups, Checked, CoreEnd, Handle, Metric, MetricKind, Node, Pending, Record, Request, Tested,
 };
 pub use http::extract::path_segment;
 #[cfg(feature = "testing")]

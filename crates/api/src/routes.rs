@@ -127,6 +127,7 @@ pub(crate) fn routes() -> Vec<Route> {
         OPERATOR post   "/v1/subscriptions/{name}/test"    subscriptions::test;
         OPERATOR post   "/v1/subscriptions/{name}/check"   subscriptions::check;
         OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::replay;
+        OPERATOR post   "/v1/subscriptions/{name}/resolve" subscriptions::resolve;
         READER   get    "/v1/deliveries"                   subscriptions::deliveries;
         READER   get    "/v1/deliveries/{system}/{uid}"    subscriptions::delivery_of;
 
@@ -135,6 +136,7 @@ pub(crate) fn routes() -> Vec<Route> {
         OPERATOR put    "/v1/retention"                    retention::edit;
         OPERATOR get    "/v1/records"                      records::read;
         OPERATOR get    "/v1/backup"                       backup::stream;
+        OPERATOR post   "/v1/restore/skip-catch-up"        backup::skip_catch_up;
         OPERATOR put    "/v1/faults"                       faults::set;
     }
 }

@@ -58,6 +58,7 @@ fn every_operation_answers_as_it_is_described() {
     }
     tour.node.set_backup(vec![Ok(b"all of it".to_vec())]);
     tour.get("/v1/backup");
+    tour.ask("POST /v1/restore/skip-catch-up", Value::Null);
     members(&mut tour);
 
     let description = tour.get("/v1/openapi.json").json();
@@ -154,6 +155,7 @@ fn systems(tour: &mut Tour) {
     tour.ask("POST /v1/subscriptions/hr/check", Value::Null);
     tour.ask("PUT /v1/events/owed", json!({ "start": "2024-04-01T09:00:00" }));
     tour.ask("POST /v1/subscriptions/hr/replay", json!({ "uid": "owed" }));
+    tour.ask("POST /v1/subscriptions/hr/resolve", json!({ "keep": "fasti" }));
     tour.get("/v1/deliveries");
     tour.get("/v1/deliveries?office=Denver");
     tour.get("/v1/deliveries/hr/owed");

@@ -10,6 +10,9 @@ use crate::systems::{Backlog, PROGRESS_ROWS, Subscription};
 /// fork it; and what its numbers stand for.
 const OF_ONE_NODE: [&str; 2] = [INCARNATION, NUMBERING];
 
+/// In [`Table::Meta`]: present from a restore until the node has caught up.
+pub(crate) const CATCHING_UP: &[u8] = b"catching-up";
+
 /// A row as it is in a backup, which is how the node that is restored from that begins with it; none if it begins
 /// without.
 ///
@@ -21,6 +24,7 @@ const OF_ONE_NODE: [&str; 2] = [INCARNATION, NUMBERING];
 pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
     Ok(match table {
         Table::Meta if OF_ONE_NODE.iter().any(|name| name.as_bytes() == key) => None,
+        Table::Meta if key == CATCHING_UP => None,
         Table::Meta if key.starts_with(PROGRESS_ROWS) => None,
         Table::Owed | Table::Confirmed | Table::Agreed | Table::Watched | Table::Held => None,
         Table::Subscriptions => {
@@ -44,4 +48,18 @@ pub fn begin_anew() -> Vec<Write> {
 /// [`DiskError`]
 pub fn has_own_log(disk: &dyn Disk) -> Result<bool, DiskError> {
     Ok(disk.get(Table::Meta, INCARNATION.as_bytes())?.is_some())
+}
+
+/// Marks a restored disk. Its node suspends deliveries, imports, booking grants and retention
+/// until it has caught up with its peers.
+pub fn require_catch_up() -> Write {
+    Write { table: Table::Meta, key: CATCHING_UP.into(), value: Some(vec![1]) }
+}
+
+/// Whether the node of this disk was restored and has not caught up yet.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn is_catching_up(disk: &dyn Disk) -> Result<bool, DiskError> {
+    Ok(disk.get(Table::Meta, CATCHING_UP)?.is_some())
 }

@@ -378,6 +378,8 @@ requests! {
         } for Admin;
         /// Let a new key have what this office has.
         Succeed(Succeed) for Office;
+        /// Let a restored node deliver and grant bookings without catching up.
+        SkipCatchUp {} for Anyone;
         /// Owe a system nothing any more.
         Unsubscribe {
             /// The subscription's name or id.

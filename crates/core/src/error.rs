@@ -145,6 +145,11 @@ pub enum CommandError {
     /// The node is going down or too busy.
     #[error("the node is not available: {0}")]
     Unavailable(String),
+    /// The node was restored and does not know its later bookings yet.
+    #[error(
+        "this node was restored from a backup and cannot book its resources until it catches up with another office"
+    )]
+    CatchingUp,
     /// The idempotency key belongs to another request.
     #[error("this Idempotency-Key was already used for a different request")]
     IdempotencyKeyReused,

@@ -5,6 +5,7 @@
 //! The state for each linked peer is small: since when it has known as much as we do, which
 //! notices it has seen, and with whom it is not linked. One fetch runs at a time.
 
+pub(crate) mod catch_up;
 pub(crate) mod clocks;
 mod fetch;
 mod forward;

@@ -84,6 +84,8 @@ pub(crate) struct Ledger {
     is_hurried: bool,
     /// Whose command is being carried out: of what is written meanwhile, and nothing else.
     pub(crate) person: Option<Person>,
+    /// The node was restored and may still lack later entries, including its own.
+    pub(crate) catching_up: bool,
     pub(crate) alarms: Vec<String>,
 }
 
@@ -153,6 +155,7 @@ impl Ledger {
             unverified: 0,
             is_hurried: false,
             person: None,
+            catching_up: false,
             alarms: Vec::new(),
         }
     }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::backup::CATCHING_UP;
 use crate::command::{
     Answer, CancelBooking, Command, Erase, Event, History, IdempotencyKey, Reach, Reply,
     Request as _,
@@ -14,6 +15,7 @@ use crate::edit::follow::Following;
 use crate::edit::keep::Walk;
 use crate::edit::levels;
 use crate::error::{CommandError, Condition, apart};
+use crate::gossip::catch_up::CatchUp;
 use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::{Gossip, Load};
@@ -28,6 +30,7 @@ use crate::log::writer::INCARNATION;
 use crate::model::{BookingsQuery, ClockView, ImportEdit};
 use crate::notice::{SignedNotice, Topic};
 use crate::outbox::{self, Outbox};
+use crate::person::{Person, PersonRole, SYSTEM_PREFIX};
 use crate::reader::Reader;
 use crate::statement::Role;
 use crate::step::{Effect, RequestId, Step};
@@ -118,6 +121,9 @@ pub struct Core {
     ledger: Ledger,
     gossip: Gossip,
     outbox: Outbox,
+    catch_up: CatchUp,
+    /// Catching up has just ended, so the suspended work is due.
+    resumed: bool,
     /// The version of the latest notices when it was last looked what others hold.
     notices_seen: u64,
     /// When others may be told of external systems again, if there is something to tell.
@@ -187,6 +193,7 @@ impl Core {
         let mut ledger = Ledger::new(network, signer, verifier, pages, seed, limits);
         ledger.writer.opened = now.wall;
         ledger.load().map_err(OpenError::Damaged)?;
+        ledger.catching_up = ledger.pages.read(Table::Meta, CATCHING_UP).is_some();
         let incarnation = ledger.pages.read_as(Table::Meta, INCARNATION.as_bytes());
         ledger.writer.own =
             incarnation.map(|incarnation| LogId { author: ledger.office(), incarnation });
@@ -213,6 +220,8 @@ impl Core {
             notices_seen: u64::MAX,
             systems_due: now.monotonic,
             systems_news: true,
+            catch_up: CatchUp::default(),
+            resumed: false,
             keys_expire: now.monotonic.after(idempotency::EXPIRE_EVERY),
             gossip,
             bootstrap,
@@ -272,6 +281,11 @@ impl Core {
         }
         self.ledger.refold_some();
         self.ledger.drop_unverified();
+        if self.ledger.catching_up {
+            self.ledger.bookings.refresh(&self.ledger.graph);
+            return;
+        }
+        self.resumed = false;
         self.grant(now);
         self.follow(now);
         self.let_go(now);
@@ -326,6 +340,13 @@ impl Core {
                 let alarm = format!("the bookings of event {uid:?} don't follow it: {error}");
                 self.ledger.alarms.push(alarm);
             }
+        }
+    }
+
+    fn end_catch_up(&mut self) {
+        if std::mem::take(&mut self.ledger.catching_up) {
+            self.ledger.pages.remove(Table::Meta, CATCHING_UP);
+            self.resumed = true;
         }
     }
 
@@ -390,6 +411,11 @@ impl Core {
     pub fn step(&mut self, now: Now) -> Step {
         let finished = self.ledger.finish();
         self.gossip.publish(finished.fresh);
+        if self.ledger.catching_up
+            && self.catch_up.advance(&self.gossip, &self.ledger, now.monotonic)
+        {
+            self.end_catch_up();
+        }
         let mut effects: Vec<Effect> = Vec::new();
         if !finished.appended.is_empty() {
             self.gossip.note_progress(&self.ledger, now);
@@ -408,7 +434,10 @@ impl Core {
         let Self { outbox, ledger, gossip, .. } = self;
         let attempts = outbox.advance(ledger, gossip, now, &finished.appended);
         outbox.save(&mut ledger.pages);
-        effects.extend(outbox.take_subscriptions().map(Effect::Subscriptions));
+        // This effect starts imports and mailed notices.
+        if !ledger.catching_up {
+            effects.extend(outbox.take_subscriptions().map(Effect::Subscriptions));
+        }
         if !attempts.is_empty() {
             effects.push(Effect::Deliver(attempts));
         }
@@ -463,7 +492,14 @@ impl Core {
         if !self.parked.is_empty() || !self.settled && self.owes_grants() {
             due = due.min((self.patience_ends(), "nobody knows of our log"));
         }
-        due = due.min(self.outbox.next_due().unwrap_or(due));
+        if self.resumed {
+            due = due.min((Instant::default(), "resume after catching up"));
+        }
+        if !self.ledger.catching_up {
+            due = due.min(self.outbox.next_due().unwrap_or(due));
+        } else if let Some(at) = self.catch_up.next_due() {
+            due = due.min((at, "stop waiting for more peers"));
+        }
         if self.systems_news {
             due = due.min((self.systems_due, "tell of external systems"));
         }
@@ -476,7 +512,7 @@ impl Core {
         if self.ledger.owes_refolds() {
             due = due.min((Instant::default(), "merge events anew"));
         }
-        if let Some(at) = self.walk.next_due() {
+        if let Some(at) = self.walk.next_due().filter(|_| !self.ledger.catching_up) {
             due = due.min((at, "let go what was kept long enough"));
         }
         due
@@ -671,7 +707,7 @@ impl Core {
                 it.reply(|it| ledger.edit_calendar(time, &it.calendar, it.patch))
             }
             Command::Resolve(it) => it.reply(|it| ledger.resolve(time, &it.conflict, &it.keep)),
-            Command::ImportEdit(it) => it.reply(|it| self.import(now, it)),
+            Command::ImportEdit(it) => it.reply(|it| self.import_as_system(now, it)),
             Command::Event(it) => {
                 it.reply(|Event { uid }| ledger.event(&uid).ok_or(CommandError::UnknownEvent(uid)))
             }
@@ -753,6 +789,10 @@ impl Core {
                 let kept = self.walk.kept(ledger);
                 Ok(views::status(ledger, gossip, now.wall, self.outbox.count(), kept))
             }),
+            Command::SkipCatchUp(request) => request.reply(|_| {
+                self.end_catch_up();
+                Ok(())
+            }),
             Command::Subscribe(it) => it.reply(|it| self.outbox.subscribe(now, it)),
             Command::EditSubscription(it) => {
                 it.reply(|it| self.outbox.edit(now, &it.system, it.edit))
@@ -792,6 +832,20 @@ impl Core {
             written.warnings.push(idempotency::REUSED_ID.into());
         }
         Ok(answer)
+    }
+
+    /// Imports an edit with the subscription's name as its author.
+    fn import_as_system(&mut self, now: Now, edit: ImportEdit) -> Result<bool, CommandError> {
+        let subscription = self.outbox.subscription(&edit.subscription.to_string())?;
+        if self.ledger.catching_up {
+            return Ok(false);
+        }
+        let mut name = format!("{SYSTEM_PREFIX}{}", subscription.name);
+        name.truncate(name.floor_char_boundary(PERSON_BYTES_MAX));
+        let caller = self.ledger.person.replace(Person { name, role: PersonRole::Editor });
+        let imported = self.import(now, edit);
+        self.ledger.person = caller;
+        imported
     }
 
     /// Writes what an external system says, unless that doesn't know yet what it is told.

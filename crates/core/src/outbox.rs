@@ -253,6 +253,11 @@ impl Outbox {
             self.look_again(ledger, gossip, now);
         }
         self.take_backlogs(ledger, gossip, now);
+        if ledger.catching_up {
+            // Time spent waiting must not expire deliveries before their first attempt.
+            self.sweep_due = now.monotonic.after(SWEEP_EVERY);
+            return Vec::new();
+        }
         if self.sweep_due <= now.monotonic {
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             self.sweep(now);

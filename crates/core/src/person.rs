@@ -27,3 +27,11 @@ pub struct Person {
     /// What they may do.
     pub role: PersonRole,
 }
+
+/// Marks an author as an external system. User names cannot contain a colon.
+pub(crate) const SYSTEM_PREFIX: &str = "system:";
+
+/// Whether an entry's author is `name`. The empty name covers the node's token and its systems.
+pub(crate) fn is_author(author: &str, name: &str) -> bool {
+    author == name || name.is_empty() && author.starts_with(SYSTEM_PREFIX)
+}

@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
 use crate::mail::Mail;
+use crate::mirror::Importer;
 use crate::reach::Reach;
 use crate::report::Report;
 use crate::system::System;
@@ -138,6 +139,30 @@ impl Deliverer {
         // It clears up after itself, also if nobody waits for it any more.
         let task = self.0.runtime.spawn(async move { system.check(&subscription).await });
         task.await.unwrap_or_else(|error| failed(error.to_string()))
+    }
+
+    /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
+    pub async fn serves_calendar(&self, target: &Target) -> bool {
+        match System::new(target, self.0.reach, &self.0.disk) {
+            Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
+            _ => false,
+        }
+    }
+
+    /// Returns the UIDs of a synced calendar's held changes, and imports them if `accept` is set.
+    /// To reject the changes, deliver those events again.
+    ///
+    /// # Errors
+    /// A message for the operator. Changes that were not imported stay held.
+    pub async fn resolve_held(
+        &self,
+        subscription: Arc<Subscription>,
+        accept: bool,
+    ) -> Result<Vec<String>, String> {
+        let system = self.system(&subscription).map_err(|error| error.to_string())?;
+        let System::Calendar(mirror) = &*system else { return Ok(Vec::new()) };
+        let importer = Importer::new(Arc::clone(mirror), subscription, self.0.reports.clone());
+        importer.resolve_held(accept).await.map_err(|failure| failure.reason)
     }
 
     /// Takes note of all subscriptions: reads the systems that are read as well, unless they are paused, and forgets those that

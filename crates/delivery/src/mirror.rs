@@ -3,6 +3,7 @@
 //! office. Leaves to a [`Remote`] how the server is spoken to.
 
 mod check;
+mod guard;
 mod import;
 mod room;
 
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::{Notify, OnceCell, RwLock};
 
+use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use crate::envelope;
 use crate::import::Obstacle;
@@ -61,11 +63,32 @@ struct Receipt {
     /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sent: Option<String>,
+    #[serde(flatten)]
+    trail: Trail,
 }
 
 impl Receipt {
     fn deleted(self) -> Self {
-        Self { etag: None, text: cancelled(&self.text), sent: None, ..self }
+        Self {
+            etag: None,
+            text: cancelled(&self.text),
+            sent: None,
+            trail: self.next_trail(),
+            ..self
+        }
+    }
+
+    /// Whether a remote change to the event awaits a decision.
+    fn is_held(&self) -> bool {
+        self.trail.reverted || self.etag.is_none() && !self.is_canceled()
+    }
+
+    fn is_canceled(&self) -> bool {
+        event_in(&self.text).is_ok_and(|event| envelope::is_cancelled(&event))
+    }
+
+    fn next_trail(&self) -> Trail {
+        self.trail.after(&self.text, self.etag.as_deref(), self.is_held())
     }
 
     fn encode(&self) -> Vec<u8> {
@@ -142,6 +165,7 @@ impl Mirror {
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
         let text = if is_gone { cancelled(&before.text) } else { written(delivery) };
         let nothing_to_do = match before.etag {
+            Some(_) if before.trail.reverted => false,
             Some(_) => before.sent == Some(hashed(&text)) || is_same(&before.text, &text),
             None => is_cancelled,
         };
@@ -150,6 +174,7 @@ impl Mirror {
                 // Neither side has it: whatever became of it there, that is as it should be.
                 self.known().remove(&before.href);
                 before.text = cancelled(&before.text);
+                before.trail.reverted = false;
             }
             return Ok(Some(before));
         }
@@ -172,7 +197,8 @@ impl Mirror {
             Written::There(href, there) => {
                 self.set_known(&href, uid, Some(&there.etag));
                 let sent = (there.text != text).then(|| hashed(text));
-                Some(Receipt { sent, ..self.new_receipt(&href, there) })
+                let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
+                Some(Receipt { sent, trail, ..self.new_receipt(&href, there) })
             }
             Written::Absent => before.map(Receipt::deleted),
         })
@@ -217,7 +243,14 @@ impl Mirror {
 
     fn new_receipt(&self, href: &str, Resource { etag, text }: Resource) -> Receipt {
         let calendar = self.name.get().cloned().unwrap_or_default();
-        Receipt { calendar, href: href.to_owned(), etag: Some(etag), text, sent: None }
+        Receipt {
+            calendar,
+            href: href.to_owned(),
+            etag: Some(etag),
+            text,
+            sent: None,
+            trail: Trail::default(),
+        }
     }
 }
 

@@ -24,7 +24,7 @@ use tokio::sync::mpsc;
 use crate::http::{self, Answer, Http};
 use crate::import::{Obstacle, Refusal, import};
 use crate::reach::Reach;
-use crate::target::{TIMEOUT_S, TargetError, timeout};
+use crate::target::{TIMEOUT_S, TargetError, declared_kind, timeout};
 use crate::{Report, envelope};
 
 pub(crate) const EXAMPLE: &str = "webcal://calendars.example.org/holidays.ics";
@@ -52,11 +52,21 @@ struct Options {
     calendar: Option<String>,
     /// Whether other offices see only when people are busy.
     busy: bool,
+    /// See [`declared_kind`].
+    #[serde(rename = "kind")]
+    _kind: Option<String>,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { timeout_s: TIMEOUT_S, ca: None, look_every_s: 900, calendar: None, busy: false }
+        Self {
+            timeout_s: TIMEOUT_S,
+            ca: None,
+            look_every_s: 900,
+            calendar: None,
+            busy: false,
+            _kind: None,
+        }
     }
 }
 
@@ -73,7 +83,8 @@ pub(crate) struct Published {
 pub(crate) fn is_published(target: &Target) -> bool {
     let path = target.url.split(['?', '#']).next().unwrap_or_default();
     let is_file = path.rsplit_once('.').is_some_and(|it| it.1.eq_ignore_ascii_case("ics"));
-    matches!((target.scheme(), is_file), ("webcal" | "webcals", _) | ("http" | "https", true))
+    let is_feed = declared_kind(target).map_or(is_file, |kind| kind == "feed");
+    matches!((target.scheme(), is_feed), ("webcal" | "webcals", _) | ("http" | "https", true))
 }
 
 impl Published {
@@ -100,7 +111,7 @@ impl Published {
     }
 
     pub(crate) fn shown(&self) -> Value {
-        let Options { timeout_s, ca, look_every_s, calendar, busy } = &self.options;
+        let Options { timeout_s, ca, look_every_s, calendar, busy, .. } = &self.options;
         json!({
             "timeout_s": timeout_s,
             "ca": ca,

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use fasti_core::outbox::Target;
+use serde_json::Value;
+
 /// What the URLs of brokers look like.
 pub(crate) mod example {
     pub(crate) const RABBITMQ: &str = "amqps://user:password@rabbit.example.org/vhost";
@@ -39,4 +42,10 @@ pub(crate) fn timeout(seconds: u64) -> Result<Duration, TargetError> {
         1..=TIMEOUT_S_MAX => Ok(Duration::from_secs(seconds)),
         _ => Err(TargetError::new("timeout_s", format!("expected 1 to {TIMEOUT_S_MAX} seconds"))),
     }
+}
+
+/// The `kind` option of an HTTP target, `webhook` or `feed`, which overrides the URL's suffix.
+pub(crate) fn declared_kind(target: &Target) -> Option<String> {
+    let options: Value = serde_json::from_str(&target.options).ok()?;
+    options["kind"].as_str().map(str::to_owned)
 }

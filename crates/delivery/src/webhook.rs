@@ -2,13 +2,15 @@
 //! all else is tried again.
 
 use std::collections::BTreeMap;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use fasti_core::outbox::{Attempt, Format, Outcome, Secret, Subscription, Target};
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, USER_AGENT};
+use hyper::header::{
+    ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, USER_AGENT,
+};
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -21,6 +23,9 @@ use crate::target::{TIMEOUT_S, TargetError, timeout};
 /// How much of an answer is read: what it says is one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 16;
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Enough for the first line of a calendar.
+const PROBE_BYTES: usize = 64;
 
 /// How a webhook is called, as the subscription says it.
 #[derive(Deserialize)]
@@ -33,11 +38,20 @@ struct Options {
     /// To be sent as well; they may hold secrets.
     headers: BTreeMap<String, String>,
     format: Format,
+    /// See [`crate::target::declared_kind`].
+    #[serde(rename = "kind")]
+    _kind: Option<String>,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { timeout_s: TIMEOUT_S, ca: None, headers: BTreeMap::new(), format: Format::default() }
+        Self {
+            timeout_s: TIMEOUT_S,
+            ca: None,
+            headers: BTreeMap::new(),
+            format: Format::default(),
+            _kind: None,
+        }
     }
 }
 
@@ -100,6 +114,23 @@ impl Webhook {
             Outcome::Confirmed { .. } => Ok(answer.said()),
             Outcome::Failed { reason, .. } | Outcome::Gone { reason } => Err(reason),
         }
+    }
+
+    /// Whether a GET returns iCalendar. Any failure counts as no.
+    pub(crate) async fn serves_calendar(&self) -> bool {
+        let mut request = Request::new(Full::default());
+        *request.uri_mut() = self.uri.clone();
+        *request.headers_mut() = self.headers.clone();
+        request.headers_mut().remove(CONTENT_TYPE);
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static("text/calendar, */*"));
+        let response = tokio::time::timeout(PROBE_TIMEOUT, self.http.send(request, PROBE_BYTES));
+        let Ok(Ok(answer)) = response.await else { return false };
+        let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
+            value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
+        });
+        let text = String::from_utf8_lossy(&answer.body).to_ascii_uppercase();
+        let text = text.trim_start_matches('\u{feff}').trim_start();
+        answer.status.is_success() && (is_labeled || text.starts_with("BEGIN:VCALENDAR"))
     }
 
     async fn post(

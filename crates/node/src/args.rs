@@ -179,7 +179,7 @@ pub enum Call {
     ///
     /// Each event's newest state is delivered, at least once, until the system confirms it.
     ///
-    ///   fasti system add CRM https://crm.example.org/fasti
+    ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
     ///   fasti system deliveries CRM         (what is owed, and why it failed)
     #[command(verbatim_doc_comment)]
     System {
@@ -388,10 +388,21 @@ pub struct BackupArgs {
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
     /// What `fasti backup` wrote
+    #[arg(
+        required_unless_present = "skip_catch_up",
+        default_value = "-",
+        hide_default_value = true
+    )]
     pub file: PathBuf,
     /// Only restore it to see whether that works, into a file that is gone afterwards, and say what is in it
     #[arg(long)]
     pub check: bool,
+    /// Show the users, feeds and subscriptions that a restore would bring back, and change nothing
+    #[arg(long, conflicts_with = "check")]
+    pub dry_run: bool,
+    /// Let the running, restored node deliver and grant bookings although no other office is reachable
+    #[arg(long, conflicts_with_all = ["file", "check", "dry_run"])]
+    pub skip_catch_up: bool,
 }
 
 /// A text that must not be shown.

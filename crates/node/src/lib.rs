@@ -118,6 +118,9 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
         Call::Run(args) => daemon::run(&dir, *args, calls::login::greet).map(|()| String::new()),
         Call::Backup(args) => calls::backup::backup(&dir, &args, json),
+        Call::Restore(args) if args.skip_catch_up => {
+            calls::restore::skip_catch_up(&client()?, json)
+        }
         Call::Restore(args) => calls::restore::restore(&dir, &args, json),
         Call::Demo(args) => demo::play(&args, json).map(|()| String::new()),
         Call::Completions { shell } => calls::man::completions(shell),

@@ -10,12 +10,14 @@
 //! Which rows are in it, and how the restored node begins with them, is the core's ([`fasti_core::backup`]). Events are
 //! there as they are merged and read, though they follow from the log: so a restored node works at once.
 
+mod attachment;
 mod content;
 mod pack;
 mod passing;
 mod unpack;
 
 use std::io;
+use std::path::PathBuf;
 
 use fasti_core::{DiskError, NetworkId, OfficeId};
 use serde::{Deserialize, Serialize};
@@ -129,6 +131,14 @@ pub enum BackupError {
     /// A row of it.
     #[error(transparent)]
     Row(#[from] DiskError),
+    /// An attached file could not be read or written.
+    #[error("cannot copy {}", path.display())]
+    Attachment {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
 }
 
 /// Why no store could be made of a backup.
@@ -145,6 +155,7 @@ pub enum RestoreError {
     Commit(#[from] CommitError),
 }
 
+pub use attachment::read_attachments;
 pub use unpack::{check, seal};
 
 fn opening() -> Opening {

@@ -69,7 +69,9 @@ mod snapshot;
 mod store;
 mod tables;
 
-pub use backup::{BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, seal};
+pub use backup::{
+    BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, read_attachments, seal,
+};
 pub use bundle::{BUNDLE_FORMAT, BundleError, check_bundle, write_bundle};
 pub use error::{CommitError, CreateError, OpenError, ReadError};
 pub use reopenable::CACHE_BYTES;

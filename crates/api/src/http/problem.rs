@@ -135,7 +135,9 @@ impl From<CommandError> for Problem {
             CommandError::Storage(_) => (StatusCode::INSUFFICIENT_STORAGE, "storage"),
             CommandError::NotYetMember(_) => (StatusCode::SERVICE_UNAVAILABLE, "not-yet-member"),
             CommandError::Clock { .. } => (StatusCode::SERVICE_UNAVAILABLE, "clock"),
-            CommandError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, "unavailable"),
+            CommandError::CatchingUp | CommandError::Unavailable(_) => {
+                (StatusCode::SERVICE_UNAVAILABLE, "unavailable")
+            }
             CommandError::IdempotencyKeyReused => {
                 (StatusCode::UNPROCESSABLE_ENTITY, "idempotency-key-reused")
             }
@@ -169,6 +171,9 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::UnknownConflict(_) => "GET /v1/conflicts lists them",
         CommandError::UnknownResource(_) => "GET /v1/resources lists them",
         CommandError::AmbiguousResource(_) => "name one by its id; GET /v1/resources has them",
+        CommandError::CatchingUp => {
+            "retry later; if no office is reachable, an operator can run `fasti restore --skip-catch-up`"
+        }
         CommandError::UnknownSystem(_) => "GET /v1/subscriptions lists them",
         CommandError::NotOwed { .. } => {
             "GET /v1/deliveries lists what is; POST /v1/subscriptions/{name}/replay delivers it again"

@@ -2,11 +2,15 @@
 
 use std::io;
 
+use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use fasti_core::command::SkipCatchUp;
+use fasti_core::{Reader, backup};
 use futures::stream::{self, StreamExt as _};
+use serde_json::json;
 use tokio::sync::mpsc;
 
 use crate::guard::audit;
@@ -17,6 +21,18 @@ use crate::state::AppState;
 pub(crate) async fn stream(State(app): State<AppState>) -> Result<Response, Problem> {
     let pieces = pieces(app.handle.node().back_up()).await?;
     Ok((audit::did("took a backup"), pieces).into_response())
+}
+
+/// Lets a restored node act on the data that it has.
+pub(crate) async fn skip_catch_up(State(app): State<AppState>) -> Result<Response, Problem> {
+    let skipped = is_catching_up(&app).await?;
+    app.handle.ask(SkipCatchUp).await?;
+    let done = skipped.then(|| audit::did("skipped catching up after a restore"));
+    Ok((done, Json(json!({ "skipped": skipped }))).into_response())
+}
+
+pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
+    app.handle.read(|Reader(disk): Reader<'_>| Ok(backup::is_catching_up(disk)?)).await
 }
 
 /// Streams what a node writes, once its first piece has come.

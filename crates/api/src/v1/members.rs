@@ -88,6 +88,8 @@ pub(crate) async fn status(State(app): State<AppState>, uri: Uri) -> Result<Json
     };
     let mut status = json!(app.handle.ask(Status).await?);
     status["not_admitted"] = json!(app.handle.node().not_admitted());
+    // Status must keep working when the disk does not.
+    status["catching_up"] = json!(super::backup::is_catching_up(&app).await.unwrap_or(false));
     status["backups"] = json!(app.handle.node().backups());
     if let Some(reach) = reach {
         status["policy"] = json!(reach);

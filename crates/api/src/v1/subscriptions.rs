@@ -1,5 +1,8 @@
 //! External systems: which ones this node delivers to, what they are owed, and what they confirmed.
 
+mod kind;
+mod redact;
+
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -25,6 +28,7 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+use self::kind::Kind;
 use crate::guard::audit;
 use crate::http::body;
 use crate::http::extract::{Id, query};
@@ -45,6 +49,7 @@ const DELIVERIES_MAX: usize = 1000;
 struct Wanted {
     name: String,
     callback_url: String,
+    kind: Option<Kind>,
     #[serde(default)]
     options: Map<String, Value>,
     #[serde(default)]
@@ -66,6 +71,7 @@ struct Wanted {
 struct Edit {
     name: Option<String>,
     callback_url: Option<String>,
+    kind: Option<Kind>,
     options: Option<Map<String, Value>>,
     types: Option<BTreeSet<String>>,
     calendars: Option<BTreeSet<String>>,
@@ -95,6 +101,21 @@ struct ListQuery {
     limit: Option<usize>,
 }
 
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Resolution {
+    keep: Side,
+    #[serde(default)]
+    dry_run: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Side {
+    Fasti,
+    Remote,
+}
+
 fn invalid(path: &str, problem: impl Into<String>) -> Problem {
     CommandError::Invalid { path: path.into(), problem: problem.into() }.into()
 }
@@ -121,6 +142,13 @@ fn shown(app: &AppState, view: &SubscriptionView) -> Value {
     if view.problem.is_none() {
         shown["problem"] = json!(node.target_problem(view.id));
     }
+    let kind = Kind::of(app, &target);
+    shown["kind"] = json!(kind);
+    shown["direction"] = json!(kind::direction(kind, &target));
+    if redact::applies_to(&view.url) {
+        shown["url"] = json!(redact::url(&view.url));
+        shown["problem"] = json!(shown["problem"].as_str().map(redact::problem));
+    }
     shown
 }
 
@@ -142,6 +170,7 @@ pub(crate) async fn add(
     let Wanted {
         name,
         callback_url,
+        kind,
         options,
         types,
         calendars,
@@ -152,7 +181,10 @@ pub(crate) async fn add(
         start,
         secret,
     } = wanted;
-    let target = target(&app, callback_url, options, format)?;
+    let target = target(&app, callback_url, options, format, kind)?;
+    if kind.is_none() {
+        kind::probe(&app, &target).await?;
+    }
     let room = match room {
         Some(named) => Some(resource(&app, named).await?),
         None => None,
@@ -196,7 +228,14 @@ fn target(
     url: String,
     mut options: Map<String, Value>,
     format: Option<Format>,
+    kind: Option<Kind>,
 ) -> Result<Target, Problem> {
+    if options.contains_key("kind") {
+        return Err(invalid("options", "kind is not an option: use the kind field, or --kind"));
+    }
+    if let Some(kind) = kind {
+        kind.declare(app, &url, &mut options)?;
+    }
     options.extend(format.map(|format| ("format".to_owned(), json!(format))));
     // Only webhooks have this option, so the default is not stored.
     options.retain(|name, value| name != "format" || *value != json!(Format::default()));
@@ -241,20 +280,39 @@ pub(crate) async fn edit(
 ) -> Result<Json<Value>, Problem> {
     let asked: Edit = body::parsed(&headers, body).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
+    let old_kind = Kind::of(&app, &before.target);
     let target = match (asked.callback_url, asked.options, asked.format) {
-        (None, None, None) => None,
+        (None, None, None) if asked.kind.is_none() => None,
         (url, options, format) => {
             let url = url.unwrap_or_else(|| before.target.url.clone());
             let mut options = match options {
                 Some(options) => options,
-                None => serde_json::from_str(&before.target.options).unwrap_or_default(),
+                None => {
+                    let mut stored: Map<String, Value> =
+                        serde_json::from_str(&before.target.options).unwrap_or_default();
+                    stored.retain(|name, _| name != "kind");
+                    stored
+                }
             };
             options.entry("format").or_insert(json!(before.target.format()));
-            Some(target(&app, url, options, format)?)
+            // A feed that moves stays a feed. Any other new URL is treated as in `add`.
+            let keeps_kind =
+                url == before.target.url || old_kind == Some(Kind::Feed) && kind::is_http(&url);
+            let kind = asked.kind.or(old_kind.filter(|_| keeps_kind));
+            let target = target(&app, url, options, format, kind)?;
+            if kind.is_none() {
+                kind::probe(&app, &target).await?;
+            }
+            Some(target)
         }
     };
+    let types = match (old_kind, asked.kind) {
+        (_, Some(Kind::Feed)) => BTreeSet::from([NO_CHANGES.to_owned()]),
+        (Some(Kind::Feed), Some(Kind::Webhook)) => BTreeSet::new(),
+        _ => before.filter.types.clone(),
+    };
     let filter = Filter {
-        types: asked.types.unwrap_or_else(|| before.filter.types.clone()),
+        types: asked.types.unwrap_or(types),
         calendars: asked.calendars.unwrap_or_else(|| before.filter.calendars.clone()),
         offices: asked.offices.unwrap_or_else(|| before.filter.offices.clone()),
         approved: asked.approved.unwrap_or(before.filter.approved),
@@ -347,6 +405,36 @@ pub(crate) async fn replay(
     Ok((StatusCode::ACCEPTED, Json(json!({ "replayed": count }))))
 }
 
+/// Decides the held changes of a synced calendar.
+pub(crate) async fn resolve(
+    State(app): State<AppState>,
+    Id(system): Id,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<impl IntoResponse, Problem> {
+    let Resolution { keep, dry_run } = body::parsed(&headers, body).await?;
+    let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
+    let held = app.handle.node().resolve_held(subscription, keep == Side::Remote && !dry_run);
+    let uids = held
+        .await
+        .map_err(|reason| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason))?;
+    if keep == Side::Fasti && !dry_run {
+        let replay =
+            |uid: &String| Replay { system: system.clone(), what: Replayed::Event(uid.clone()) };
+        let replays: Vec<Replay> = uids.iter().map(replay).collect();
+        for replayed in app.handle.ask_all(replays).await {
+            replayed?;
+        }
+    }
+    let verb = match keep {
+        _ if dry_run => "listed",
+        Side::Fasti => "rejected",
+        Side::Remote => "accepted",
+    };
+    let done = audit::did(format!("{verb} {} held changes from system {system:?}", uids.len()));
+    Ok((done, Json(json!({ "uids": uids }))))
+}
+
 /// What is not confirmed; of one event also what is.
 pub(crate) async fn deliveries(
     State(app): State<AppState>,
@@ -436,7 +524,14 @@ async fn page(
     Ok(Json(json!({ "deliveries": titled(app, deliveries).await?, "next": next })))
 }
 
-async fn titled(app: &AppState, deliveries: Vec<DeliveryView>) -> Result<Vec<Titled>, Problem> {
+async fn titled(app: &AppState, mut deliveries: Vec<DeliveryView>) -> Result<Vec<Titled>, Problem> {
+    let mut visible = app.handle.ask(Subscriptions).await?;
+    visible.retain(|subscription| !redact::applies_to(&subscription.url));
+    for delivery in &mut deliveries {
+        if !visible.iter().any(|subscription| subscription.id == delivery.subscription) {
+            delivery.problem = delivery.problem.as_deref().map(redact::problem);
+        }
+    }
     let titled = |reader: Reader<'_>| {
         let titled = deliveries.into_iter().map(|delivery| {
             let event = reader.event(&delivery.uid)?.map(|it| it.event).unwrap_or_default();

@@ -11,7 +11,7 @@ use crate::events::policy;
 use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::{Act, EventView, PolicyState, PolicyView};
-use crate::person::PersonRole;
+use crate::person::{PersonRole, is_author};
 use crate::statement::{Role, Statement};
 
 pub use crate::approvals::{Approval, Approve, Propose, Withdraw, content};
@@ -152,7 +152,7 @@ impl Ledger {
         let is_theirs = |at: &Index| {
             !self.graph.is_ancestor(*at, &approved)
                 && keys.contains(&self.graph.author(*at))
-                && self.person_of(*at).unwrap_or_default() == person.name
+                && is_author(&self.person_of(*at).unwrap_or_default(), &person.name)
         };
         let has_a_hand_in_it = policy.proposals.iter().chain(&self.history_of(uid)).any(is_theirs);
         match has_a_hand_in_it && self.approvals.take_four_eyes(&self.graph) {

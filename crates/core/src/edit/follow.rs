@@ -50,6 +50,10 @@ impl Ledger {
     /// reach of a series.
     pub(crate) fn follow(&mut self, time: i64, uid: &str) -> Result<(), CommandError> {
         self.bookings.unfollowed.remove(uid);
+        if self.catching_up {
+            // All bookings are checked once the node has caught up.
+            return Ok(());
+        }
         let own = self.origin();
         let has_booked = |id: &ResourceId| {
             let register = self.bookings.register(id);

@@ -27,6 +27,9 @@ impl Ledger {
             let problem = format!("an event invites at most {INVITED_MAX} resources");
             return Err(invalid("participants", problem));
         }
+        for resource in is.ids() {
+            self.check_caught_up(&resource)?;
+        }
         let mut all = Vec::new();
         for resource in was.ids() {
             let (register, mut claims) = (self.register(&resource)?, Vec::new());

@@ -57,6 +57,14 @@ impl Ledger {
         self.bookings.register(id).ok_or_else(unknown)
     }
 
+    /// An owner's booking is settled at once, so it must know all its earlier grants.
+    pub(super) fn check_caught_up(&self, resource: &ResourceId) -> Result<(), CommandError> {
+        if self.catching_up && self.register(resource)?.owner() == self.origin() {
+            return Err(CommandError::CatchingUp);
+        }
+        Ok(())
+    }
+
     /// Whether an office can own something.
     fn check_owner(&self, office: &OfficeId) -> Result<(), CommandError> {
         match self.roster().member(office) {
@@ -165,6 +173,7 @@ impl Ledger {
         let BookRequest { resource, uid, event, mut slots, zone } = request;
         check_uid(&uid)?;
         let resource = self.resource(&resource)?;
+        self.check_caught_up(&resource)?;
         slots.sort();
         slots.dedup();
         check_slots(&slots)?;

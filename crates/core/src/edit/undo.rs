@@ -15,7 +15,7 @@ use crate::ids::OfficeId;
 use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::{AsOf, KeptFieldView, UndoneView};
-use crate::person::PersonRole;
+use crate::person::{PersonRole, is_author};
 use crate::statement::Statement;
 
 /// Events at a time: some milliseconds, for which others wait.
@@ -83,7 +83,7 @@ impl Ledger {
     /// Whether an entry of this office is to be taken back.
     fn is_asked(&self, at: Index, asked: &Undo) -> bool {
         (asked.since..=asked.until).contains(&self.graph.node(at).time)
-            && self.person_of(at).unwrap_or_default() == asked.person
+            && is_author(&self.person_of(at).unwrap_or_default(), &asked.person)
     }
 
     /// Whether they approved or proposed a policy, and nobody has said anything over it.

@@ -52,7 +52,7 @@ impl Ledger {
     }
 
     fn may_grant(&self) -> bool {
-        self.bookings.is_asked() && self.may_write()
+        !self.catching_up && self.bookings.is_asked() && self.may_write()
     }
 
     /// Whether this office is a member that writes.

@@ -12,10 +12,11 @@ use fasti_core::{EntryHash, Reader};
 use futures::future::join_all;
 use tokio::sync::mpsc;
 
+use super::guard::{self, Deletion};
 use super::{KnownResource, Mirror, Receipt, check, disk_error, room};
+use crate::Report;
 use crate::import::{Refusal, import};
-use crate::remote::{Changes, Failure, Resource, event_in};
-use crate::{Report, envelope};
+use crate::remote::{Changes, Failure, Resource, is_same};
 
 /// Resources that are asked for at a time, and taken over in one step of the core.
 const FETCHED_MAX: usize = 100;
@@ -23,8 +24,24 @@ const FETCHED_MAX: usize = 100;
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// A server that wants to be left alone for longer is asked all the same.
 const REST_MAX: Duration = Duration::from_secs(600);
-/// If so many events or more have gone, and they are more than half, somebody has lost them.
-const LOSS_MIN: usize = 3;
+/// Held events that the warning names.
+const EXAMPLES_MAX: usize = 5;
+
+/// Events of one poll that are back at an earlier version, by href.
+#[derive(Default)]
+struct Suspects {
+    reverted: Vec<String>,
+    /// These had been deleted or canceled.
+    revived: Vec<String>,
+}
+
+/// How to treat an event that is gone from the server.
+#[derive(Clone, Copy)]
+enum Removal {
+    Hold,
+    /// Cancel it. A [`Deletion`] counts toward the guard's limits.
+    Cancel(Option<Deletion>),
+}
 
 /// Reads one calendar, until it is dropped.
 pub(crate) struct Importer {
@@ -38,10 +55,12 @@ pub(crate) struct Importer {
     pending: BTreeMap<String, Option<String>>,
     /// What can't be, and why, until it is changed again.
     refused: BTreeMap<String, (Option<String>, String)>,
-    /// What was lost there, and not put back.
-    lost: BTreeSet<String>,
-    /// What went with it, and had to wait: alone it would look deleted.
-    losing: BTreeSet<String>,
+    /// The UIDs of events whose remote change awaits a decision.
+    held: BTreeSet<String>,
+    /// Recently imported deletions, as of the last check.
+    deletions: Vec<Deletion>,
+    /// Pending hrefs to hold. On a retry, each alone would look harmless.
+    holding: BTreeSet<String>,
     /// What the server didn't give, which it may the next time.
     unread: Vec<String>,
 }
@@ -52,7 +71,7 @@ impl Importer {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        let (pending, refused, lost) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let (pending, refused, held) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         Self {
             mirror,
             subscription,
@@ -61,8 +80,9 @@ impl Importer {
             token: None,
             pending,
             refused,
-            lost,
-            losing: BTreeSet::new(),
+            held,
+            deletions: Vec::new(),
+            holding: BTreeSet::new(),
             unread: Vec::new(),
         }
     }
@@ -87,16 +107,112 @@ impl Importer {
         }
     }
 
+    /// See [`crate::Deliverer::resolve_held`].
+    pub(crate) async fn resolve_held(mut self, accept: bool) -> Result<Vec<String>, Failure> {
+        let mirror = Arc::clone(&self.mirror);
+        mirror.open(self.subscription.id).await?;
+        let _turn = mirror.turn.write().await;
+        self.load_known()?;
+        let mut failure = None;
+        if accept {
+            for uid in &self.held {
+                let reason = match self.accept(uid).await {
+                    Ok(true) => continue,
+                    Ok(false) => "a delivery is in progress; try again".to_owned(),
+                    Err(Refusal::Permanent(reason)) => reason,
+                    Err(Refusal::Temporary(reason)) => return Err(reason.into()),
+                };
+                failure = Some(format!("{uid} is still held: {reason}"));
+            }
+            mirror.conflict.notify_one();
+        }
+        match failure {
+            Some(reason) => Err(reason.into()),
+            None => Ok(self.held.into_iter().collect()),
+        }
+    }
+
+    /// Imports the server's current state of a held event.
+    async fn accept(&self, uid: &str) -> Result<bool, Refusal> {
+        let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
+        let Some((Receipt { href, .. }, _)) = agreed else { return Ok(true) };
+        let fetched = self.mirror.remote.fetch(std::slice::from_ref(&href)).await;
+        let fetched = fetched.map_err(|failure| Refusal::Temporary(failure.reason))?.pop();
+        let Some((_, found)) = fetched else { return Ok(false) };
+        if let Some(found) = found.map_err(Refusal::Permanent)? {
+            let event = self.event_in(&found.text).map_err(Refusal::Permanent)?;
+            if uid_of(&event) == uid {
+                return self.take(href, found, event).await;
+            }
+        }
+        // Another event may have taken its href.
+        let other = self.mirror.known().get(&href).filter(|known| known.uid != uid).cloned();
+        let removed = self.remove(&href, uid, Removal::Cancel(None)).await;
+        self.mirror.known().extend(other.map(|known| (href, known)));
+        removed
+    }
+
+    /// Forgets holds that have ended, and returns the receipts of the others.
+    fn refresh_held(&mut self) -> Vec<Receipt> {
+        let mut receipts = Vec::new();
+        self.held.retain(|uid| match self.mirror.agreed(self.subscription.id, uid) {
+            Ok(Some((receipt, _))) if receipt.is_held() => {
+                receipts.push(receipt);
+                true
+            }
+            other => other.is_err(),
+        });
+        receipts
+    }
+
+    fn load_deletions(&mut self) -> Result<(), String> {
+        let (mut deletions, mut since) = (Vec::new(), guard::now() - guard::LONGEST_WINDOW_MS);
+        all_agreed(&*self.mirror.disk, self.subscription.id, |_, agreed| {
+            if let Some(Receipt { trail, .. }) = self.mirror.receipt(&agreed.receipt) {
+                deletions.extend(trail.deletion);
+                since = since.max(trail.resolved_at.unwrap_or(since));
+            }
+        })
+        .map_err(disk_error)?;
+        deletions.retain(|deletion| deletion.at > since);
+        self.deletions = deletions;
+        Ok(())
+    }
+
+    /// The event's receipt, if this resource would take the event back to an earlier version.
+    fn reverted_by(&self, uid: &str, found: &Resource) -> Result<Option<Receipt>, String> {
+        let receipt = self.mirror.agreed(self.subscription.id, uid)?.map(|(receipt, _)| receipt);
+        Ok(receipt.filter(|receipt| {
+            (receipt.trail.reverted || receipt.trail.contains(found))
+                && !is_same(&receipt.text, &found.text)
+        }))
+    }
+
     fn refusals(&mut self) -> Option<String> {
-        let there = self.mirror.known();
-        self.lost.retain(|href| there.get(href).is_some_and(|it| it.etag.is_none()));
-        drop(there);
-        if !self.lost.is_empty() {
-            return Some(format!(
-                "{} events were gone there at once: they are not cancelled here; `fasti system replay NAME \
-                 --since beginning` puts them back",
-                self.lost.len()
-            ));
+        let held = self.refresh_held();
+        if !held.is_empty() {
+            let gone = held.iter().filter(|receipt| receipt.etag.is_none()).count();
+            let counts = [
+                (gone, "were gone there at once or in a short time"),
+                (held.len() - gone, "went back to an older version there"),
+            ];
+            let counts = counts.iter().filter(|(count, _)| *count > 0);
+            let counts: Vec<_> =
+                counts.map(|(count, what)| format!("{count} events {what}")).collect();
+            let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
+            let name = &self.subscription.name;
+            let mut warning = format!(
+                "held for a decision: {} (such as {}). Run `fasti system resolve {name:?}` with `--keep fasti` or `--keep remote`",
+                counts.join(", and "),
+                examples.join(", ")
+            );
+            if !self.deletions.is_empty() {
+                warning += &format!(
+                    ". {} recent deletions were already applied; see `fasti undo --person \"system:{name}\"`",
+                    self.deletions.len()
+                );
+            }
+            return Some(warning);
         }
         let (href, (_, reason)) = self.refused.first_key_value()?;
         let more = match self.refused.len() - 1 {
@@ -108,13 +224,13 @@ impl Importer {
 
     /// What is known to be there, from what was agreed.
     fn load_known(&mut self) -> Result<(), String> {
-        let (mut known, mut lost) = (BTreeMap::new(), BTreeSet::new());
+        let (mut known, mut held) = (BTreeMap::new(), BTreeSet::new());
         all_agreed(&*self.mirror.disk, self.subscription.id, |uid, agreed| {
-            if let Some(Receipt { href, etag, text, .. }) = self.mirror.receipt(&agreed.receipt) {
-                // What was deleted there is kept as cancelled.
-                if etag.is_none() && !event_in(&text).is_ok_and(|it| envelope::is_cancelled(&it)) {
-                    lost.insert(href.clone());
+            if let Some(receipt) = self.mirror.receipt(&agreed.receipt) {
+                if receipt.is_held() {
+                    held.insert(uid.to_owned());
                 }
+                let Receipt { href, etag, .. } = receipt;
                 // Another event may have come in the place of one that was deleted.
                 if etag.is_some() || !known.contains_key(&href) {
                     known.insert(href, KnownResource { uid: uid.to_owned(), etag });
@@ -122,7 +238,10 @@ impl Importer {
             }
         })
         .map_err(disk_error)?;
-        self.lost = lost;
+        self.held = held;
+        if !self.held.is_empty() {
+            self.load_deletions()?;
+        }
         let mut there = self.mirror.known();
         // What was written meanwhile is newer.
         for (href, it) in known {
@@ -145,9 +264,27 @@ impl Importer {
         }
         // What is not in a list is asked for as well: it may have been written since.
         let (pending, mut gone) = (self.pending.keys().cloned().collect::<Vec<_>>(), Vec::new());
+        self.holding.retain(|href| self.pending.contains_key(href));
+        let mut suspects = Suspects::default();
         for hrefs in pending.chunks(FETCHED_MAX) {
             let _turn = mirror.turn.write().await;
-            gone.extend(self.take_changed(hrefs).await?);
+            gone.extend(self.take_changed(hrefs, Some(&mut suspects)).await?);
+        }
+        let Suspects { reverted, revived } = suspects;
+        let is_rollback = guard::is_rollback(reverted.len(), revived.len() + gone.len());
+        let held = self.refresh_held();
+        if is_rollback || !held.is_empty() {
+            self.holding.extend(reverted.iter().chain(gone.iter().map(|(href, _)| href)).cloned());
+        }
+        // Refilling an emptied calendar needs no decision.
+        if is_rollback || held.iter().any(|receipt| receipt.trail.reverted) {
+            self.holding.extend(revived.iter().cloned());
+        }
+        let suspects = [reverted, revived].concat();
+        // Fetched again, because a delivery may have replaced them in the meantime.
+        for hrefs in suspects.chunks(FETCHED_MAX) {
+            let _turn = mirror.turn.write().await;
+            gone.extend(self.take_changed(hrefs, None).await?);
         }
         let _turn = mirror.turn.write().await;
         Ok(self.take_gone(gone).await?)
@@ -180,9 +317,11 @@ impl Importer {
     }
 
     /// Takes over what is there of these; gives those that are gone, and what they were.
+    /// With `suspects`, older versions are only listed there.
     async fn take_changed(
         &mut self,
         hrefs: &[String],
+        mut suspects: Option<&mut Suspects>,
     ) -> Result<Vec<(String, KnownResource)>, Failure> {
         let (mut read, mut gone) = (BTreeMap::new(), Vec::new());
         for (href, found) in self.mirror.remote.fetch(hrefs).await? {
@@ -205,6 +344,21 @@ impl Importer {
             match event {
                 // A second one with the same UID stays pending, until the first is known.
                 Ok(Some((found, event))) if !uid_of(&event).starts_with(check::UIDS) => {
+                    match (self.reverted_by(uid_of(&event), &found)?, suspects.as_deref_mut()) {
+                        (Some(receipt), Some(suspects)) => {
+                            match receipt.is_canceled() {
+                                true => suspects.revived.push(href),
+                                false => suspects.reverted.push(href),
+                            }
+                            continue;
+                        }
+                        (Some(_), None) if self.holding.contains(&href) => {
+                            self.held.insert(uid_of(&event).to_owned());
+                        }
+                        _ => {
+                            self.holding.remove(&href);
+                        }
+                    }
                     read.entry(uid_of(&event).to_owned()).or_insert((href, found, event));
                 }
                 Ok(_) => self.settle(href, Ok(true))?,
@@ -227,16 +381,27 @@ impl Importer {
             gone.retain(|(href, it)| known.get(href) == Some(it));
             known.values().filter(|it| it.etag.is_some()).count()
         };
-        self.losing.retain(|href| self.pending.contains_key(href));
-        if gone.len() >= LOSS_MIN && gone.len() * 2 > live {
-            self.losing.extend(gone.iter().map(|it| it.0.clone()));
+        let mut active = 0;
+        for (_, known) in &gone {
+            let agreed = self.mirror.agreed(self.subscription.id, &known.uid)?;
+            // Clearing out canceled events loses nothing.
+            active += usize::from(agreed.is_none_or(|(receipt, _)| !receipt.is_canceled()));
+        }
+        let at = guard::now();
+        if active > 0 {
+            self.load_deletions()?;
+            if guard::is_emptying(&self.deletions, active, live, at) {
+                self.holding.extend(gone.iter().map(|(href, _)| href.clone()));
+            }
         }
         for (href, KnownResource { uid, .. }) in gone {
-            let is_lost = self.losing.contains(&href);
-            let outcome = self.remove(&href, &uid, is_lost).await;
-            if is_lost && matches!(outcome, Ok(true)) {
-                self.lost.insert(href.clone());
-            }
+            let removal = if self.holding.contains(&href) {
+                self.held.insert(uid.clone());
+                Removal::Hold
+            } else {
+                Removal::Cancel(Some(Deletion { at, size: live }))
+            };
+            let outcome = self.remove(&href, &uid, removal).await;
             self.settle(href, outcome)?;
         }
         Ok(())
@@ -249,6 +414,7 @@ impl Importer {
             Ok(true) => {
                 self.pending.remove(&href);
                 self.refused.remove(&href);
+                self.holding.remove(&href);
             }
             Err(Refusal::Permanent(reason)) => {
                 let etag = self.pending.remove(&href).flatten();
@@ -280,19 +446,31 @@ impl Importer {
         }
         // It came in the place of another one.
         if let Some(other) = uid_at(&href).filter(|it| *it != uid)
-            && !self.remove(&href, &other, false).await?
+            && !self.remove(&href, &other, Removal::Cancel(None)).await?
         {
             return Ok(false);
+        }
+        let mut receipt = mirror.new_receipt(&href, found);
+        let is_held = self.holding.contains(&href);
+        match &agreed {
+            // Only the ETag advances, so that a delivery can overwrite the older version.
+            Some((last, _)) if is_held => {
+                event = self.event_in(&last.text).map_err(Refusal::Permanent)?;
+                receipt = Receipt { href: receipt.href, etag: receipt.etag, ..last.clone() };
+                receipt.trail.reverted = true;
+            }
+            Some((last, _)) => receipt.trail = last.next_trail(),
+            None => {}
         }
         let mut before =
             agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
         if let Some((before, _)) = &mut before
+            && !is_held
             && let Ok(Some(here)) = Reader(&*mirror.disk).event(&uid)
         {
             mirror.remote.align(&here.event, before, &mut event);
         }
-        let is_taken =
-            self.import(&uid, Some(event), before, mirror.new_receipt(&href, found)).await?;
+        let is_taken = self.import(&uid, Some(event), before, receipt).await?;
         if let (true, Some(old)) = (is_taken, moved_from) {
             mirror.known().remove(&old);
         }
@@ -300,14 +478,21 @@ impl Importer {
     }
 
     /// Takes over that an event is there no more; false if that has to wait. A loss is nobody's wish, and cancels nothing.
-    async fn remove(&self, href: &str, uid: &str, is_lost: bool) -> Result<bool, Refusal> {
+    async fn remove(&self, href: &str, uid: &str, removal: Removal) -> Result<bool, Refusal> {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
         // We wrote it a moment ago, and the core has yet to keep that.
         let Some((receipt, heads)) = agreed else { return Ok(false) };
         let before = self.event_in(&receipt.text).map_err(Refusal::Permanent)?;
-        let receipt = Receipt { href: href.to_owned(), etag: None, ..receipt };
-        let (event, receipt) =
-            if is_lost { (Some(before.clone()), receipt) } else { (None, receipt.deleted()) };
+        let receipt = Receipt { href: href.to_owned(), ..receipt };
+        let (event, receipt) = match removal {
+            _ if receipt.is_canceled() => (None, receipt.deleted()),
+            Removal::Hold => (Some(before.clone()), Receipt { etag: None, ..receipt }),
+            Removal::Cancel(deletion) => {
+                let mut receipt = receipt.deleted();
+                receipt.trail.deletion = deletion;
+                (None, receipt)
+            }
+        };
         self.import(uid, event, Some((before, heads)), receipt).await
     }
 

@@ -32,6 +32,9 @@ pub struct FilterArgs {
     /// Webhook body format: cloudevents (the default), or plain for one {"type", "payload"} call per publication
     #[arg(long, value_name = "FORMAT", value_parser = ["cloudevents", "plain"], hide_possible_values = true)]
     pub format: Option<String>,
+    /// What an HTTP URL is: webhook (events are sent to it) or feed (events are imported from it)
+    #[arg(long, value_name = "KIND", value_parser = ["webhook", "feed"], hide_possible_values = true)]
+    pub kind: Option<String>,
 }
 
 /// `fasti system add`
@@ -69,8 +72,8 @@ pub enum SystemCall {
     /// Each event's newest state is delivered, at least once, until the system confirms it. Prints the secret that
     /// deliveries are signed with.
     ///
-    ///   fasti system add CRM https://crm.example.org/fasti
-    ///   fasti system add Rooms https://rooms.example.org/hook --calendars rooms --from beginning
+    ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
+    ///   fasti system add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from beginning
     #[command(verbatim_doc_comment)]
     Add(Box<SystemArgs>),
     /// List the systems of this office, and how each fares
@@ -143,6 +146,17 @@ pub enum SystemCall {
     ///   fasti system replay CRM --since beginning
     #[command(verbatim_doc_comment)]
     Replay(ReplayArgs),
+    /// Decide the changes that were held because a synced calendar was rolled back or emptied
+    Resolve {
+        /// The system's name or id
+        name: String,
+        /// fasti writes Fasti's versions back to the calendar; remote applies its changes at every office
+        #[arg(long, value_name = "SIDE", value_parser = ["fasti", "remote"], hide_possible_values = true)]
+        keep: String,
+        /// List the held events, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+    },
 }
 
 /// `fasti system deliveries`

@@ -19,6 +19,7 @@ use tokio::task::spawn_blocking;
 
 use super::shared::Shared;
 use crate::args::RunArgs;
+use crate::folder::audit::AuditLog;
 use crate::folder::{backup, keys, trial};
 use schedule::Schedule;
 
@@ -27,6 +28,7 @@ struct Shelf {
     folder: PathBuf,
     schedule: Schedule,
     meta: Meta,
+    audit: AuditLog,
 }
 
 /// Takes backups as long as the node runs, if that was asked for.
@@ -34,7 +36,12 @@ pub(crate) fn start(args: &RunArgs, dir: &Path, store: &Arc<Store>, shared: &Arc
     let Some(folder) = args.backup_dir.clone() else { return };
     let schedule =
         Schedule { every: args.backup_every.seconds(), keep: args.backup_keep.seconds() };
-    let shelf = Arc::new(Shelf { folder, schedule, meta: store.meta().clone() });
+    let shelf = Arc::new(Shelf {
+        folder,
+        schedule,
+        meta: store.meta().clone(),
+        audit: AuditLog::new(dir, None),
+    });
     shared.tell_of_backups(|it| it.every_s = schedule.every);
     tokio::spawn(run(shelf, dir.to_owned(), Arc::clone(store), Arc::clone(shared)));
 }
@@ -107,7 +114,9 @@ impl Shelf {
         let now = now();
         let last = self.schedule.last(&times, now);
         for (time, file) in backups {
-            if self.schedule.is_over(time, last, now) {
+            if self.schedule.is_over(time, last, now)
+                && self.schedule.is_replaced(time, &times, last)
+            {
                 fs::remove_file(&file)?;
                 tracing::info!(file = %file.display(), "removed a backup that had its time");
             }
@@ -128,7 +137,7 @@ impl Shelf {
         let unfinished = backup::begin(&file).map_err(|error| self.unusable(error))?;
         let held = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
         let sink = BufWriter::new(unfinished.as_file());
-        let contents = backup::take_with_key(&snapshot, *key, sink)
+        let contents = backup::take_with_key(&snapshot, &self.audit.files()?, *key, sink)
             .with_context(|| format!("{} can't be written", file.display()))?;
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));

@@ -222,6 +222,11 @@ fn begin_anew_if_copied(store: &Store, dir: &Path) -> anyhow::Result<()> {
 
 /// A node that was made from a backup has no log of its own until it writes.
 fn tell_if_restored(store: &Store) -> anyhow::Result<()> {
+    if backup::is_catching_up(store)? {
+        tracing::info!(
+            "deliveries and booking grants wait until this node has caught up; see `fasti status`"
+        );
+    }
     let Some(time) = store.setting(settings::RESTORED)? else { return Ok(()) };
     if !backup::has_own_log(store)? {
         let time = String::from_utf8_lossy(&time).parse().map(Timestamp::from_millisecond);

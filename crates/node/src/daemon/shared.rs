@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fasti_api::{Backups, Checked, Metric, Record, Tested};
+use fasti_api::{Backups, Checked, Metric, Pending, Record, Tested};
 use fasti_core::command::ReportView;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
@@ -177,6 +177,20 @@ impl fasti_api::Node for Shared {
 
     fn target_is_read_only(&self, target: &Target) -> bool {
         fasti_delivery::is_read_only(target)
+    }
+
+    fn target_serves_calendar(&self, target: Target) -> Pending<bool> {
+        let deliverer = self.deliverer.clone();
+        Box::pin(async move { deliverer.serves_calendar(&target).await })
+    }
+
+    fn resolve_held(
+        &self,
+        subscription: Arc<Subscription>,
+        accept: bool,
+    ) -> Pending<Result<Vec<String>, String>> {
+        let deliverer = self.deliverer.clone();
+        Box::pin(async move { deliverer.resolve_held(subscription, accept).await })
     }
 
     fn target_shown(&self, target: &Target) -> Value {
@@ -352,7 +366,8 @@ impl fasti_api::Node for Shared {
             return Err("another backup is being taken: try again when it is done".into());
         };
         let snapshot = self.store.snapshot().map_err(|error| error.to_string())?;
-        Ok(super::backups::stream(snapshot, turn))
+        let audit = self.audit.files().map_err(|error| format!("{error:#}"))?;
+        Ok(super::backups::stream(snapshot, audit, turn))
     }
 
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {

@@ -23,7 +23,8 @@ impl Systems {
         for node in &cluster.nodes[1..] {
             let system = System::start(0)?;
             let (url, secret) = (&system.url, system.secret());
-            let wanted = json!({ "name": NAME, "callback_url": url, "secret": secret });
+            let wanted =
+                json!({ "name": NAME, "callback_url": url, "kind": "webhook", "secret": secret });
             node.api().send("POST", "/v1/subscriptions", &wanted)?;
             show.aside(&format!("{}: fasti system add {NAME} {url}", node.name));
             systems.push((node.name.clone(), system));

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 /// Its folder in the node's.
-const FOLDER: &str = "audit";
+pub(crate) const FOLDER: &str = "audit";
 
 /// Priorities of syslog (RFC 5424, section 6.2.1): of the facility for security, what is to be noted, and what is a warning.
 const NOTICE: u8 = 10 * 8 + 5;
@@ -28,16 +28,41 @@ impl AuditLog {
         Self { folder: dir.join(FOLDER), syslog }
     }
 
-    /// Adds a record: it is on the disk then.
-    pub(crate) fn write(&self, record: &Record) -> io::Result<()> {
-        let line = serde_json::to_string(record)?;
+    /// The monthly files, oldest first.
+    pub(crate) fn files(&self) -> anyhow::Result<Vec<PathBuf>> {
+        let folder = &self.folder;
+        let mut files = match fs::read_dir(folder) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            entries => entries
+                .and_then(|all| all.map(|it| Ok(it?.path())).collect::<io::Result<Vec<PathBuf>>>())
+                .with_context(|| format!("{} can't be read", folder.display()))?,
+        };
+        files.retain(|file| file.extension().is_some_and(|it| it == "jsonl"));
+        files.sort();
+        Ok(files)
+    }
+
+    /// Appends a chunk from a backup to one of the files.
+    pub(crate) fn restore(&self, name: &str, chunk: &[u8]) -> io::Result<()> {
+        let mut file = self.open(name)?;
+        file.write_all(chunk)?;
+        file.sync_data()
+    }
+
+    fn open(&self, name: &str) -> io::Result<fs::File> {
         super::make(&self.folder)?;
-        let month = record.time.get(..7).unwrap_or("unknown");
         let mut options = OpenOptions::new();
         options.read(true).append(true).create(true);
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let mut file = options.open(self.folder.join(format!("{month}.jsonl")))?;
+        options.open(self.folder.join(name))
+    }
+
+    /// Adds a record: it is on the disk then.
+    pub(crate) fn write(&self, record: &Record) -> io::Result<()> {
+        let line = serde_json::to_string(record)?;
+        let month = record.time.get(..7).unwrap_or("unknown");
+        let mut file = self.open(&format!("{month}.jsonl"))?;
         // What broke off in the last line is no part of this one.
         let mut last = [b'\n'];
         if file.seek(SeekFrom::End(-1)).is_ok() {
@@ -66,15 +91,7 @@ fn tell(socket: &Path, record: &Record, line: &str) -> io::Result<()> {
 
 /// All records, the oldest first.
 pub(crate) fn read(dir: &Path) -> anyhow::Result<impl Iterator<Item = anyhow::Result<Record>>> {
-    let folder = dir.join(FOLDER);
-    let mut files = match fs::read_dir(&folder) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-        entries => entries
-            .and_then(|all| all.map(|it| Ok(it?.path())).collect::<io::Result<Vec<PathBuf>>>())
-            .with_context(|| format!("{} can't be read", folder.display()))?,
-    };
-    files.retain(|file| file.extension().is_some_and(|it| it == "jsonl"));
-    files.sort();
+    let files = AuditLog::new(dir, None).files()?;
     Ok(files.into_iter().flat_map(|path| {
         let shown = path.display().to_string();
         let lines = match fs::File::open(&path) {

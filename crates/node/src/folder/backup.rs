@@ -4,7 +4,7 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use fasti_store::{BackupError, Contents, Snapshot, seal};
 use jiff::Timestamp;
@@ -16,20 +16,25 @@ use super::settings::OF_THIS_MACHINE;
 pub(crate) const UNFINISHED: &str = ".unfinished";
 
 /// Writes a backup without the office's key.
-pub(crate) fn take(snapshot: &Snapshot, sink: impl Write) -> Result<Contents, BackupError> {
+pub(crate) fn take(
+    snapshot: &Snapshot,
+    audit: &[PathBuf],
+    sink: impl Write,
+) -> Result<Contents, BackupError> {
     let now = Timestamp::now().as_millisecond();
-    snapshot.back_up(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE)
+    snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, audit)
 }
 
 /// Writes a backup with it.
 pub(crate) fn take_with_key(
     snapshot: &Snapshot,
+    audit: &[PathBuf],
     key: [u8; 32],
     sink: impl Write,
 ) -> Result<Contents, BackupError> {
     let (reader, writer) = io::pipe().map_err(BackupError::Write)?;
     std::thread::scope(|scope| {
-        let taking = scope.spawn(|| take(snapshot, writer));
+        let taking = scope.spawn(|| take(snapshot, audit, writer));
         let sealed = seal(reader, key, sink);
         // What failed first is what is to be told: the other end sees a stream that is cut short, or that nobody reads.
         match (taking.join(), sealed) {

@@ -14,11 +14,16 @@ use jiff::Timestamp;
 
 /// Restores a backup in this folder, opens a node's core on it, and reads each of its entries. Gives the digest of the
 /// frontier, by which nodes see that they hold the same.
-pub(crate) fn restore(
+pub(crate) fn restore(backup: &File, contents: &Contents, folder: &Path) -> anyhow::Result<Digest> {
+    Ok(open(backup, contents, folder)?.1)
+}
+
+/// Like [`restore`], and also returns the temporary store.
+pub(crate) fn open(
     mut backup: &File,
     contents: &Contents,
     folder: &Path,
-) -> anyhow::Result<Digest> {
+) -> anyhow::Result<(Arc<Store>, Digest)> {
     backup.rewind()?;
     let (store, restored) = Store::try_restore(folder, BufReader::new(backup))
         .with_context(|| format!("it can't be restored in {} to check it", folder.display()))?;
@@ -29,7 +34,7 @@ pub(crate) fn restore(
     let disk = Arc::clone(&store) as Arc<dyn Disk>;
     let frontier = frontier(disk, contents.head.network, &key)?;
     read_entries(&store.snapshot()?, contents.head.entries)?;
-    Ok(frontier)
+    Ok((store, frontier))
 }
 
 /// What a node finds that starts from this disk.
@@ -83,7 +88,7 @@ mod tests {
         let meta = Meta { network, office, name: "Denver".into() };
         let store = Store::create(folder.path(), &meta, &[], rows)?;
         let file = tempfile::tempfile()?;
-        let contents = backup::take_with_key(&store.snapshot()?, KEY, &file)?;
+        let contents = backup::take_with_key(&store.snapshot()?, &[], KEY, &file)?;
         let restored = restore(&file, &contents, folder.path())?;
         assert_eq!(std::fs::read_dir(folder.path())?.count(), 1, "something was left there");
         Ok((restored, frontier(Arc::new(store), network, &KEY)?))

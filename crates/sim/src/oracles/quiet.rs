@@ -100,6 +100,7 @@ impl Oracles {
             | CommandError::Precondition { .. }
             | CommandError::Ticket(_)
             | CommandError::NotYetMember(_) => Ok(()),
+            CommandError::CatchingUp if world.scenario.faults.restore > 0.0 => Ok(()),
             CommandError::Clock { .. } if clocks_are_off(world) => Ok(()),
             CommandError::Invalid { .. }
             | CommandError::TooLarge { .. }
@@ -110,6 +111,7 @@ impl Oracles {
             | CommandError::Storage(_)
             | CommandError::IdempotencyKeyReused
             | CommandError::AlreadyProcessed
+            | CommandError::CatchingUp
             | CommandError::Clock { .. }
             | CommandError::Unavailable(_) => {
                 let detail = format!("office {at} refused a sound edit: {error}");

@@ -341,6 +341,7 @@ impl Disk {
             });
         }
         let copy = Self { store: Arc::default(), ..self.clone() };
+        rows.push(backup::require_catch_up());
         copy.store.commit(&rows);
         let subscriptions = outbox::subscriptions(&*copy.store).unwrap_or_default();
         let subscriptions = subscriptions.into_iter().map(|it| (it.id, it)).collect();

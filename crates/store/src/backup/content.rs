@@ -1,14 +1,14 @@
 //! From a store into a backup and back.
 
 use std::io::{Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use fasti_core::{Disk as _, Table, Write as Row};
 
 use super::pack::Packer;
 use super::passing::Passing;
 use super::unpack::Unpacker;
-use super::{BackupError, Contents, Head, Record, RestoreError};
+use super::{BackupError, Contents, Head, Record, RestoreError, attachment};
 use crate::error::CreateError;
 use crate::snapshot::Snapshot;
 use crate::store::Store;
@@ -30,12 +30,27 @@ impl Snapshot {
         version: &str,
         leave_out: &[&str],
     ) -> Result<Contents, BackupError> {
+        self.back_up_with(sink, time, version, leave_out, &[])
+    }
+
+    /// Like [`Snapshot::back_up`], and attaches files for [`super::read_attachments`].
+    ///
+    /// # Errors
+    /// See [`BackupError`].
+    pub fn back_up_with(
+        &self,
+        sink: impl Write,
+        time: i64,
+        version: &str,
+        leave_out: &[&str],
+        files: &[PathBuf],
+    ) -> Result<Contents, BackupError> {
         let Meta { network, office, name } = tables::read_meta(self.txn())?;
         let entries = u64::from(fasti_core::log::count(self)?);
         let head = Head { network, office, name, entries, time, version: version.into() };
         let mut packer = Packer::begin(sink, &head)?;
         for (name, value) in tables::read_settings(self.txn())? {
-            if !leave_out.contains(&&name[..]) {
+            if !leave_out.contains(&&name[..]) && !name.starts_with(attachment::PREFIX) {
                 packer.add(&Record::Setting { name, value })?;
             }
         }
@@ -46,6 +61,9 @@ impl Snapshot {
                 added.is_ok()
             })?;
             added?;
+        }
+        for file in files {
+            attachment::attach(&mut packer, file)?;
         }
         packer.finish()
     }
@@ -102,6 +120,7 @@ impl Store {
             let mut rows = Vec::new();
             for record in block.records {
                 match record {
+                    Record::Setting { name, .. } if name.starts_with(attachment::PREFIX) => {}
                     Record::Setting { name, value } => store.set(&name, &value)?,
                     Record::Row { table, key, value } => {
                         let table = Table::ALL.into_iter().find(|it| it.name() == table);

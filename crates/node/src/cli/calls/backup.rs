@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
+use crate::folder::audit::AuditLog;
 use crate::folder::{self, backup, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
@@ -71,7 +72,7 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
         error => error.into(),
     })?;
     let snapshot = store.snapshot()?;
-    backup::take_with_key(&snapshot, key, sink).context(failed)
+    backup::take_with_key(&snapshot, &AuditLog::new(dir, None).files()?, key, sink).context(failed)
 }
 
 fn told(file: &str, contents: &Contents, json: bool) -> String {

@@ -3,6 +3,8 @@
 //! The folder may be there already, empty: a service's, whose parent the service can't write to, or a mount point. So all is
 //! made in a folder inside of it, and then moved up, the store last: where there is no store, there is no node.
 
+mod plan;
+
 use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Seek as _};
@@ -10,11 +12,14 @@ use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
-use fasti_store::{Contents, Store, check};
+use fasti_store::{Contents, Store, check, read_attachments};
 
+use self::plan::Plan;
 use crate::args::RestoreArgs;
 use crate::cli::calls::backup::{cells, facts};
+use crate::cli::client::Client;
 use crate::cli::print;
+use crate::folder::audit::{self, AuditLog};
 use crate::folder::{self, RESTORING, backup, has_node, is_half_restored, keys, settings, trial};
 
 /// What the root of a file system may hold.
@@ -24,7 +29,7 @@ const OF_THE_SYSTEM: &str = "lost+found";
 pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Result<String> {
     let name = args.file.display().to_string();
     let mut file = open(&args.file).with_context(|| format!("{name} can't be read"))?;
-    if !args.check {
+    if !args.check && !args.dry_run {
         refuse_if_taken(dir)?;
     }
     // To its end before anything is written.
@@ -50,24 +55,43 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
             "it is whole: it was restored, a node could open that, and every entry was there\n";
         return Ok(print::card(&name, cells) + whole);
     }
-    file.rewind()?;
-    make(dir, &file, &contents, &key).with_context(|| format!("{} was not made", dir.display()))?;
+    let plan = if args.dry_run {
+        Plan::of(&trial::open(&file, &contents, &room_for(&args.file))?.0)?
+    } else {
+        file.rewind()?;
+        make(dir, &file, &contents, &key)
+            .with_context(|| format!("{} was not made", dir.display()))?
+    };
     if json {
-        return Ok(print::pretty(&facts(&contents)));
+        let mut facts = facts(&contents);
+        plan.add_to(&mut facts);
+        facts["dry_run"] = args.dry_run.into();
+        return Ok(print::pretty(&facts));
+    }
+    let card =
+        print::card(&name, cells(&contents).into_iter().chain(plan.cells()).collect::<Vec<_>>());
+    if args.dry_run {
+        return Ok(card + "dry run: nothing was restored\n");
     }
     Ok(format!(
-        "{}restored to {dir}; nothing runs yet\n\
+        "{card}restored to {dir}; nothing runs yet\n\
          1. if the node that the backup is of still runs anywhere, stop it for good: two nodes with one key disturb \
          each other\n\
          2. start this one: fasti run --dir {dir}\n\
-         it fetches from the other offices what came after the backup, and goes on in a new log\n",
-        told(&name, &contents),
+         3. revoke again any user, password, feed or subscription that was revoked after the backup\n\
+         the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
         dir = dir.display()
     ))
 }
 
-fn told(name: &str, contents: &Contents) -> String {
-    print::card(name, cells(contents))
+/// `fasti restore --skip-catch-up`
+pub(crate) fn skip_catch_up(client: &Client, json: bool) -> anyhow::Result<String> {
+    let answer = client.post("/v1/restore/skip-catch-up", &serde_json::json!({}))?;
+    Ok(match answer["skipped"] == true {
+        _ if json => print::pretty(&answer),
+        true => "deliveries and booking grants have resumed; the node may resend erased text or grant a time twice\n".into(),
+        false => "the node is not waiting to catch up\n".into(),
+    })
 }
 
 /// A file, or (`-`) the one that is the standard input: whoever runs this need not be able to open it.
@@ -117,7 +141,7 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
 }
 
 /// Makes the node in the folder, whole or not at all.
-fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<()> {
+fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
     let is_new = !dir.exists();
     folder::make(dir).context("it can't be made")?;
     let made = fill(dir, backup, checked, key);
@@ -128,7 +152,7 @@ fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow
     made
 }
 
-fn fill(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<()> {
+fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
     folder::keep_private(dir)?;
     let unfinished = dir.join(RESTORING);
     if unfinished.exists() {
@@ -140,13 +164,27 @@ fn fill(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow
         .tempdir_in(dir)
         .context("it can't be written to")?;
     let (store, contents) = Store::restore(unfinished.path(), BufReader::new(backup))?;
-    if contents != *checked {
+    let log = AuditLog::new(unfinished.path(), None);
+    backup.rewind()?;
+    let reread = read_attachments(BufReader::new(backup), |name, chunk| log.restore(name, chunk))?;
+    if contents != *checked || reread != *checked {
         bail!("the backup changed while it was read: try again");
     }
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
+    store.commit(&[fasti_core::backup::require_catch_up()])?;
+    let plan = Plan::of(&store)?;
     drop(store);
+    log.write(&plan.audit_record(&contents))?;
+    let audit = dir.join(audit::FOLDER);
+    // Only an interrupted restore can have left it: the directory was empty before.
+    if audit.exists() {
+        fs::remove_dir_all(&audit)?;
+    }
+    fs::rename(unfinished.path().join(audit::FOLDER), &audit)?;
+    File::open(&audit)?.sync_all()?;
     keys::keep(dir, key)?;
     fs::rename(unfinished.path().join("fasti.redb"), dir.join("fasti.redb"))?;
     File::open(dir)?.sync_all()?;
-    Ok(unfinished.close()?)
+    unfinished.close()?;
+    Ok(plan)
 }

@@ -22,6 +22,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&status));
     }
     let why_not_admitted = status["not_admitted"].as_str();
+    let is_catching_up = status["catching_up"] == true;
     let own_backups: Option<Backups> = read(&status["backups"])?;
     let status: StatusView = read(&status)?;
     let Deliveries { pending, dead } = status.deliveries;
@@ -39,6 +40,11 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         ),
     ];
     facts.extend(super::level::facts(&status.level));
+    if is_catching_up {
+        let text = "deliveries and booking grants wait for a sync with another office; if none is reachable: \
+                    fasti restore --skip-catch-up";
+        facts.push(("restored", styled(text, YELLOW)));
+    }
     if status.awaited > 0 {
         let left = counted(status.awaited, "entry is", "entries are");
         facts.push(("coming", styled(format!("{left} on their way from another office"), YELLOW)));

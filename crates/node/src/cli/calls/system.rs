@@ -49,6 +49,7 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
         body.insert("offices".into(), json!(ids.collect::<anyhow::Result<Vec<_>>>()?));
     }
     body.extend(args.format.as_ref().map(|format| ("format".to_owned(), json!(format))));
+    body.extend(args.kind.as_ref().map(|kind| ("kind".to_owned(), json!(kind))));
     let mut options = args.options().map_err(|error| anyhow!(error))?;
     if let Some(file) = &args.ca {
         let pem = std::fs::read_to_string(file);
@@ -66,11 +67,39 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
     Ok(body)
 }
 
+/// Which way events flow, as a phrase that the URL completes.
+fn direction(subscription: &Value) -> &'static str {
+    match subscription["direction"].as_str() {
+        Some("send") => "sends events to",
+        Some("receive") => "imports events from",
+        Some("both") => "syncs both ways with",
+        // A 0.1 node does not say.
+        _ => "connects to",
+    }
+}
+
+fn resolved(answer: &Value, keep: &str, dry_run: bool) -> anyhow::Result<String> {
+    let uids: Vec<String> = read(&answer["uids"])?;
+    if uids.is_empty() {
+        return Ok("no changes are held\n".into());
+    }
+    let outcome = match keep {
+        _ if dry_run => "held (dry run)",
+        "fasti" => "queued to be written back to the calendar",
+        _ => "updated from the calendar",
+    };
+    let mut out = format!("{} {outcome}:\n", member::counted(uids.len() as u64, "event", "events"));
+    for uid in &uids {
+        let _ = writeln!(out, "  {}", clean(uid));
+    }
+    Ok(out)
+}
+
 fn with_secret(answer: &Value) -> anyhow::Result<String> {
     let SubscriptionView { name, url, .. } = read(answer)?;
-    let mut out = format!("{} is delivered to {}\n", clean(&name), clean(&url));
+    let mut out = format!("{}: {} {}\n", clean(&name), direction(answer), clean(&url));
     // Others have a log-in of their own, and check no signatures.
-    if url.starts_with("http") {
+    if url.starts_with("http") && answer["kind"] != "feed" {
         let secret = plain(&answer["secret"]);
         let _ = writeln!(out, "secret, which is not shown again:\n{secret}");
     }
@@ -88,6 +117,11 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
         SystemCall::List => list(client, json),
         SystemCall::Deliveries(args) => deliveries(client, &args, json),
         SystemCall::Replay(args) => replay(client, &args, json),
+        SystemCall::Resolve { name, keep, dry_run } => {
+            let body = json!({ "keep": keep, "dry_run": dry_run });
+            let answer = client.post(&format!("{}/resolve", path(&name)), &body)?;
+            if json { Ok(pretty(&answer)) } else { resolved(&answer, &keep, dry_run) }
+        }
         SystemCall::Show { name } => {
             let answer = client.get(&path(&name))?;
             if json { Ok(pretty(&answer)) } else { shown(&answer) }
@@ -162,7 +196,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     if all.is_empty() {
         return Ok("nothing is delivered; begin with: fasti system add NAME URL\n".into());
     }
-    let row = |it: &SubscriptionView| {
+    let row = |(index, it): (usize, &SubscriptionView)| {
         [
             cell(&it.name),
             state(it.state),
@@ -170,11 +204,12 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
             dead(it.dead),
             cell(since(it.unconfirmed_since)),
             cell(&it.url),
+            cell(answer["subscriptions"][index]["direction"].as_str().unwrap_or_default()),
             styled(it.problem.as_deref().unwrap_or_default(), YELLOW),
         ]
     };
-    let names = ["NAME", "STATE", "PENDING", "DEAD", "UNCONFIRMED", "URL", ""];
-    Ok(table(names, all.iter().map(row).collect()))
+    let names = ["NAME", "STATE", "PENDING", "DEAD", "UNCONFIRMED", "URL", "DIRECTION", ""];
+    Ok(table(names, all.iter().enumerate().map(row).collect()))
 }
 
 pub(crate) fn state(state: SystemState) -> Cell {
@@ -204,6 +239,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
     let mut facts = vec![
         ("state", state(it.state)),
         ("url", cell(&it.url)),
+        ("direction", cell(format!("{} this URL", direction(answer)))),
         ("types", listed(types.iter().cloned().collect())),
         ("calendars", listed(calendars.iter().cloned().collect())),
         ("offices", listed(offices.iter().map(ToString::to_string).collect())),

@@ -48,6 +48,13 @@ impl Schedule {
         Duration::from_secs(longer.min(RETRY_MAX).min(self.every))
     }
 
+    /// Whether a full retention period's worth of newer backups exists. Unlike age, this count does
+    /// not grow when the clock jumps.
+    pub(super) fn is_replaced(&self, time: i64, times: &[i64], last: Option<i64>) -> bool {
+        let newer = times.iter().filter(|other| time < **other && Some(**other) <= last);
+        newer.count() as u64 >= self.keep / self.every.max(1)
+    }
+
     /// Whether one has had its time. The last good one stays, however old it is.
     pub(super) fn is_over(&self, time: i64, last: Option<i64>, now: i64) -> bool {
         last.is_some_and(|last| time < last) && time.saturating_add_unsigned(self.keep) <= now

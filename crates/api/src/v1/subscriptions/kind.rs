@@ -1,0 +1,68 @@
+//! Tells webhooks from feeds: both have HTTP URLs, but events flow in opposite directions.
+
+use fasti_core::outbox::{Format, Target};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::invalid;
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Kind {
+    Webhook,
+    Feed,
+}
+
+impl Kind {
+    /// `None` for other targets, such as brokers.
+    pub(super) fn of(app: &AppState, target: &Target) -> Option<Self> {
+        if app.handle.node().target_is_read_only(target) {
+            return Some(Self::Feed);
+        }
+        is_http(&target.url).then_some(Self::Webhook)
+    }
+
+    /// Stores the kind as an option, unless the URL already implies it.
+    pub(super) fn declare(
+        self,
+        app: &AppState,
+        url: &str,
+        options: &mut Map<String, Value>,
+    ) -> Result<(), Problem> {
+        if Self::of(app, &Target { url: url.into(), options: "{}".into() }) == Some(self) {
+            return Ok(());
+        }
+        if !is_http(url) {
+            return Err(invalid("kind", "this kind needs an http:// or https:// URL"));
+        }
+        options.insert("kind".into(), json!(self));
+        Ok(())
+    }
+}
+
+pub(super) fn is_http(url: &str) -> bool {
+    url.starts_with("http:") || url.starts_with("https:")
+}
+
+/// Which way events flow, seen from this node.
+pub(super) fn direction(kind: Option<Kind>, target: &Target) -> &'static str {
+    match target.scheme() {
+        _ if kind == Some(Kind::Feed) => "receive",
+        "caldav" | "caldavs" | "google" | "microsoft" => "both",
+        _ => "send",
+    }
+}
+
+/// Refuses a presumed webhook that serves a calendar. Only webhooks have the plain format.
+pub(super) async fn probe(app: &AppState, target: &Target) -> Result<(), Problem> {
+    if target.format() != Format::Plain
+        && app.handle.node().target_serves_calendar(target.clone()).await
+    {
+        let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
+                       (--kind feed), or to \"webhook\" to send this office's events to it";
+        return Err(invalid("kind", problem));
+    }
+    Ok(())
+}

@@ -1,0 +1,141 @@
+//! Tells a rolled-back or emptied remote calendar from ordinary edits.
+//!
+//! The guard's state is part of each event's receipt, so it is saved with the import and survives
+//! restarts.
+
+use fasti_calendar::ical;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::remote::{Resource, event_in, hashed};
+
+/// Two for each version.
+const FINGERPRINTS_MAX: usize = 64;
+/// Hex digits. Receipts outlive erased text, so they keep no full hash of it.
+const FINGERPRINT_LENGTH: usize = 8;
+const DAY_MS: i64 = 86_400_000;
+pub(super) const LONGEST_WINDOW_MS: i64 = 7 * DAY_MS;
+
+/// Deletions are held once a window has `count` of them and they exceed `percent` of the calendar.
+struct Limit {
+    window_ms: i64,
+    count: usize,
+    percent: usize,
+}
+
+const LIMITS: [Limit; 3] = [
+    Limit { window_ms: 0, count: 3, percent: 50 },
+    Limit { window_ms: DAY_MS, count: 10, percent: 20 },
+    Limit { window_ms: LONGEST_WINDOW_MS, count: 5, percent: 50 },
+];
+
+/// What the guard remembers about one event.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Trail {
+    /// Fingerprints of the server's earlier versions, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    versions: Vec<String>,
+    /// The server has an older version than the receipt, which awaits a decision.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) reverted: bool,
+    /// Set if a remote deletion canceled the event.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deletion: Option<Deletion>,
+    /// When a hold on the event last ended. Earlier deletions no longer count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) resolved_at: Option<i64>,
+}
+
+/// An imported deletion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Deletion {
+    pub(super) at: i64,
+    /// The number of remote events before it.
+    pub(super) size: usize,
+}
+
+impl Trail {
+    /// The trail of the version that replaces this text and ETag.
+    pub(super) fn after(&self, text: &str, etag: Option<&str>, was_held: bool) -> Self {
+        let (mut versions, newest) = (self.versions.clone(), fingerprints(text, etag));
+        versions.retain(|version| !newest.contains(version));
+        versions.extend(newest);
+        versions.drain(..versions.len().saturating_sub(FINGERPRINTS_MAX));
+        Self { versions, resolved_at: was_held.then(now).or(self.resolved_at), ..Self::default() }
+    }
+
+    /// Whether the server had this version before.
+    pub(super) fn contains(&self, found: &Resource) -> bool {
+        fingerprints(&found.text, Some(&found.etag))
+            .iter()
+            .any(|print| self.versions.contains(print))
+    }
+}
+
+/// Whether one poll looks like a rollback. A lone reverted event is a user's undo, and deleted
+/// events that return without any reverted one came out of the trash.
+pub(super) fn is_rollback(reverted: usize, deleted_or_revived: usize) -> bool {
+    reverted > 0 && reverted + deleted_or_revived > 1
+}
+
+/// Whether deleting `gone` of `size` events exceeds a limit. New events offset earlier deletions.
+pub(super) fn is_emptying(earlier: &[Deletion], gone: usize, size: usize, now: i64) -> bool {
+    LIMITS.iter().any(|limit| {
+        let recent = earlier.iter().filter(|deletion| (now - deletion.at).abs() < limit.window_ms);
+        let peak = recent.clone().map(|deletion| deletion.size).fold(size, usize::max);
+        let lost = gone + recent.count().min(peak - size);
+        lost >= limit.count && lost * 100 > peak * limit.percent
+    })
+}
+
+/// Milliseconds since 1970.
+pub(super) fn now() -> i64 {
+    Timestamp::now().as_millisecond()
+}
+
+/// Identifies a version by its ETag, and by its content and time stamps. Either may change in a
+/// restore. The raw text is no use, because servers reformat what they store.
+fn fingerprints(text: &str, etag: Option<&str>) -> Vec<String> {
+    let content = event_in(text).ok().map(|mut event| {
+        event.retain(|name, _| name != ical::KEPT && name != "prodId");
+        let mut event = Value::Object(event);
+        event.sort_all_objects();
+        let stamps: String = text.lines().filter(|line| line.starts_with("DTSTAMP")).collect();
+        format!("{event}{stamps}")
+    });
+    let parts = content.as_deref().into_iter().chain(etag.filter(|etag| !etag.is_empty()));
+    parts.map(|part| hashed(part)[..FINGERPRINT_LENGTH].to_owned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// How many single deletions pass before one is held.
+    fn passed(sizes: impl Iterator<Item = usize>, every_ms: i64) -> usize {
+        let mut earlier = Vec::new();
+        for size in sizes {
+            let at = earlier.len() as i64 * every_ms;
+            if is_emptying(&earlier, 1, size, at) {
+                break;
+            }
+            earlier.push(Deletion { at, size });
+        }
+        earlier.len()
+    }
+
+    #[test]
+    fn gradual_deletion_is_held() {
+        assert_eq!(passed((1..=60).rev(), 60_000), 12);
+        assert_eq!(passed((1..=8).rev(), DAY_MS), 4);
+    }
+
+    #[test]
+    fn ordinary_deletion_passes() {
+        assert_eq!(passed(std::iter::repeat_n(8, 100), 60_000), 100, "events are replaced");
+        assert_eq!(passed((451..=500).rev(), 1000), 50, "a small cleanup");
+        assert_eq!(passed((1..=60).rev(), 3 * DAY_MS), 60, "over half a year");
+    }
+}

@@ -1,0 +1,92 @@
+//! The access that a restore brings back, which may have been revoked since the backup.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use fasti_api::Record;
+use fasti_core::command::PersonRole;
+use fasti_core::outbox;
+use fasti_store::{Contents, Store};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::cli::print::{self, Cell};
+use crate::folder::settings;
+
+/// One sort of access: each item has an identifier and one detail. None of it is secret.
+struct Group {
+    label: &'static str,
+    fields: [&'static str; 2],
+    items: Vec<[String; 2]>,
+}
+
+/// The users, feeds and subscriptions in a backup.
+pub(super) struct Plan([Group; 3]);
+
+impl Plan {
+    pub(super) fn of(store: &Store) -> anyhow::Result<Self> {
+        let subscriptions = outbox::subscriptions(store)?.into_iter();
+        let items = subscriptions.map(|system| [system.name, system.target.scheme().to_owned()]);
+        Ok(Self([
+            Group::of_setting(store, settings::USERS, ["name", "role"])?,
+            Group::of_setting(store, settings::FEEDS, ["id", "calendar"])?,
+            Group { label: "subscriptions", fields: ["name", "scheme"], items: items.collect() },
+        ]))
+    }
+
+    pub(super) fn add_to(&self, facts: &mut Value) {
+        for Group { label, fields, items } in &self.0 {
+            let item = |[id, detail]: &[String; 2]| json!({ (fields[0]): id, (fields[1]): detail });
+            facts[*label] = items.iter().map(item).collect();
+        }
+    }
+
+    pub(super) fn cells(&self) -> impl Iterator<Item = (&'static str, Cell)> {
+        self.0.iter().map(|group| (group.label, print::cell(group.summary())))
+    }
+
+    pub(super) fn audit_record(&self, backup: &Contents) -> Record {
+        let groups = self.0.each_ref().map(|group| format!("{} {}", group.label, group.summary()));
+        let taken = Timestamp::from_millisecond(backup.head.time).unwrap_or_default();
+        Record {
+            time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
+            person: None,
+            role: Some(PersonRole::Operator),
+            from: "local".into(),
+            request: "fasti restore".into(),
+            did: format!(
+                "restored backup {} of {taken}; {}",
+                hex::encode(&backup.sha256[..8]),
+                groups.join("; ")
+            ),
+            status: 200,
+            refused: None,
+            unrecorded: 0,
+        }
+    }
+}
+
+impl Group {
+    fn of_setting(
+        store: &Store,
+        label: &'static str,
+        fields: [&'static str; 2],
+    ) -> anyhow::Result<Self> {
+        let stored: BTreeMap<String, Value> = match store.setting(label)? {
+            Some(bytes) => serde_json::from_slice(&bytes)
+                .with_context(|| format!("cannot read the backup's {label}"))?,
+            None => BTreeMap::new(),
+        };
+        let items = stored.into_iter().map(|(id, item)| [id, print::plain(&item[fields[1]])]);
+        Ok(Self { label, fields, items: items.collect() })
+    }
+
+    fn summary(&self) -> String {
+        let items: Vec<_> =
+            self.items.iter().map(|[id, detail]| format!("{id} ({detail})")).collect();
+        match items.len() {
+            0 => "none".into(),
+            count => format!("{count}: {}", items.join(", ")),
+        }
+    }
+}
