@@ -86,6 +86,8 @@ pub(crate) struct Ledger {
     is_hurried: bool,
     /// Whose command is being carried out: of what is written meanwhile, and nothing else.
     pub(crate) person: Option<Person>,
+    /// The node was restored and may still lack later entries, including its own.
+    pub(crate) catching_up: bool,
     pub(crate) alarms: Vec<String>,
     /// Audit records for the next step.
     pub(crate) audits: Vec<String>,
@@ -157,6 +159,7 @@ impl Ledger {
             unverified: 0,
             is_hurried: false,
             person: None,
+            catching_up: false,
             alarms: Vec::new(),
             audits: Vec::new(),
         }
