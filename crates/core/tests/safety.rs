@@ -53,6 +53,11 @@ fn create(world: &mut World, random: &mut Random, office: OfficeId, number: usiz
             json!([{"frequency": "daily", "until": format!("{year}-04-05T09:00:00")}]);
         event["recurrenceOverrides"] =
             json!({format!("{year}-04-02T09:00:00"): {"description": markers[0]}});
+        if number.is_multiple_of(2) {
+            // Only the occurrence is marked.
+            event["recurrenceOverrides"][format!("{year}-04-02T09:00:00")]["privacy"] =
+                event["privacy"].take();
+        }
     }
     world.put(office, &uid, event);
     Subject { uid, office, is_private: privacy != "public", markers, held: Vec::new() }

@@ -110,6 +110,7 @@ impl Ledger {
             }
             claims.sort();
             if !claims.is_empty() {
+                self.check_caught_up(&register.id)?;
                 rooms.push((register.id, claims));
             }
         }
