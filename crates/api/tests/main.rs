@@ -1,4 +1,5 @@
 //! Integration tests, in one binary so that the crate is linked once.
+#![allow(clippy::unwrap_used)]
 
 mod common;
 

@@ -223,7 +223,7 @@ impl Handler {
                 self.join = Some(answer.boxed());
             }
             (Protocol::Lane(_) | Protocol::Join(_), Role::Member(_) | Role::Ticket(_)) => {
-                drop(stream)
+                drop(stream);
             }
         }
     }
