@@ -305,12 +305,57 @@ export interface components {
             /** @description When the next one does: milliseconds since 1970. */
             next: number | null;
         };
+        EventSample: {
+            count: number;
+            /** @description Up to 20 titles, by UID. */
+            examples: {
+                [key: string]: string;
+            };
+        };
+        ErasurePlan: {
+            erased: components["schemas"]["EventSample"];
+            /** @description The UID of every erased event that has a proposal or an approval. */
+            approvals: string[];
+            /** @description By reason: held, in_effect, moved, conflict, supersedes, private, expires_soon, approved, text or unavailable. */
+            kept: {
+                [key: string]: components["schemas"]["EventSample"];
+            };
+        };
+        PersonErasure: {
+            office: string;
+            name: string;
+            /** @description The operator who made the request. */
+            person?: string;
+            time: number;
+            entry: string;
+            /** @description The offices that have not reported a result. */
+            pending: string[];
+            /** @description The number of private events that still name the person, by office. */
+            remaining: {
+                [key: string]: number;
+            };
+        };
+        PersonOutcome: {
+            /** @description The name and addresses that were searched for. */
+            names: string[];
+            plan: components["schemas"]["ErasurePlan"];
+            /** @description The number of records that cannot be erased, such as bookings. */
+            other_records: number;
+            /** @description The offices whose private events this node cannot search. */
+            other_offices: string[];
+            /** @description Why the other offices cannot be asked. */
+            not_requested?: string;
+            request?: components["schemas"]["PersonErasure"];
+            erasure?: components["schemas"]["Erasure"];
+        };
         Erasure: components["schemas"]["Erased"] & {
             /**
              * @description Pending: it is shown nowhere any more, and destroyed once all offices have heard of it. Void: whoever asked for it was removed by an office that had not heard of it.
              * @enum {unknown}
              */
             state: "pending" | "done" | "void";
+            /** @description The number of its events that this node does not destroy because of a legal hold. */
+            held?: number;
             /** @description The names of offices that have yet to hear of it. */
             waits_for: string[];
         };
@@ -437,6 +482,7 @@ export interface components {
         NewSubscription: {
             name: string;
             format?: components["schemas"]["DeliveryFormat"];
+            kind?: components["schemas"]["SubscriptionKind"];
             /** @description A webhook's URL; or of another kind of system, see the documentation. A name and a password in it are not shown again. */
             callback_url: string;
             /** @description How it is reached. Webhooks: `timeout_s` (15), `ca` (certificates in PEM to trust instead of the system's), `headers`. */
@@ -458,6 +504,11 @@ export interface components {
             /** @description `whsec_` and 24 to 64 bytes in base64; one is made without it. */
             secret?: string | null;
         };
+        /**
+         * @description Whether an HTTP URL receives events or serves a calendar; null for other targets. If omitted, a path ending in `.ics` is a feed. Any other URL gets one GET, unless the format is plain, and is refused if it returns iCalendar.
+         * @enum {string|null}
+         */
+        SubscriptionKind: "webhook" | "feed" | null;
         Subscription: {
             id: string;
             name: string;
@@ -479,6 +530,12 @@ export interface components {
             /** @description Milliseconds since 1970. */
             unconfirmed_since: number | null;
             format?: components["schemas"]["DeliveryFormat"];
+            kind?: components["schemas"]["SubscriptionKind"];
+            /**
+             * @description Which way events flow, seen from this node.
+             * @enum {string}
+             */
+            direction?: "send" | "receive" | "both";
             /** @description Whether events that were there before are still to be looked at. */
             backlog: boolean;
             /** @description Milliseconds since 1970. */
@@ -603,6 +660,8 @@ export interface components {
             elsewhere: number;
             /** @description Why no member admits this office any more, so that what is written here reaches nobody and is refused; null as far as it is a member. */
             not_admitted: string | null;
+            /** @description The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer. */
+            catching_up?: boolean;
             /** @description The backups that the node takes by itself; null if it takes none. */
             backups: {
                 /** @description When the last good one was taken, in milliseconds since 1970; null if there is none. */
@@ -768,6 +827,10 @@ export type Report = components['schemas']['Report'];
 export type Erased = components['schemas']['Erased'];
 export type PersonRecord = components['schemas']['PersonRecord'];
 export type Kept = components['schemas']['Kept'];
+export type EventSample = components['schemas']['EventSample'];
+export type ErasurePlan = components['schemas']['ErasurePlan'];
+export type PersonErasure = components['schemas']['PersonErasure'];
+export type PersonOutcome = components['schemas']['PersonOutcome'];
 export type Erasure = components['schemas']['Erasure'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type Conflict = components['schemas']['Conflict'];
@@ -778,6 +841,7 @@ export type Booking = components['schemas']['Booking'];
 export type BookingState = components['schemas']['BookingState'];
 export type Free = components['schemas']['Free'];
 export type NewSubscription = components['schemas']['NewSubscription'];
+export type SubscriptionKind = components['schemas']['SubscriptionKind'];
 export type Subscription = components['schemas']['Subscription'];
 export type SystemState = components['schemas']['SystemState'];
 export type Delivery = components['schemas']['Delivery'];
