@@ -25,7 +25,7 @@ pub(crate) fn retention(
             Expiry::Distant => {}
             Expiry::Kept(reason) => add_kept(&mut plan, ledger, uid, reason),
             Expiry::At { second, .. } if second > clock => {
-                add_kept(&mut plan, ledger, uid, KeepReason::ExpiresSoon)
+                add_kept(&mut plan, ledger, uid, KeepReason::ExpiresSoon);
             }
             Expiry::At { .. } => add_erased(&mut plan, ledger, uid),
             // A new rule makes the office decide again.

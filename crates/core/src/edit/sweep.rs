@@ -248,7 +248,7 @@ fn reinstate(ledger: &mut Ledger, time: i64) {
         match ledger.rewrite(time, &uid, fields) {
             Ok(()) => drop(reinstated.insert(uid)),
             Err(error) => {
-                ledger.alarms.push(format!("held event {uid:?} could not be reinstated: {error}"))
+                ledger.alarms.push(format!("held event {uid:?} could not be reinstated: {error}"));
             }
         }
     }
