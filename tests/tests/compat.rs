@@ -39,7 +39,11 @@ fn stored_deliveries_resume() {
     for (name, resends) in [("denver", false), ("restored", true)] {
         let mut node = Node::new(&fasti(), name, &path(name));
         node.start().unwrap();
-        if !resends {
+        if resends {
+            // The fixture's other offices are not running.
+            assert_eq!(node.api().get("/v1/status").unwrap()["catching_up"], true);
+            node.call(&["restore", "--skip-catch-up"]).unwrap();
+        } else {
             let confirmed = node.api().get(upgrade::CONFIRMED).unwrap();
             upgrade::still_says(&answers[upgrade::CONFIRMED], &confirmed, "confirmed");
         }
