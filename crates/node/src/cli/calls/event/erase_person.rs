@@ -77,5 +77,6 @@ fn summary(outcome: &Outcome, heading: &str) -> String {
         }
         (None, None) => format!("Offices that will also search their private events: {offices}\n"),
     });
-    clean(&text) + "Backups, audit logs, user accounts and sent mail are not changed.\n"
+    clean(&text)
+        + "Copies can remain in backups, audit logs, user accounts, sent mail and calendar sync state.\n"
 }
