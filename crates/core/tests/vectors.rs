@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fasti_core::entry::{Entry, Link, Run, Signer};
+use fasti_core::level::{Activate, Level};
 use fasti_core::log;
 use fasti_core::message::{Line, Message, Part};
 use fasti_core::notice::{Acknowledgement, SignedNotice, Topic};
@@ -14,6 +15,7 @@ use fasti_core::resource::{
     Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Slot,
     Terms,
 };
+use fasti_core::retention::cleanup::{Cleanup, Completion, HashedNames};
 use fasti_core::row::Row;
 use fasti_core::statement::{Admit, Erase, Invite, Remove, Role, Statement, Succeed};
 use fasti_core::ticket::Ticket;
@@ -111,6 +113,18 @@ fn computed() -> BTreeMap<String, String> {
 
     for (name, said) in reservations(office, row.hash) {
         let (kind, body) = Statement::Reservation(said).encode();
+        put(&format!("{name}.body"), format!("{kind} {}", hex::encode(body)));
+    }
+
+    let names = HashedNames::new([9; 16], &["Kim Lee".into(), "kim@example.org".into()].into());
+    let completion = Completion { request: row.hash, remaining: 300 };
+    for (name, statement) in [
+        ("activate", Statement::Activate(Activate { level: Level(2) })),
+        ("expire", Statement::Cleanup(Cleanup::Expire(vec![edit.entry.link.about]))),
+        ("erase_person", Statement::Cleanup(Cleanup::ErasePerson(names))),
+        ("person_erased", Statement::Cleanup(Cleanup::PersonErased(completion))),
+    ] {
+        let (kind, body) = statement.encode();
         put(&format!("{name}.body"), format!("{kind} {}", hex::encode(body)));
     }
 

@@ -18,7 +18,9 @@ pub(crate) const NAMES_MAX: usize = 64;
 pub(crate) const TOKENS_MAX: usize = 16;
 
 impl HashedNames {
-    pub(crate) fn new(salt: [u8; 16], names: &BTreeSet<String>) -> Self {
+    /// Normalizes and hashes the names.
+    #[must_use]
+    pub fn new(salt: [u8; 16], names: &BTreeSet<String>) -> Self {
         let entry = |name: &String| {
             (u8::try_from(tokens(name).len()).unwrap_or(u8::MAX), hash(&salt, &normalize(name)))
         };

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::events::names::HashedNames;
+pub use crate::events::names::HashedNames;
 use crate::ids::EntryHash;
 use crate::level::{Feature, Level};
 use crate::log::entry::About;
