@@ -22,6 +22,7 @@ mod flood;
 mod https;
 mod icalendar;
 mod layers;
+mod level_two;
 mod levels;
 mod mail;
 mod members;
