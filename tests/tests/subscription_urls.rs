@@ -117,6 +117,9 @@ fn only_operators_see_secrets_in_urls_and_errors() {
             assert!(shown.contains("404 Not Found") && !shown.contains("SECRET"), "{shown}");
         }
         for path in ["/v1/status", "/metrics"] {
+            // Both list the subscriptions of the office's last notice, which lags by up to a second.
+            wait_for("the subscription to be listed", || Ok(read(path).contains("webhook")))
+                .unwrap();
             let shown = read(path);
             assert!(shown.contains("webhook") && !shown.contains("SECRET"), "{shown}");
         }
