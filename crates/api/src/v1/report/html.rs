@@ -1,0 +1,135 @@
+//! Renders the report as a printable HTML page.
+
+use std::fmt::Write as _;
+
+use fasti_core::command::{PolicyReport, ReportView};
+
+use super::wording::{
+    NO_POLICY, as_of_words, changes, clean, content, dated, day, erased, field_names, missing,
+    proposals, signer, state, utc,
+};
+
+/// What the page may load: nothing.
+pub(super) const CSP: &str = "default-src 'none'; style-src 'unsafe-inline'";
+
+const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;padding:0 1rem;max-width:60rem;overflow-wrap:anywhere;color:#111;background:#fff}\
+    h1{font-size:1.5rem;margin:0}h2{font-size:1.15rem;margin:2rem 0 .25rem;border-bottom:1px solid #999}\
+    table{border-collapse:collapse;width:100%;margin:.5rem 0}th,td{text-align:left;vertical-align:top;padding:.2rem .6rem .2rem 0}\
+    th{font-weight:600}code{font-size:.8em;overflow-wrap:anywhere}caption{text-align:left;font-weight:600}tr{break-inside:avoid}h2{break-after:avoid}.missing{color:#a00;font-weight:600}\
+    .state{font-weight:400;color:#444}p{margin:.25rem 0}section{break-inside:avoid}td{min-width:6em}@page{margin:18mm}@media print{body{margin:0;padding:0}}";
+
+/// A page without scripts and without anything from elsewhere, to be printed.
+pub(super) fn html(report: &ReportView) -> String {
+    let mut out = String::new();
+    let _ = write!(
+        out,
+        "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
+         <meta name=\"viewport\" content=\"width=device-width\"><title>Policies as of {as_of}</title>\
+         <style>{STYLE}</style></head>\n<body><h1>Policies</h1>\n<p>As of {as_of}. Made at {made} by {name}.</p>\n\
+         <p>Network <code>{network}</code></p>\n",
+        as_of = escaped(&as_of_words(report)),
+        made = utc(report.made),
+        name = escaped(&report.name),
+        network = report.network,
+    );
+    for policy in &report.policies {
+        html_policy(&mut out, policy);
+    }
+    if report.policies.is_empty() {
+        let _ = writeln!(out, "<p>{NO_POLICY}</p>");
+    }
+    if !report.erased.is_empty() {
+        let all = report.erased.iter().map(|it| format!("<li>{}</li>", escaped(&erased(it))));
+        let _ = writeln!(out, "<h2>Erased by then</h2>\n<ul>{}</ul>", all.collect::<String>());
+    }
+    if !report.heads.is_empty() {
+        let heads: Vec<String> = report.heads.iter().map(ToString::to_string).collect();
+        let under = heads.join(" ");
+        let _ =
+            writeln!(out, "<h2>Entries</h2>\n<p>All of this lies under <code>{under}</code></p>");
+    }
+    out.push_str("</body></html>\n");
+    out
+}
+
+fn html_policy(out: &mut String, policy: &PolicyReport) {
+    let view = &policy.policy;
+    let _ = writeln!(
+        out,
+        "<section><h2>{} · {} <span class=\"state\">{}</span></h2>",
+        escaped(&view.policy),
+        escaped(content(policy, "title")),
+        state(policy)
+    );
+    let (start, end) = (day(policy, "start"), day(policy, "end"));
+    if !start.is_empty() {
+        let end = if end.is_empty() { String::new() } else { format!(" to {}", escaped(end)) };
+        let _ = writeln!(out, "<p>{}{end}</p>", escaped(start));
+    }
+    for version in &view.approved {
+        for by in &version.by {
+            let _ = writeln!(
+                out,
+                "<p>Approved by {} at {}{}, version {}<br><code>key {}</code><br><code>entry {}</code></p>",
+                escaped(&signer(by)),
+                dated(by),
+                by.not_before.map(|it| format!(", not before {}", utc(it))).unwrap_or_default(),
+                version.version,
+                by.office,
+                by.entry
+            );
+        }
+    }
+    if let Some(by) = &view.superseded_by {
+        let _ = writeln!(out, "<p>Superseded by {}</p>", escaped(by));
+    }
+    for by in proposals(policy) {
+        let _ = writeln!(out, "<p>Proposed by {} at {}</p>", escaped(&signer(by)), dated(by));
+    }
+    for change in changes(policy) {
+        let _ = writeln!(out, "<p class=\"missing\">Changed since: {}</p>", escaped(&change));
+    }
+    for written in &policy.written {
+        let fields = escaped(&field_names(written.fields.iter().map(String::as_str)));
+        let (name, at) = (escaped(&signer(&written.by)), dated(&written.by));
+        let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
+    }
+    if !policy.holders.is_empty() {
+        let held = policy.holders.len() - missing(policy).count();
+        let _ = writeln!(
+            out,
+            "<table><caption>Held by {held} of {} offices</caption><thead><tr><th>Office</th><th>Holds it since, at the \
+             latest</th><th>Known by</th></tr></thead><tbody>",
+            policy.holders.len()
+        );
+        for holder in &policy.holders {
+            let (since, known_by) = match (holder.since, holder.entry) {
+                (Some(since), Some(entry)) => (utc(since), format!("<code>entry {entry}</code>")),
+                (Some(since), None) => (utc(since), "its signed word".into()),
+                (None, _) => ("<span class=\"missing\">not known</span>".into(), String::new()),
+            };
+            let _ = writeln!(
+                out,
+                "<tr><td>{}</td><td>{since}</td><td>{known_by}</td></tr>",
+                escaped(&holder.name)
+            );
+        }
+        out.push_str("</tbody></table>");
+    }
+    out.push_str("</section>\n");
+}
+
+fn escaped(text: &str) -> String {
+    let text = clean(text);
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_is_escaped() {
+        assert_eq!(escaped("<b onclick=\"x\">&"), "&lt;b onclick=&quot;x&quot;&gt;&amp;");
+    }
+}
