@@ -55,11 +55,11 @@ pub struct Withdraw {
     pub uid: String,
 }
 
-/// An admin's word on whether policies take four eyes: whether who wrote or proposed one may approve it as well. It takes the
-/// place of what was said before.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The four-eyes rule, which bars users from approving policies that they wrote or proposed. A new setting replaces the
+/// previous one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FourEyes {
-    /// Whether they do.
+    /// Whether the rule applies.
     pub on: bool,
 }
 

@@ -27,15 +27,14 @@ pub enum Condition {
     Matches(Vec<String>),
 }
 
-/// What became of a write.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The result of a write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Written {
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// The entry that holds the change, or the last one that touched the event if nothing had to be
-    /// changed.
+    /// The entry that holds the change, or the event's latest entry if nothing changed.
     pub entry: EntryHash,
-    /// The event's new entity tag.
+    /// The event's new entity tag, without quotes.
     pub etag: String,
     /// Whether it is new.
     #[serde(skip)]

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use crate::ids::OfficeId;
 
 /// A numbered set of features. Each level includes the lower ones. A released level never changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(transparent)]
 pub struct Level(pub u16);
 
@@ -71,7 +73,8 @@ pub struct Activate {
 }
 
 /// The upgrade state of a network, as one node knows it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "FeatureLevel")]
 pub struct LevelView {
     /// The network's level.
     pub active: Level,
@@ -82,7 +85,7 @@ pub struct LevelView {
 }
 
 /// The level that a member is known to support.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct OfficeLevel {
     /// The member's key.
     pub office: OfficeId,
@@ -90,7 +93,7 @@ pub struct OfficeLevel {
     pub name: String,
     /// The highest level that it is known to support.
     pub supported: Level,
-    /// Its program version, or `None` if it has not advertised one.
+    /// Its program version, if it has advertised one.
     pub version: Option<String>,
 }
 

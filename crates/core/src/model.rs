@@ -1,10 +1,12 @@
-//! What a node tells people and programs: the shapes of its answers, and of what is asked with them.
+//! Query and response types. The doc comments of types that derive `JsonSchema` appear in the OpenAPI description.
 
 mod bookings;
 mod conflicts;
 mod plans;
+mod schemas;
 mod systems;
 
+use schemars::JsonSchema;
 use serde::ser::Error as _;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
@@ -27,37 +29,38 @@ use crate::ids::{EntryHash, NetworkId, OfficeId};
 use crate::retention::Kept;
 use crate::statement::Role;
 
-/// What can be done with something.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An action that the caller may take.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(rename = "Action")]
 pub enum Act {
-    /// Ask for its approval.
+    /// Request approval.
     Propose,
-    /// Approve it as it stands.
+    /// Approve the current version.
     Approve,
-    /// End what was proposed or approved.
+    /// Withdraw a proposal or an approval.
     Withdraw,
-    /// Change what it is.
+    /// Change its properties.
     Edit,
-    /// Say whose it is.
+    /// Change its owner.
     Assign,
     /// Book it.
     Book,
-    /// Give it up.
+    /// Cancel it.
     Cancel,
-    /// End its membership.
+    /// Remove it from the network.
     Remove,
 }
 
-/// What counts as written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The point in history that a report covers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum AsOf {
-    /// All that the node holds.
+    /// Every entry that the node holds.
     Now,
-    /// What was written until then, by the clocks of those who wrote it (milliseconds since 1970).
+    /// Entries written up to this time, by their authors' clocks (Unix milliseconds).
     Time(i64),
-    /// These entries, and all that lies under them.
+    /// These entries and their ancestors.
     Entries(Vec<EntryHash>),
 }
 
@@ -78,17 +81,20 @@ pub struct Appended {
     pub uids: Vec<String>,
 }
 
-/// An event as it stands here.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The current state of an event at this node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "EventView")]
 pub struct EventView<E = Object> {
-    /// Its uid.
+    /// The event's UID.
     pub uid: String,
-    /// Changes with every change of the event; equal on all nodes that show the same.
+    /// The entity tag, without quotes. It is equal on all nodes that show the same event.
     pub etag: String,
-    /// Who made it, by the key that it was signed with; none as long as only a peer's word says that it is there.
+    /// The office that created the event. Absent until a new node has verified the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "OfficeId")]
     pub office: Option<OfficeId>,
-    /// JSCalendar.
+    /// The event in JSCalendar format.
+    #[schemars(with = "EventText")]
     pub event: E,
 }
 
@@ -117,160 +123,176 @@ impl EventView<EventText> {
     }
 }
 
-/// What takes place in a range of time: each event once, and its occurrences by name.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+/// The events in a time range, and their occurrences.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Agenda")]
 pub struct AgendaView {
-    /// By uid.
+    /// Each event once, sorted by UID.
     pub events: Vec<EventView<EventText>>,
-    /// By their starts.
+    /// Sorted by start.
     pub occurrences: Vec<OccurrenceView>,
-    /// Whether there are, or may be, more than fit: then each event has a fair share.
+    /// Whether occurrences may have been omitted. If so, each event gets a fair share.
     pub more: bool,
 }
 
 /// One occurrence of an event.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Occurrence")]
 pub struct OccurrenceView {
-    /// Its event.
+    /// The event's UID.
     pub uid: String,
-    /// Which occurrence of the event it is, by its rules; none if there is only one.
+    /// The occurrence's original local start. Null if the event does not recur.
     pub recurrence_id: Option<String>,
-    /// When it starts: local date-time in the reader's zone; as the event has it, if it is a matter of days.
+    /// The local start in the requested time zone. All-day events are not converted.
     pub start: String,
-    /// When it ends.
+    /// The local end.
     pub end: String,
-    /// The same as a moment, in UTC.
+    /// The start in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub starts_at: String,
-    /// The same as a moment, in UTC.
+    /// The end in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub ends_at: String,
-    /// JSCalendar, as this occurrence has it, if it is different from the event.
+    /// The event with this occurrence's overrides applied. Absent if there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "EventText")]
     pub event: Option<EventText>,
 }
 
-/// The life of a policy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A policy's approval state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PolicyState {
-    /// Nothing was said of it.
+    /// Never proposed or approved.
     Draft,
-    /// Somebody asked for approval.
+    /// Waiting for approval.
     Proposed,
-    /// An approver signed it.
+    /// Signed by an approver.
     Approved,
     /// Another policy was approved in its place.
     Superseded,
-    /// What was proposed or approved was withdrawn.
+    /// The proposal or approval was withdrawn.
     Withdrawn,
 }
 
 /// A policy and its approval.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Policy")]
 pub struct PolicyView {
-    /// The publisher's number for it, or the uid of its event.
+    /// The publisher's policy ID, or the event's UID.
     pub policy: String,
-    /// Its event.
+    /// The event's UID.
     pub uid: String,
-    /// The event's title, as it stands now.
+    /// The current title.
     pub title: String,
-    /// The event's etag, as it stands now.
+    /// The event's current entity tag.
     pub etag: String,
-    /// What would be approved, as it stands now.
+    /// The content that an approval would sign now, without derived properties.
+    #[schemars(with = "EventText")]
     pub content: Object,
-    /// Names that: equal exactly where the same is said.
+    /// A digest of `content`.
     pub version: String,
-    /// Where it stands.
+    /// The approval state.
     pub state: PolicyState,
-    /// Whether it was edited since it was approved.
+    /// Whether the policy was edited after its approval.
     pub changed: bool,
-    /// Whether approvers who did not know of each other decided differently: one should approve or withdraw again.
+    /// Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it.
     pub disputed: bool,
-    /// What is approved: one version, unless it is disputed.
+    /// The approved version. There are several only in a dispute.
     pub approved: Vec<ApprovalView>,
-    /// What is proposed and not decided.
+    /// The versions that await a decision.
     pub proposed: Vec<ApprovalView>,
-    /// The policy that took its place.
+    /// The policy that replaced this one.
     pub superseded_by: Option<String>,
-    /// What the person who asks may do with it now; none if no person does.
+    /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Act>")]
     pub may: Option<Vec<Act>>,
 }
 
-/// A version of a policy, and who signed it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A version of a policy, and its signatures.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Approval")]
 pub struct ApprovalView {
-    /// As [`PolicyView::version`].
+    /// A digest of `content`.
     pub version: String,
-    /// JSCalendar, without what is derived from the log.
+    /// The signed content, without derived properties.
+    #[schemars(with = "EventText")]
     pub content: Object,
-    /// Who signed it, earliest first by their clocks.
+    /// The signatures, oldest first.
     pub by: Vec<SignatureView>,
 }
 
-/// Who said something, and where the proof is.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The author of a log entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Signature")]
 pub struct SignatureView {
-    /// The office, which is its key.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// Who of its people, if the office says so.
+    /// The user, if the office recorded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
     pub person: Option<String>,
-    /// When, by its clock (milliseconds since 1970).
+    /// The time by the office's clock (Unix milliseconds).
     pub time: i64,
-    /// In which entry.
+    /// The entry's hash.
     pub entry: EntryHash,
-    /// In reports: it was not there before this moment, by the dates of other offices' entries that it builds upon.
+    /// Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "i64")]
     pub not_before: Option<i64>,
-    /// In reports: it can't have been written at that time, by the dates of other offices' entries below and above it.
+    /// Reports only: true if other offices' entries contradict `time`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub impossible: bool,
 }
 
-/// Which versions of policies were approved, and who held them.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// The approved versions of policies, and the offices that held them.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Report")]
 pub struct ReportView {
-    /// The network.
+    /// The network's ID.
     pub network: NetworkId,
-    /// The office whose node made it.
+    /// The office that generated the report.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// When, by its clock (milliseconds since 1970).
+    /// The generation time (Unix milliseconds).
     pub made: i64,
-    /// As was asked.
+    /// The requested point in history.
     pub as_of: AsOf,
-    /// The entries that all of it lies under, so that others can find the same: see [`AsOf::Entries`].
+    /// The newest entries covered. Pass them as `as_of` to reproduce the report at any node.
     pub heads: Vec<EntryHash>,
-    /// By their events' uids.
+    /// Sorted by event UID.
     pub policies: Vec<PolicyReport>,
-    /// Who erased something until then, and when.
+    /// The erasures up to that point.
     pub erased: Vec<ErasedView>,
 }
 
-/// What was taken back of an event.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The result of an undo for one event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Undone")]
 pub struct UndoneView {
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// Its title, before.
+    /// The title before the undo.
     pub title: String,
-    /// The fields that are as they were, as JSON Pointers without the leading slash.
+    /// The reverted fields, as JSON Pointers without the leading slash.
     pub fields: Vec<String>,
-    /// Whether they made it, so that it is cancelled.
+    /// Whether the user created the event, in which case it is canceled.
     pub made: bool,
-    /// Whether they approved or proposed it, and that is withdrawn.
+    /// Whether the user's proposal or approval is withdrawn.
     pub withdrawn: bool,
-    /// What others have said since, which stays.
+    /// Fields that are kept because other users edited them later.
     pub kept: Vec<KeptFieldView>,
-    /// Why it could not be taken back, if so.
+    /// The error, if the undo failed for this event.
     pub problem: Option<String>,
 }
 
-/// A field, and who wrote it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A field and its last author.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "KeptField")]
 pub struct KeptFieldView {
     /// A JSON Pointer without the leading slash.
     pub field: String,
@@ -279,20 +301,21 @@ pub struct KeptFieldView {
     pub by: SignatureView,
 }
 
-/// How long something is kept, as it stands.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The retention rule for a calendar or an event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Kept")]
 pub struct KeptView {
-    /// The id of the calendar; or
+    /// The calendar's ID. Null if the rule is for an event.
     pub calendar: Option<String>,
-    /// the uid of the event.
+    /// The event's UID. Null if the rule is for a calendar.
     pub event: Option<String>,
-    /// For so many months after the end of each event; none for ever.
+    /// The retention period after the end of each event. Null means unlimited.
     pub months: Option<u16>,
-    /// Why nothing of it may go.
+    /// The reasons of the active legal holds.
     pub holds: Vec<String>,
-    /// Events of the calendar that go within a month.
+    /// The number of events that expire within a month.
     pub going: u64,
-    /// When the next one does (milliseconds since 1970).
+    /// The next expiration time (Unix milliseconds).
     pub next: Option<i64>,
 }
 
@@ -307,228 +330,239 @@ pub struct KeepEdit {
     pub hold: Option<Option<String>>,
 }
 
-/// Something that was said of a person, or that the person asked for.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A log record that mentions a person or was written by that person.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PersonRecord")]
 pub struct RecordView {
-    /// When, by the author's clock (milliseconds since 1970).
+    /// The time by the author's clock (Unix milliseconds).
     pub time: i64,
     /// The office that wrote it.
     pub office: OfficeId,
-    /// Who of its people asked for it; empty for none of them.
+    /// The user who made the request. Empty if none was recorded.
     pub person: String,
-    /// The event that it is about, by its uid.
+    /// The UID of the affected event.
     pub event: Option<String>,
-    /// What was said, with others' names blacked out.
+    /// The record's content, with other people's names redacted.
+    #[schemars(with = "Object")]
     pub said: Value,
 }
 
-/// Something that was erased: by whom, when, and in which entry. What it was nobody can say any more.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An erasure and its progress.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Erasure")]
 pub struct ErasureView {
     /// Who asked for it.
     #[serde(flatten)]
     pub by: SignatureView,
-    /// How many events.
+    /// The number of events.
     pub events: u64,
-    /// How far that is.
+    /// The progress.
     pub state: ErasureState,
-    /// Offices that have yet to hear of it: before, its text is nowhere shown, and not destroyed.
+    /// The offices that have not acknowledged the erasure. Until they do, the data is hidden but not destroyed.
     pub waits_for: Vec<String>,
     /// The number of its events that this node does not destroy because of a legal hold.
     #[serde(default)]
     pub held: u64,
 }
 
-/// The same in a report, which says nothing of who has heard of it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// An erasure in a report.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Erased")]
 pub struct ErasedView {
     /// Who asked for it.
     #[serde(flatten)]
     pub by: SignatureView,
-    /// How many events.
+    /// The number of events.
     pub events: u64,
 }
 
-/// How far an erasure is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The progress of an erasure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ErasureState {
-    /// Nothing of it is shown any more, and it is destroyed once all offices have heard of it.
+    /// The data is hidden, and is destroyed once all offices have acknowledged the erasure.
     Pending,
-    /// It is destroyed.
+    /// The data is destroyed.
     Done,
-    /// Whoever asked for it was removed, and what was erased stands.
+    /// The requesting office was removed concurrently, so the data remains.
     Void,
 }
 
-/// A policy as it stood.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// A policy as of a report.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct PolicyReport {
     /// Its approval.
     #[serde(flatten)]
     pub policy: PolicyView,
-    /// Who wrote what of the version that was approved; of the last one, if none was.
+    /// The edits that produced the approved version, or the latest version if none is approved.
     pub written: Vec<WrittenView>,
-    /// The offices that were members, and since when each is known to have held that version.
+    /// The member offices, and since when each has held that version.
     pub holders: Vec<HolderView>,
 }
 
-/// An entry, and the fields that it wrote.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A log entry and the fields that it wrote.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Edit")]
 pub struct WrittenView {
     /// Who wrote it, when, and in which entry.
     #[serde(flatten)]
     pub by: SignatureView,
-    /// JSON Pointers without the leading slash.
+    /// The fields that it set, as JSON Pointers without the leading slash. Removed fields are not listed.
     pub fields: Vec<String>,
-    /// What was said of a policy, if it wrote nothing.
+    /// The policy decision, if the entry is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Decision")]
     pub decision: Option<Decision>,
 }
 
-/// What an office said of a policy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A decision about a policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Decision {
-    /// Approvers are asked.
+    /// Approval was requested.
     Proposed,
-    /// It is in force as it was then.
+    /// The version at that time was approved.
     Approved,
-    /// It isn't any more, or nobody is asked any more.
+    /// The proposal or approval was withdrawn.
     Withdrawn,
-    /// Another policy took its place.
+    /// Another policy superseded it.
     Replaced,
 }
 
-/// An office, and since when it is known to have held something.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// Evidence that an office held a version of a policy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Holder")]
 pub struct HolderView {
-    /// The office.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// Since when at the latest, by its own clock (milliseconds since 1970); none if nothing says so.
+    /// The latest time at which it can have received the version, by its own clock (Unix milliseconds). Null without
+    /// evidence.
     pub since: Option<i64>,
-    /// Its first entry that lies over it, which proves it; without one its signed acknowledgement does.
+    /// The office's first descendant entry, which is the proof. Null if the proof is a signed acknowledgment.
     pub entry: Option<EntryHash>,
 }
 
-/// A member as this node knows it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A member office, as seen from this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Member")]
 pub struct MemberView {
-    /// Its key.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// What it may do.
+    /// The office's roles.
     pub roles: Vec<Role>,
     /// Whether it is this node.
     #[serde(rename = "self")]
     pub this: bool,
-    /// Whether we are linked with it now, or with somebody who is; true for ourselves.
+    /// Whether it is reachable, directly or through a peer. True for this node.
     pub connected: bool,
-    /// Whether it holds all that we hold, by its own signed word.
+    /// Whether it has acknowledged every entry that this node holds.
     pub acknowledged: bool,
-    /// How many of the entries that we hold it has not acknowledged.
+    /// The number of entries that it has not acknowledged.
     pub behind: u64,
-    /// When we last heard from it, or through others (milliseconds since 1970, our clock); none if never since the start.
+    /// The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
     pub last_seen: Option<i64>,
-    /// Where it says it can be reached.
+    /// Its advertised addresses.
     pub addresses: Vec<String>,
-    /// The version that it runs, by its own word.
+    /// Its advertised program version.
     pub version: Option<String>,
-    /// Set where two offices came with one ticket, in different parts of a divided network: an admin
-    /// should look at who they are.
+    /// Whether another office joined with the same ticket during a partition. An admin should check both.
     pub shared_ticket: bool,
-    /// What the person who asks may do with it; none if no person does.
+    /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Act>")]
     pub may: Option<Vec<Act>>,
 }
 
-/// Who was a member and is no more.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An office that left or was removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "FormerMember")]
 pub struct FormerMemberView {
-    /// Its key.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// What it might do.
+    /// The roles that it had.
     pub roles: Vec<Role>,
-    /// Who removed it; itself if it left.
+    /// The office that removed it, or its own key if it left.
     pub removed_by: OfficeId,
     /// That office's name.
     pub removed_by_name: String,
-    /// When, by that office's clock (milliseconds since 1970).
+    /// The time of removal, by that office's clock (Unix milliseconds).
     pub removed: i64,
-    /// Entries of its that count for nothing, as whoever removed it had not heard of them.
+    /// The number of its entries that are rejected because the removing office had not received them.
     pub cut: u64,
 }
 
-/// A node at a glance.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A summary of a node's state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusView {
-    /// This office.
+    /// This office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// The network.
+    /// The network's ID.
     pub network: NetworkId,
-    /// The digest of the frontier: equal on two nodes exactly if they hold the same entries.
+    /// A digest that is equal on two nodes if and only if they hold the same entries.
     pub frontier: crate::ids::Digest,
-    /// Events in the calendar.
+    /// The number of events.
     pub events: u64,
-    /// Entries in the log.
+    /// The number of log entries.
     pub entries: u64,
-    /// Entries that a peer offers and that are on their way.
+    /// The number of entries that are being fetched from peers.
     pub awaited: u64,
-    /// Events that have yet to be merged with entries that are here: for moments, or longer after many have come.
+    /// The number of events with stored entries that are not merged yet. Until it is 0, reads may lag the frontier.
     pub merging: u64,
-    /// Entries that came without what they say. It is asked for, unless it turns out to be erased.
+    /// The number of entries whose bodies are missing. They are fetched unless they were erased.
     pub missing: u64,
-    /// Events that are shown as another office has them, until the entries have come that prove them.
+    /// The number of read-only events that a new node shows before it has the entries that prove them.
     pub unverified: u64,
-    /// What is kept for some time only, or must not go.
+    /// Retention periods and legal holds.
     pub kept: Vec<KeptView>,
-    /// Whether nobody may approve a policy that they wrote or proposed.
+    /// Whether users are barred from approving policies that they wrote or proposed.
     pub four_eyes: bool,
     /// The network's feature level, and the members that hold back an upgrade.
     #[serde(default)]
     pub level: crate::level::LevelView,
-    /// This machine's clock beside those of linked offices; none if there are none.
+    /// This node's clock compared with its peers' clocks. Null without peers.
     pub clock: Option<ClockView>,
-    /// Linked offices.
+    /// The directly connected offices.
     pub peers: Vec<OfficeId>,
     /// All members.
     pub members: Vec<MemberView>,
-    /// Open conflicts.
+    /// The number of open conflicts.
     pub conflicts: u64,
-    /// Those of them that whoever asks may decide.
+    /// The number of open conflicts that the caller may resolve.
     pub to_decide: u64,
-    /// Entries that are held but not understood: if not 0, this node must be upgraded.
+    /// The number of entries from a newer version. If it is not 0, upgrade this node.
     pub deferred: u64,
-    /// Entries that are held but count for nothing.
+    /// The number of rejected entries.
     pub rejected: u64,
-    /// Logs whose authors signed two histories.
+    /// The number of logs whose authors signed two histories.
     pub forks: u64,
-    /// Entries of this office that were written since this node started, and not by it: if not 0, two nodes have
-    /// its key.
+    /// The number of entries that another node signed with this office's key since startup. If it is not 0, stop one of
+    /// the two nodes permanently.
     pub elsewhere: u64,
-    /// Deliveries to external systems.
+    /// This node's deliveries to external systems.
     pub deliveries: Deliveries,
-    /// All external systems of all offices, as those say.
+    /// The external systems of all offices, as those offices report them.
     pub systems: Vec<SystemView>,
 }
 
-/// A node's clock beside those of linked offices.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A node's clock compared with its peers' clocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Clock")]
 pub struct ClockView {
-    /// How far it is ahead of their median, in milliseconds; below 0 if it is behind.
+    /// The offset from the peers' median in milliseconds. Negative if this clock is behind.
     pub ahead: i64,
-    /// How many there are.
+    /// The number of peers compared.
     pub offices: u64,
-    /// Whether that is too far for both to be right.
+    /// Whether the offset exceeds five minutes.
     pub off: bool,
-    /// Whether nothing is written until it is set: there are enough others to know better.
+    /// Whether writes are refused until the clock is corrected. This takes at least three peers.
     pub stops: bool,
 }
 
@@ -539,11 +573,12 @@ impl ClockView {
     }
 }
 
-/// Deliveries to external systems.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The numbers of unconfirmed deliveries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "DeliveryCounts")]
 pub struct Deliveries {
-    /// Owed and being tried.
+    /// Queued or being retried.
     pub pending: u64,
-    /// Given up, waiting to be replayed.
+    /// Dead-lettered, and waiting for a replay.
     pub dead: u64,
 }

@@ -2,20 +2,31 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What one of an office's people may do at its node: each all that those before it may, as far as the office may.
+/// A user's role. Each role includes the lower ones, within the limits of the office's roles.
 #[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    schemars::JsonSchema,
 )]
 #[serde(rename_all = "lowercase")]
 pub enum PersonRole {
-    /// Sees everything.
+    /// Reads everything.
     Reader,
-    /// Edits events, books, and asks for the approval of policies.
+    /// Edits events, books resources and proposes policies.
     #[default]
     Editor,
     /// Approves policies.
     Approver,
-    /// Says who else may do what, here and in the network, and where the node sends what it knows.
+    /// Manages users, members and subscriptions.
     Operator,
 }
 

@@ -15,17 +15,19 @@ use crate::log::entry::{About, Link, Signature, Signer, Verifier};
 use crate::retention::Keep;
 use crate::retention::cleanup::{Cleanup, PERSON_ERASURE, PRIVATE_EXPIRY};
 
-/// What an office may do. A set of them belongs to each member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A role of a member office.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Invites and removes.
+    /// Invites and removes offices.
     Admin,
     /// Approves policies.
     Approver,
     /// Publishes and edits.
     Office,
-    /// Reads, and writes nothing.
+    /// Has read-only access.
     Auditor,
 }
 

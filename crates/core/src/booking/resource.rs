@@ -21,37 +21,41 @@ pub const OCCURRENCE_BYTES_MAX: usize = 64;
 /// 1970 to 9999, in seconds.
 const TIMES: std::ops::RangeInclusive<i64> = 0..=253_402_300_799;
 
-/// What a resource is, for people.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The kind of a resource.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum ResourceKind {
     /// A place.
     Room,
-    /// Somebody's time.
+    /// A person's time.
     Person,
-    /// Something that drives.
+    /// A vehicle.
     Vehicle,
 }
 
-/// What a claim is measured by.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The limits on a resource's bookings.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 pub struct Terms {
-    /// How many bookings there may be at a time.
+    /// The maximum number of simultaneous bookings.
     pub capacity: u32,
-    /// Seconds that a booking takes before it begins.
+    /// The buffer before each booking, in seconds.
     pub before: u32,
-    /// Seconds that it takes after it ends.
+    /// The buffer after each booking, in seconds.
     pub after: u32,
 }
 
-/// What people may edit of a resource.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The editable properties of a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Description {
-    /// As people call it.
+    /// The resource's name.
     pub name: String,
-    /// What it is.
+    /// The resource's kind.
     pub kind: ResourceKind,
-    /// Bind later claims only.
+    /// The booking limits. Changes apply only to later bookings.
     pub terms: Terms,
 }
 

@@ -1,5 +1,6 @@
 //! What people ask about resources and bookings, and what they are answered.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::booking::resource::{Description, ResourceKind, Slot};
@@ -66,111 +67,125 @@ pub struct BookingsQuery {
     pub limit: usize,
 }
 
-/// What a booking is, as far as this node knows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+/// The state of a booking at this node.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum BookingState {
-    /// It asks for its time, and waits for the owner of the resource.
+    /// Waiting for the resource's owner to grant it.
     Tentative,
-    /// It holds its time.
+    /// Granted.
     Settled,
-    /// Others hold its time, or it was granted by an office that didn't own the resource any more.
+    /// Another booking holds the time, or a former owner granted it.
     Displaced,
-    /// It was given up.
+    /// Released.
     Cancelled,
 }
 
-/// A resource as it stands here.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A bookable resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ResourceView {
-    /// Its name for programs.
+    /// The resource's ID.
     pub id: ResourceId,
     /// What it is.
     #[serde(flatten)]
     pub description: Description,
-    /// By what calendar apps invite it.
+    /// The address that calendar apps invite, such as `room-1@fasti.invalid`.
     pub address: String,
-    /// Whose it is.
+    /// The office that grants its bookings.
     pub owner: OwnerView,
-    /// What the person who asks may do with it; none if no person does.
+    /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Act>")]
     pub may: Option<Vec<Act>>,
 }
 
 /// The office that owns a resource.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Owner")]
 pub struct OwnerView {
-    /// Its key.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
     /// Whether it is a member. If not, requests wait until an admin takes the resource over.
     pub member: bool,
 }
 
-/// A booking of one time.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A booking of a resource for one occurrence.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Booking")]
 pub struct BookingView {
-    /// Names it on every node.
+    /// The booking's ID, which is the same on every node.
     pub id: String,
-    /// The resource.
+    /// The resource's ID.
     pub resource: ResourceId,
-    /// Its name.
+    /// The resource's name.
     pub resource_name: String,
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// Its title.
+    /// The event's title.
     pub title: String,
-    /// The recurrence id of the occurrence; empty if the event doesn't recur.
+    /// The occurrence's recurrence ID. Empty if the event does not recur.
     pub occurrence: String,
-    /// From when on (UTC).
+    /// The start in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub start: String,
-    /// Until when.
+    /// The end in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub end: String,
-    /// Who booked.
+    /// The office that made the booking.
     pub office: OfficeId,
     /// The office's name.
     pub name: String,
-    /// In which entry.
+    /// The entry that made the booking.
     pub entry: EntryHash,
-    /// What it is.
+    /// The current state.
     pub state: BookingState,
-    /// Whose word it waits for, if it isn't granted: the owner's.
+    /// The resource's owner, until it grants the booking.
     pub waits_for: Option<OwnerView>,
-    /// Of a displaced one: who holds its time.
+    /// If displaced, the bookings that hold the time.
     pub displaced_by: Vec<WinnerView>,
-    /// Of a displaced one: why, in a sentence.
+    /// If displaced, the explanation. Otherwise empty.
     pub reason: String,
-    /// Of a displaced one: where it would fit next.
+    /// If displaced, the next times at which it would fit.
     pub next_free: Vec<FreeView>,
-    /// What the person who asks may do with it; none if no person does.
+    /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Act>")]
     pub may: Option<Vec<Act>>,
 }
 
-/// Who holds a time that others want.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A booking that displaces another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "DisplacingBooking")]
 pub struct WinnerView {
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// Who booked.
+    /// The office that made the booking.
     pub office: OfficeId,
     /// The office's name.
     pub name: String,
-    /// In which entry.
+    /// The entry that made the booking.
     pub entry: EntryHash,
-    /// From when on (UTC), with what it needs before.
+    /// The start in UTC, including the resource's buffer.
+    #[schemars(extend("format" = "date-time"))]
     pub start: String,
-    /// Until when, with what it needs after.
+    /// The end in UTC, including the resource's buffer.
+    #[schemars(extend("format" = "date-time"))]
     pub end: String,
 }
 
-/// A time that is free.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An interval in which a resource can take another booking.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Free")]
 pub struct FreeView {
-    /// From when on (UTC).
+    /// The start in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub start: String,
-    /// Until when.
+    /// The end in UTC.
+    #[schemars(extend("format" = "date-time"))]
     pub end: String,
 }
 

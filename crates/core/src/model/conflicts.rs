@@ -1,30 +1,33 @@
 //! What needs a person, and what can be done about it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::ids::{EntryHash, OfficeId};
 
-/// What needs a person.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The cause of a conflict.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum ConflictKind {
-    /// A field was edited two ways.
+    /// A field was edited concurrently.
     Field,
-    /// An event was moved, and made longer or shorter by somebody who did not know that.
+    /// An event was moved and resized concurrently.
     Time,
-    /// An event was cancelled, and edited by somebody who did not know that.
+    /// An event was canceled and edited concurrently.
     Cancelled,
-    /// An occurrence was changed that the event has no more, as somebody moved its series who did not know that.
+    /// An occurrence was edited while a concurrent move of the series removed it.
     Occurrence,
     /// A booking is displaced.
     Booking,
-    /// An event was moved by somebody who can't move what is booked for it.
+    /// An event was moved by an office that cannot move its bookings.
     Moved,
-    /// A policy was edited since it was approved.
+    /// A policy was edited after its approval.
     Approval,
-    /// Approvers who did not know of each other decided differently about a policy.
+    /// Approvers made conflicting concurrent decisions.
     Dispute,
     /// An office signed two histories.
     Fork,
@@ -39,61 +42,63 @@ pub struct ConflictsQuery {
     pub after: String,
 }
 
-/// Something that stays on the list, at all offices, until somebody decides it at one of them.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A conflict, which stays open at every office until one of them resolves it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Conflict")]
 pub struct ConflictView {
-    /// Names it on every node, for as long as it is open.
+    /// The conflict's ID, which is the same on every node while it is open.
     pub id: String,
-    /// What kind of thing it is.
+    /// The cause.
     pub kind: ConflictKind,
-    /// What is the matter, in a sentence.
+    /// A one-sentence explanation.
     pub problem: String,
-    /// The event; empty for a fork.
+    /// The event's UID. Omitted for a fork.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub uid: String,
-    /// The event's title, for people; of a fork the office's name.
+    /// The event's title, or the office's name for a fork.
     pub title: String,
-    /// The field, if it is about one, as a JSON Pointer without the leading slash (`locations/1/name`).
+    /// The affected field, as a JSON Pointer without the leading slash (`locations/1/name`).
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub path: String,
-    /// The name of the room, person or vehicle, if it is about a booking.
+    /// The resource's name, for a booking conflict.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub resource: String,
-    /// What was said. The first is what shows, or holds, everywhere until someone decides.
+    /// The competing values. The first applies everywhere until the conflict is resolved.
     pub values: Vec<ConflictValue>,
-    /// What can be decided.
+    /// The possible resolutions. A field conflict also accepts any other value.
     pub choices: Vec<ChoiceView>,
 }
 
 /// One side of a conflict.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConflictValue {
-    /// What was written: the field's value; of several fields, an object with the value of each. Null where there
-    /// would be none.
+    /// The field's value, or an object if several fields are involved. Null if the field is unset.
     pub value: Value,
-    /// What it is, in a few words.
+    /// A short label.
     pub what: String,
-    /// Who wrote it.
+    /// The office that wrote it.
     pub office: OfficeId,
     /// The office's name.
     pub name: String,
-    /// Who of its people, if the office says so.
+    /// The user, if the office recorded one.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
     pub person: Option<String>,
-    /// When, by the author's clock (milliseconds since 1970).
+    /// The time by the office's clock (Unix milliseconds).
     pub time: i64,
-    /// In which entry.
+    /// The entry's hash.
     pub entry: EntryHash,
 }
 
-/// A way to decide.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A possible resolution of a conflict.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Choice")]
 pub struct ChoiceView {
-    /// What to answer; see [`crate::Command::Resolve`].
+    /// The value to send as `keep` when resolving the conflict.
     pub keep: Value,
-    /// What that does, in a sentence.
+    /// A one-sentence explanation of the effect.
     pub does: String,
-    /// Whether the person who asks may decide so; true if no person does.
+    /// Whether the caller may choose it.
     pub may: bool,
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::SignatureView;
@@ -10,22 +11,24 @@ use super::SignatureView;
 const EXAMPLES_MAX: usize = 20;
 
 /// The events that an operation affects, and those that it spares.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErasurePlan {
     /// Events that lose data.
     pub erased: EventSample,
     /// The UID of every such event that has a proposal or an approval, which is erased too.
     pub approvals: Vec<String>,
-    /// Events that are kept, by reason.
+    /// Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
+    /// `expires_soon`, `approved`, `text` or `unavailable`.
+    #[schemars(with = "BTreeMap<String, EventSample>")]
     pub kept: BTreeMap<KeepReason, EventSample>,
 }
 
 /// A number of events, with the first few as examples.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventSample {
     /// The total.
     pub count: u64,
-    /// Titles by UID.
+    /// Up to 20 titles, by UID.
     pub examples: BTreeMap<String, String>,
 }
 
@@ -56,7 +59,8 @@ pub enum KeepReason {
 }
 
 /// The progress of removing a person from every office's private events.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PersonErasure")]
 pub struct PersonErasureView {
     /// The request.
     #[serde(flatten)]

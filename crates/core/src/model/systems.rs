@@ -1,20 +1,22 @@
 //! External systems and what is owed to them, as people see it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Object;
 use crate::ids::{EntryHash, OfficeId};
 use crate::systems::{DeliveryState, Filter, SubscriptionId, SystemState};
 
-/// A subscription and how it fares.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A subscription and its delivery status.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SubscriptionView {
-    /// Its name for programs.
+    /// The subscription's ID.
     #[serde(with = "as_text")]
+    #[schemars(with = "String")]
     pub id: SubscriptionId,
-    /// Its name for people.
+    /// The subscription's name.
     pub name: String,
-    /// Where to, without what is secret in it.
+    /// The target URL, without credentials.
     pub url: String,
     /// How, as it was given: JSON text, without what is secret in it. For whoever delivers to say.
     #[serde(skip)]
@@ -22,68 +24,69 @@ pub struct SubscriptionView {
     /// What it wants.
     #[serde(flatten)]
     pub filter: Filter,
-    /// How it fares.
+    /// The target's health.
     pub state: SystemState,
-    /// What went wrong last, until something goes well.
+    /// The last error. A success clears it.
     pub problem: Option<String>,
-    /// Deliveries that are owed and being tried.
+    /// The number of deliveries that are queued or being retried.
     pub pending: u64,
-    /// Deliveries that were given up, and wait to be replayed.
+    /// The number of dead-lettered deliveries.
     pub dead: u64,
-    /// Since when the oldest of both has not been confirmed (milliseconds since 1970).
+    /// The time of the oldest unconfirmed delivery (Unix milliseconds).
     pub unconfirmed_since: Option<i64>,
-    /// Whether events that were there before the subscription are still to be looked at.
+    /// Whether events from before the subscription are still being queued.
     pub backlog: bool,
-    /// When it was made (milliseconds since 1970).
+    /// The creation time (Unix milliseconds).
     pub created: i64,
-    /// Attempts since the node started that were confirmed.
+    /// The number of confirmed attempts since startup.
     pub confirmed: u64,
-    /// Attempts since the node started that failed.
+    /// The number of failed attempts since startup.
     pub failed: u64,
 }
 
-/// Something that is owed to a system, or that it confirmed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The delivery of an event to an external system.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeliveryView {
-    /// The subscription.
+    /// The subscription's ID.
     #[serde(with = "as_text")]
+    #[schemars(with = "String")]
     pub subscription: SubscriptionId,
-    /// Its name.
+    /// The subscription's name.
     pub system: String,
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// Its version.
+    /// A number that increases with every state of the event.
     pub version: u64,
-    /// What kind of change.
+    /// The type of change, such as `policy_start`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// Where it stands.
+    /// The delivery's status.
     pub status: DeliveryStatus,
-    /// How final the state is that was told, or is to be.
+    /// The finality of the delivered state.
     pub state: DeliveryState,
-    /// How often it was tried.
+    /// The number of attempts.
     pub attempts: u32,
-    /// Since when the system owes an answer (milliseconds since 1970); none once it gave it.
+    /// The time at which it was queued (Unix milliseconds). Null once it is confirmed.
     pub since: Option<i64>,
-    /// When it is tried next (milliseconds since 1970).
+    /// The time of the next attempt (Unix milliseconds).
     pub next: Option<i64>,
-    /// When it was confirmed (milliseconds since 1970).
+    /// The time of confirmation (Unix milliseconds).
     pub confirmed_at: Option<i64>,
-    /// The version that the system says it applied.
+    /// The version that the system reports as applied.
     pub applied: Option<String>,
     /// Why the last attempt failed.
     pub problem: Option<String>,
 }
 
-/// Where a delivery stands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The status of a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DeliveryStatus {
-    /// Owed, and being tried.
+    /// Queued or being retried.
     Pending,
-    /// The system has it.
+    /// The system confirmed it.
     Confirmed,
-    /// Given up, and waiting to be replayed.
+    /// Dead-lettered, and waiting for a replay.
     Dead,
     /// Still being retried, because the system reported that it holds an older version.
     Behind,
@@ -147,104 +150,107 @@ pub enum Replayed {
     Since(i64),
 }
 
-/// Something that an external system has not confirmed, as its office says.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An unconfirmed delivery, as the delivering office reports it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Unconfirmed")]
 pub struct UnconfirmedView {
-    /// Whose node delivers to it.
+    /// The delivering office.
     pub office: OfficeId,
     /// That office's name.
     pub office_name: String,
     /// The system's name.
     pub system: String,
-    /// How it fares.
+    /// The system's health.
     pub state: SystemState,
-    /// The event; none if it is not held here.
+    /// The event's UID. Null if this node does not hold the event.
     pub uid: Option<String>,
-    /// Since when (milliseconds since 1970, that office's clock).
+    /// The time at which it was queued, by that office's clock (Unix milliseconds).
     pub since: i64,
 }
 
-/// An external system, as its office says.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An external system, as the delivering office reports it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "System")]
 pub struct SystemView {
-    /// Whose node delivers to it.
+    /// The delivering office.
     pub office: OfficeId,
     /// That office's name.
     pub office_name: String,
-    /// Its name.
+    /// The system's name.
     pub name: String,
     /// The scheme of its URL.
     pub kind: String,
-    /// How it fares.
+    /// The system's health.
     pub state: SystemState,
-    /// Deliveries that are owed and being tried.
+    /// The number of deliveries that are queued or being retried.
     pub pending: u64,
-    /// Deliveries that were given up.
+    /// The number of dead-lettered deliveries.
     pub dead: u64,
-    /// Since when the oldest of both has not been confirmed (milliseconds since 1970, that office's clock).
+    /// The time of the oldest unconfirmed delivery, by that office's clock (Unix milliseconds).
     pub unconfirmed_since: Option<i64>,
 }
 
-/// How far an event has come, as it stands here.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The offices and external systems that have the current version of a policy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Reach")]
 pub struct ReachView {
-    /// The event.
+    /// The event's UID.
     pub uid: String,
-    /// Its title.
+    /// The event's title.
     pub title: String,
-    /// The last entry that changed it, or decided on it.
+    /// The latest edit or decision.
     pub entry: EntryHash,
-    /// How many offices are known to hold that.
+    /// The number of offices known to hold that entry.
     pub held_by: u64,
-    /// How many external systems are known to have confirmed it.
+    /// The number of external systems known to have confirmed it.
     pub confirmed_by: u64,
-    /// How many it concerns.
+    /// The number of external systems that subscribe to it.
     pub systems: u64,
     /// All members.
     pub offices: Vec<OfficeReach>,
 }
 
-/// An office, and how far an event has come there.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The status of a policy at one office.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OfficeReach {
-    /// Its key.
+    /// The office's public key.
     pub office: OfficeId,
-    /// Its name.
+    /// The office's name.
     pub name: String,
-    /// Whether it only reads.
+    /// Whether the office is read-only.
     pub auditor: bool,
-    /// Whether it is known to hold it.
+    /// Whether the office is known to hold the policy.
     pub holds: bool,
-    /// Its external systems that want it.
+    /// The office's external systems that subscribe to the policy.
     pub systems: Vec<SystemReach>,
-    /// How many it has besides, of which it says nothing more.
+    /// The number of further systems, for which the office reports no details.
     pub more_systems: u32,
 }
 
-/// An external system, and how far an event has come there.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The status of a policy at one external system.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SystemReach {
-    /// Its name.
+    /// The system's name.
     pub name: String,
     /// The scheme of its URL.
     pub kind: String,
-    /// How it fares.
+    /// The system's health.
     pub state: SystemState,
     /// Whether it confirmed the event.
     pub status: SystemStatus,
-    /// Since when it has not (milliseconds since 1970, its office's clock).
+    /// The time since which it is unconfirmed, by its office's clock (Unix milliseconds).
     pub since: Option<i64>,
 }
 
 /// Whether a system confirmed an event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SystemStatus {
-    /// Its office says so.
+    /// Its office reports a confirmation.
     Confirmed,
-    /// Its office says that it has not.
+    /// Its office reports a pending delivery.
     Pending,
-    /// Its office has said nothing of it yet.
+    /// Its office has not reported on this event yet.
     Unknown,
 }
 

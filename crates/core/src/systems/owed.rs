@@ -23,18 +23,19 @@ pub(crate) const PROBLEM_BYTES_MAX: usize = 300;
 /// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
 const BEHIND: &str = "the receiver is behind: it reports applied version ";
 
-/// How final an event's state is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The finality of an event's state.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum DeliveryState {
-    /// Not all offices are known to hold it: one of them may have said something else at the same time. Of an event
-    /// with bookings: not all of them are settled.
+    /// Some offices may not hold it yet, or some of its bookings are not settled.
     Tentative,
-    /// All offices hold it; all its bookings are settled.
+    /// All offices hold it, and all its bookings are settled.
     Settled,
-    /// A booking of it is displaced.
+    /// One of its bookings is displaced.
     Displaced,
-    /// It doesn't take place.
+    /// The event is canceled.
     Cancelled,
 }
 

@@ -39,17 +39,17 @@ pub struct System {
     pub unconfirmed: Vec<(u64, i64)>,
 }
 
-/// How a system fares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The health of an external system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SystemState {
-    /// What is due is tried.
+    /// Deliveries are being sent.
     Active,
-    /// It fails at everything.
+    /// Every attempt fails.
     Failing,
-    /// Somebody paused it.
+    /// An operator paused delivery.
     Paused,
-    /// It said that it is gone.
+    /// The system reported that it no longer exists.
     Gone,
 }
 

@@ -45,8 +45,11 @@ impl fmt::Debug for Secret {
 }
 
 /// The body format of a webhook.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "lowercase")]
+#[schemars(rename = "DeliveryFormat")]
 pub enum Format {
     /// A CloudEvent, sent for each change and again when the change settles.
     #[default]
@@ -105,19 +108,20 @@ impl Target {
     }
 }
 
-/// Which changes are wanted; what is empty doesn't restrict.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The changes that a subscription receives. An empty list matches everything.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Filter {
-    /// Such as `policy_start`.
+    /// Change types, such as `policy_start`.
     pub types: BTreeSet<String>,
-    /// By name.
+    /// Calendar IDs.
     pub calendars: BTreeSet<String>,
-    /// Whose changes.
+    /// The offices that made the change.
     pub offices: BTreeSet<OfficeId>,
-    /// Policies as they were approved, and nothing else.
+    /// Whether to deliver only approved versions of policies.
     pub approved: bool,
-    /// The system is the calendar of this resource: it wants the events that book it, and what is made there books it.
+    /// The resource whose calendar this system is. It receives the resource's bookings, and its own events book the
+    /// resource.
     pub room: Option<ResourceId>,
 }
 

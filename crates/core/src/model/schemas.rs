@@ -1,0 +1,142 @@
+//! JSON Schemas that cannot be derived: IDs, and free-form values that the core validates field by field.
+
+use std::borrow::Cow;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+
+use super::EventText;
+use crate::events::policy::{PolicyEvent, PolicyKind};
+use crate::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId};
+
+/// Implements `JsonSchema` for types that share a named schema.
+macro_rules! schema {
+    ($name:literal for $($type:ty),+ = $schema:expr) => {$(
+        impl JsonSchema for $type {
+            fn schema_name() -> Cow<'static, str> {
+                $name.into()
+            }
+
+            fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+                $schema(generator)
+            }
+        }
+    )+};
+}
+
+schema!("Id" for OfficeId, EntryHash, NetworkId, ResourceId, Digest = id);
+schema!("Event" for EventText = event);
+schema!("PolicyType" for PolicyKind = policy_type);
+schema!("PolicyPayload" for Payload = payload);
+schema!("Publication" for PlainEnvelope = plain_envelope);
+schema!("CloudEvent" for CloudEnvelope = cloud_envelope);
+schema!("PolicyEvent" for PolicyEvent = policy_event);
+
+// The parts that `PolicyEvent::from_json` reads.
+enum Payload {}
+enum PlainEnvelope {}
+enum CloudEnvelope {}
+
+fn id(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "type": "string", "pattern": "^[0-9a-f]{64}$" })
+}
+
+fn event(generator: &mut SchemaGenerator) -> Schema {
+    let object = json_schema!({ "type": "object", "additionalProperties": true });
+    let day = json_schema!({ "type": "string", "format": "date" });
+    json_schema!({
+        "description": "An event or task in JSCalendar (RFC 8984). Only common properties are listed. \
+            Custom properties need a prefix, as in `example.org:budget`.",
+        "type": "object",
+        "additionalProperties": true,
+        "properties": {
+            "@type": { "type": "string", "enum": ["Event", "Task", "fasti:Journal"] },
+            "uid": { "type": "string", "minLength": 1, "maxLength": 255 },
+            "title": { "type": "string" },
+            "description": { "type": "string" },
+            "start": { "type": "string", "description": "A local date-time. Optional for tasks.", "examples": ["2024-04-01T09:00:00"] },
+            "duration": { "type": "string", "examples": ["PT1H"] },
+            "due": { "type": "string", "description": "A task's local due date-time." },
+            "timeZone": { "type": ["string", "null"], "examples": ["America/Denver"] },
+            "showWithoutTime": { "type": "boolean", "description": "Whether it is an all-day event." },
+            "status": { "type": "string", "enum": ["confirmed", "cancelled", "tentative"] },
+            "locations": {
+                "type": "object",
+                "additionalProperties": { "type": "object", "properties": { "name": { "type": "string" } }, "additionalProperties": true },
+            },
+            "recurrenceRules": { "type": "array", "items": object },
+            "recurrenceOverrides": { "type": "object", "description": "Patches by recurrence ID.", "additionalProperties": object },
+            "fasti:calendar": { "type": "string", "description": "The calendar's ID, or `default` if absent." },
+            "fasti:policy": {
+                "description": "The published fields of a policy.",
+                "type": "object",
+                "additionalProperties": true,
+                "properties": {
+                    "id": { "type": "string" },
+                    "type": generator.subschema_for::<PolicyKind>(),
+                    "start": day,
+                    "end": day,
+                    "payload": object,
+                },
+            },
+        },
+    })
+}
+
+fn policy_type(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "type": "string", "enum": PolicyKind::ALL.map(PolicyKind::as_str) })
+}
+
+fn payload(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "description": "A policy's fields. Additional fields are stored unchanged.",
+        "type": "object",
+        "required": ["policy_id"],
+        "properties": {
+            "policy_id": {
+                "description": "At most 200 bytes, without control characters or surrounding spaces.",
+                "type": "string", "minLength": 1, "maxLength": 200, "examples": ["YSP-2024"],
+            },
+            "start_date": {
+                "description": "The first day. Required for `policy_start`.",
+                "type": ["string", "null"], "format": "date", "examples": ["2024-04-01"],
+            },
+            "end_date": {
+                "description": "The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end.",
+                "type": ["string", "null"], "pattern": "^([0-9]{4}-[0-9]{2}-[0-9]{2})?$",
+            },
+            "title": { "type": ["string", "null"] },
+        },
+    })
+}
+
+fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "required": ["type", "payload"],
+        "properties": {
+            "type": generator.subschema_for::<PolicyKind>(),
+            "payload": generator.subschema_for::<Payload>(),
+        },
+    })
+}
+
+fn cloud_envelope(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "description": "A CloudEvent 1.0. Additional attributes are ignored.",
+        "type": "object",
+        "required": ["specversion", "id", "source", "type", "data"],
+        "properties": {
+            "specversion": { "type": "string", "const": "1.0" },
+            "id": { "type": "string", "minLength": 1 },
+            "source": { "type": "string", "minLength": 1 },
+            "type": generator.subschema_for::<PolicyKind>(),
+            "data": generator.subschema_for::<Payload>(),
+        },
+    })
+}
+
+fn policy_event(generator: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "anyOf": [generator.subschema_for::<PlainEnvelope>(), generator.subschema_for::<CloudEnvelope>()],
+    })
+}
