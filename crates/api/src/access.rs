@@ -3,6 +3,7 @@
 
 pub(crate) mod attempts;
 pub(crate) mod feeds;
+pub(crate) mod identity;
 pub(crate) mod large;
 pub(crate) mod people;
 pub(crate) mod places;

@@ -15,6 +15,7 @@
 //! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
 //! | `http`, `listing`, `piecewise`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `handle`, `state` | the way to the node |
+//! | [`services`], `node` | the traits that the node implements, one per job; the combined trait of release 0.1 |
 
 mod access;
 mod caldav;
@@ -22,24 +23,27 @@ mod guard;
 mod handle;
 mod http;
 mod listing;
+mod node;
 mod openapi;
 mod page;
 mod piecewise;
 mod routes;
 mod server;
+pub mod services;
 mod state;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod v1;
 
+pub use access::identity::Identity;
 pub use access::sessions::LINK_TTL;
-pub use access::sign_on::{Answered, Departure, Identity, Provider, SignOn};
-pub use handle::{
-    Backups, Checked, CoreEnd, Handle, Metric, MetricKind, Node, Pending, Record, Request, Tested,
-};
+pub use access::sign_on::{Answered, Departure, Provider, SignOn};
+pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
+pub use node::{Checked, Node, Tested};
 #[cfg(feature = "testing")]
 pub use server::respond;
 pub use server::serve;
+pub use services::{Backups, Metric, MetricKind, Record};
 pub use state::Guard;
 pub use v1::report::text as report_text;

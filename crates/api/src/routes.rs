@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, any, get};
 use fasti_core::command::PersonRole;
 
-use crate::guard::{audit, auth, browser};
+use crate::guard::{audit_log, auth, browser};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::{
@@ -192,7 +192,7 @@ pub(crate) fn router(app: AppState) -> Router {
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", detail)
         })
         .layer(from_fn_with_state(app.clone(), browser::guard))
-        .layer(from_fn_with_state(app.clone(), audit::write))
+        .layer(from_fn_with_state(app.clone(), audit_log::write))
         .with_state(app)
 }
 

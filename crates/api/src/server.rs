@@ -57,7 +57,7 @@ const HERE: Peer = Peer(IpAddr::V4(Ipv4Addr::LOCALHOST));
 /// whom nobody else may keep out.
 ///
 /// # Errors
-/// If the listener can't be used, or what [`crate::Node::users`] gives can't be read.
+/// If the listener can't be used, or the stored users or feeds can't be read.
 pub async fn serve(
     listener: std::net::TcpListener,
     local: Option<std::os::unix::net::UnixListener>,

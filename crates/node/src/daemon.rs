@@ -1,6 +1,5 @@
 //! `fasti run`: the node itself. This starts it; `node` wires its parts.
 
-mod backups;
 mod certificate;
 mod chunks;
 mod effects;
@@ -14,9 +13,8 @@ mod notices;
 #[cfg(feature = "full")]
 mod provider;
 mod renewal;
-mod shared;
+mod services;
 mod sign_on;
-mod streams;
 mod successor;
 mod system_log;
 mod systemd;

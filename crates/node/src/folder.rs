@@ -33,6 +33,13 @@ pub(crate) fn has_node(dir: &Path) -> bool {
     dir.join(STORE).exists()
 }
 
+/// The device and inode of the database file, which distinguish it from its copies.
+pub(crate) fn store_identity(dir: &Path) -> Option<String> {
+    use std::os::unix::fs::MetadataExt as _;
+    let file = dir.join(STORE).metadata().ok()?;
+    Some(format!("{}:{}", file.dev(), file.ino()))
+}
+
 /// Whether a restore into this folder broke off.
 pub(crate) fn is_half_restored(dir: &Path) -> bool {
     dir.join(RESTORING).exists() && !has_node(dir)

@@ -34,7 +34,7 @@ pub(crate) struct Feeds {
 impl Feeds {
     /// Those that the node keeps.
     pub(crate) fn load(handle: &Handle) -> io::Result<Self> {
-        let feeds = match handle.node().feeds()? {
+        let feeds = match handle.services().access.load_feeds()? {
             Some(bytes) => serde_json::from_slice(&bytes)?,
             None => BTreeMap::new(),
         };
@@ -55,7 +55,7 @@ impl Feeds {
         let mut changed = feeds.clone();
         let done = change(&mut changed)?;
         let kept = serde_json::to_vec(&changed).map_err(io::Error::from);
-        kept.and_then(|bytes| handle.node().keep_feeds(&bytes)).map_err(|error| {
+        kept.and_then(|bytes| handle.services().access.save_feeds(&bytes)).map_err(|error| {
             let detail = format!("the change could not be stored: {error}; try again");
             Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
         })?;

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use crate::Handle;
-use crate::access::sign_on::Identity;
+use crate::access::identity::Identity;
 use crate::http::problem::Problem;
 
 /// Letters and digits that aren't taken for each other (Crockford's base 32), 5 bits each.
@@ -149,7 +149,7 @@ pub(crate) struct People {
 impl People {
     /// Those whom the node keeps.
     pub(crate) fn load(handle: Handle, lapse: Duration) -> io::Result<Arc<Self>> {
-        let users = handle.node().users()?.map(|bytes| read(&bytes)).transpose()?;
+        let users = handle.services().access.load_users()?.map(|bytes| read(&bytes)).transpose()?;
         Ok(Arc::new(Self {
             handle,
             lapse,
@@ -404,7 +404,7 @@ impl People {
     ) -> Result<(), PeopleError> {
         let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
         bytes
-            .and_then(|bytes| self.handle.node().keep_users(&bytes))
+            .and_then(|bytes| self.handle.services().access.save_users(&bytes))
             .map_err(PeopleError::Storage)?;
         *users = changed;
         Ok(())

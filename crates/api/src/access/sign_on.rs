@@ -9,19 +9,9 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use fasti_core::command::{Person, PersonRole};
 
+use crate::access::identity::Identity;
 use crate::access::people::People;
 use crate::http::problem::Problem;
-
-/// Somebody, as they are known elsewhere.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
-    /// Names them for good, whatever they are called.
-    pub subject: String,
-    /// What they are called there, in short.
-    pub name: String,
-    /// Which groups they belong to.
-    pub groups: Vec<String>,
-}
 
 /// What a browser keeps while it is at the provider, so that nobody else can end what it began.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,30 +1,11 @@
-//! The audit log: who did what, from where, and what came of it. A record is written of each request that takes an approver or
-//! an operator, of each that was refused, and of what else says in words what it did: log-ins, exports, approvals. It is with
-//! the node before the answer is sent. Never a secret: of a request there is its path alone.
-
-use std::time::Instant;
+//! Response extensions that tell the `audit_log` middleware what to record.
 
 use axum::Extension;
-use axum::extract::{Request, State};
-use axum::http::StatusCode;
-use axum::http::header::AUTHORIZATION;
-use axum::middleware::Next;
-use axum::response::{IntoResponse as _, Response};
 use fasti_core::command::PersonRole;
-use jiff::Timestamp;
-
-use crate::access::refusals::Whom;
-use crate::guard::auth::{self, Caller};
-use crate::handle::Record;
-use crate::http::problem::{Problem, Refused};
-use crate::state::AppState;
-
-/// Longest method and path that are recorded, in bytes.
-const REQUEST_BYTES_MAX: usize = 200;
 
 /// What was done, in words that go on after a name. Part of a response.
 #[derive(Clone, Debug)]
-pub(crate) struct Did(String);
+pub(crate) struct Did(pub(super) String);
 
 pub(crate) fn did(what: impl Into<String>) -> Extension<Did> {
     Extension(Did(what.into()))
@@ -33,62 +14,3 @@ pub(crate) fn did(what: impl Into<String>) -> Extension<Did> {
 /// Which role a request took. Part of a response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Took(pub(crate) PersonRole);
-
-/// In a task of its own: whoever hangs up before the answer has done it all the same.
-pub(crate) async fn write(State(app): State<AppState>, request: Request, next: Next) -> Response {
-    let answering = tokio::spawn(recorded(app, request, next));
-    answering.await.unwrap_or_else(|_| Problem::unexpected().into_response())
-}
-
-async fn recorded(app: AppState, request: Request, next: Next) -> Response {
-    let source = auth::source(&app, &request);
-    let mut asked = format!("{} {}", request.method(), request.uri().path());
-    asked.truncate(asked.floor_char_boundary(REQUEST_BYTES_MAX));
-    let shown = request.headers().get(AUTHORIZATION).filter(|it| !it.is_empty());
-    let has_shown_something = shown.is_some() || asked == "POST /v1/session";
-    let mut response = next.run(request).await;
-    let status = response.status();
-    let told = response.extensions_mut();
-    let (did, took) = (told.remove(), told.remove());
-    let (did, took): (Option<Did>, Option<Took>) = (did, took);
-    let (caller, refused): (Option<Caller>, Option<Refused>) = (told.remove(), told.remove());
-    // Apps ask without a password first, to hear that they need one.
-    let refused = refused.filter(|_| status != StatusCode::UNAUTHORIZED || has_shown_something);
-    let is_of_note = did.is_some() || took.is_some_and(|it| it.0 >= PersonRole::Approver);
-    let unrecorded = match &refused {
-        Some(_) => {
-            let person = caller.as_ref().map(|it| Whom::Person(it.name.clone()));
-            app.refusals.count(person.unwrap_or(Whom::Stranger(source)), Instant::now())
-        }
-        None => is_of_note.then_some(0),
-    };
-    let Some(unrecorded) = unrecorded else { return response };
-    let record = Record {
-        time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
-        person: caller.as_ref().map(|it| it.name.clone()).filter(|it| !it.is_empty()),
-        role: caller.as_ref().map(|it| it.role),
-        from: source.to_string(),
-        request: asked,
-        did: did.map(|it| it.0).unwrap_or_default(),
-        status: status.as_u16(),
-        refused: refused.map(|it| it.0.to_owned()),
-        unrecorded,
-    };
-    if !record.did.is_empty() {
-        let by = match (&record.person, record.role) {
-            (Some(name), _) => format!("{name:?}"),
-            (None, Some(_)) => "the operator".into(),
-            (None, None) => "somebody".into(),
-        };
-        tracing::info!(from = %source, "{by} {}", record.did);
-    }
-    // The disk takes its time.
-    let written = app.handle.aside({
-        let handle = app.handle.clone();
-        move || handle.node().audit(&record)
-    });
-    if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
-        tracing::error!(%error, "the audit log can't be written");
-    }
-    response
-}

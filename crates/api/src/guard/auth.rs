@@ -18,11 +18,11 @@ use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
 use crate::access::attempts::Source;
+use crate::access::identity::Identity;
 use crate::access::large::Room;
 use crate::access::people::{Hash, Proof, Unknown};
 use crate::access::places::Place;
 use crate::access::sessions::{SessionId, Whose};
-use crate::access::sign_on::Identity;
 use crate::guard::audit::{self, Took};
 use crate::guard::{browser, cookie};
 use crate::handle::PERSON;

@@ -22,7 +22,7 @@ pub(crate) fn session(app: &AppState, headers: &HeaderMap) -> Option<(SessionId,
 /// The cookie's name, and what marks it with TLS. Cookies don't know ports: nodes side by side on one machine
 /// each need their own. `__Host-` holds browsers to `Secure`, and to this host alone.
 pub(crate) fn cookie_name(app: &AppState, is_https: bool) -> (String, &'static str) {
-    let office = app.handle.node().office().to_string();
+    let office = app.handle.services().network.office().to_string();
     let office = office.get(..16).unwrap_or(&office);
     match is_https {
         true => (format!("__Host-fasti-{office}"), "; Secure"),

@@ -11,15 +11,15 @@ use fasti_core::command::SkipCatchUp;
 use fasti_core::{Reader, backup};
 use futures::stream::{self, StreamExt as _};
 use serde_json::json;
-use tokio::sync::mpsc;
 
 use crate::guard::audit;
 use crate::http::problem::Problem;
+use crate::services::{ByteStream, ServiceError};
 use crate::state::AppState;
 
 /// An answer that breaks off is no backup: its last piece says that it is whole.
 pub(crate) async fn stream(State(app): State<AppState>) -> Result<Response, Problem> {
-    let pieces = pieces(app.handle.node().back_up()).await?;
+    let pieces = pieces(app.handle.services().backups.stream()).await?;
     Ok((audit::did("took a backup"), pieces).into_response())
 }
 
@@ -36,12 +36,10 @@ pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
 }
 
 /// Streams what a node writes, once its first piece has come.
-pub(crate) async fn pieces(
-    begun: Result<mpsc::Receiver<io::Result<Vec<u8>>>, String>,
-) -> Result<Response, Problem> {
+pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Response, Problem> {
     let unavailable =
         |why: String| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", why);
-    let mut pieces = begun.map_err(unavailable)?;
+    let mut pieces = begun.map_err(|error| unavailable(error.to_string()))?;
     let first = match pieces.recv().await {
         Some(Ok(first)) => first,
         Some(Err(error)) => {

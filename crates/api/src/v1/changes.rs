@@ -23,7 +23,7 @@ struct ListQuery {
 }
 
 pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Json<Value>, Problem> {
-    let last = app.handle.node().log_end();
+    let last = app.handle.services().storage.last_change();
     // Numbers are the node's own: who knows a greater one knows another node's.
     let after = Some(query::<ListQuery>(&uri)?.after).filter(|it| *it <= last).unwrap_or_default();
     let after = after.max(last.saturating_sub(CHANGES_MAX));

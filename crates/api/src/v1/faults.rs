@@ -29,7 +29,7 @@ pub(crate) async fn set(
     body: Body,
 ) -> Result<StatusCode, Problem> {
     let faults: Faults = body::asked(&headers, body).await?;
-    let node = app.handle.node();
+    let node = &app.handle.services().faults;
     if node.cut(faults.cut) && (!faults.panic || node.panic_once()) {
         return Ok(StatusCode::NO_CONTENT);
     }

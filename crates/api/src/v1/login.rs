@@ -170,7 +170,7 @@ async fn told(app: &AppState, caller: &Caller, by: By) -> Result<Value, Problem>
     Ok(json!({
         "role": caller.role,
         "name": Some(&caller.name).filter(|it| !it.is_empty()),
-        "office": app.handle.node().office().to_string(),
+        "office": app.handle.services().network.office().to_string(),
         "writes": writes,
         "by": by,
     }))

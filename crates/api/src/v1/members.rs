@@ -87,10 +87,10 @@ pub(crate) async fn status(State(app): State<AppState>, uri: Uri) -> Result<Json
         Some(policy) => Some(app.handle.ask(Reach { policy }).await?),
     };
     let mut status = json!(app.handle.ask(Status).await?);
-    status["not_admitted"] = json!(app.handle.node().not_admitted());
+    status["not_admitted"] = json!(app.handle.services().health.not_admitted());
     // Status must keep working when the disk does not.
     status["catching_up"] = json!(super::backup::is_catching_up(&app).await.unwrap_or(false));
-    status["backups"] = json!(app.handle.node().backups());
+    status["backups"] = json!(app.handle.services().backups.schedule());
     if let Some(reach) = reach {
         status["policy"] = json!(reach);
     }
@@ -132,9 +132,10 @@ pub(crate) async fn invite(
     let mut secret = [0; 32];
     getrandom::fill(&mut secret).map_err(|_| Problem::unexpected())?;
     let expires = now_ms() + (asked.ttl_s * 1000) as i64;
-    let node = app.handle.node();
-    let ticket =
-        |network| Ticket::new(network, secret, asked.name.clone(), expires, node.addresses());
+    let node = &app.handle.services().network;
+    let ticket = |network| {
+        Ticket::new(network, secret, asked.name.clone(), expires, node.ticket_addresses())
+    };
     // A ticket's id depends on its secret alone, so it is known before the network is.
     let id = ticket(NetworkId([0; 32])).id();
     let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };

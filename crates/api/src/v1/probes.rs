@@ -11,8 +11,9 @@ use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
 use crate::http::problem::Problem;
+use crate::services::Targets;
 use crate::state::AppState;
-use crate::{Metric, MetricKind, Node};
+use crate::{Metric, MetricKind};
 
 /// How long a probe waits for what else there is to say.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -24,7 +25,7 @@ pub(crate) async fn healthy() -> &'static str {
 
 /// Whether to send work here; and of a newcomer, how much of the calendar has come.
 pub(crate) async fn ready(State(app): State<AppState>) -> Result<String, Problem> {
-    if let Some(why) = app.handle.node().unready() {
+    if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
     // A busy core is ready as well.
@@ -42,13 +43,13 @@ pub(crate) async fn ready(State(app): State<AppState>) -> Result<String, Problem
 
 pub(crate) async fn metrics(State(app): State<AppState>) -> impl IntoResponse {
     let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-    let mut metrics = app.handle.node().metrics();
+    let mut metrics = app.handle.services().health.metrics();
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
     if let Ok(status) = app.handle.ask(Status).await {
         metrics.extend(of_network(&status));
     }
     if let Ok(all) = app.handle.ask(Subscriptions).await {
-        metrics.extend(of_systems(&all, app.handle.node()));
+        metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
     (content_type, exposition(&metrics))
 }
@@ -85,9 +86,9 @@ fn of_network(status: &StatusView) -> Vec<Metric> {
     metrics
 }
 
-fn of_systems(all: &[SubscriptionView], node: &dyn Node) -> Vec<Metric> {
+fn of_systems(all: &[SubscriptionView], targets: &dyn Targets) -> Vec<Metric> {
     let now = Timestamp::now().as_millisecond();
-    let systems: Vec<_> = all.iter().map(|it| (&it.name, numbers(it, node, now))).collect();
+    let systems: Vec<_> = all.iter().map(|it| (&it.name, numbers(it, targets, now))).collect();
     let mut metrics = Vec::new();
     for at in 0..NUMBERS {
         metrics.extend(systems.iter().map(|(system, numbers)| {
@@ -102,12 +103,12 @@ const NUMBERS: usize = 7;
 
 fn numbers(
     it: &SubscriptionView,
-    node: &dyn Node,
+    targets: &dyn Targets,
     now: i64,
 ) -> [(&'static str, &'static str, MetricKind, f64); NUMBERS] {
     let oldest = it.unconfirmed_since.map_or(0, |since| (now - since).max(0)) as f64 / 1000.0;
     let active = f64::from(u8::from(it.state == SystemState::Active));
-    let readable = f64::from(u8::from(node.target_problem(it.id).is_none()));
+    let readable = f64::from(u8::from(targets.read_problem(it.id).is_none()));
     let (gauge, counter) = (MetricKind::Gauge, MetricKind::Counter);
     [
         ("fasti_deliveries_pending", "Deliveries that a system is owed.", gauge, it.pending as f64),

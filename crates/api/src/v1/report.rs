@@ -51,7 +51,7 @@ pub(crate) async fn report(State(app): State<AppState>, uri: Uri) -> Result<Resp
     let policy = asked.policy;
     if let Some(Format::Bundle) = asked.format {
         let evidence = app.handle.ask(EvidenceQuery { policy, as_of }).await?;
-        let bundle = backup::pieces(app.handle.node().bundle(evidence)).await?;
+        let bundle = backup::pieces(app.handle.services().reports.bundle(evidence)).await?;
         return Ok((audit::did("exported a report that proves itself"), bundle).into_response());
     }
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;

@@ -72,7 +72,7 @@ pub(crate) async fn stream(
     let mut removals = app.people.removals();
     let asked: StreamQuery = query(&uri)?;
     let live = app.handle.follow()?;
-    let end = app.handle.node().log_end();
+    let end = app.handle.services().storage.last_change();
     let known = match last_event_id(&headers)? {
         Some(number) if number <= end => number,
         // There never was such a number: it is of another node, or of this one before it was set up anew. What the client

@@ -136,11 +136,11 @@ async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Proble
 fn shown(app: &AppState, view: &SubscriptionView) -> Value {
     let target = Target { url: view.url.clone(), options: view.options.clone() };
     let mut shown = json!(view);
-    let node = app.handle.node();
-    shown["options"] = node.target_shown(&target);
+    let targets = &app.handle.services().targets;
+    shown["options"] = targets.describe(&target);
     shown["format"] = json!(target.format());
     if view.problem.is_none() {
-        shown["problem"] = json!(node.target_problem(view.id));
+        shown["problem"] = json!(targets.read_problem(view.id));
     }
     let kind = Kind::of(app, &target);
     shown["kind"] = json!(kind);
@@ -189,7 +189,7 @@ pub(crate) async fn add(
         Some(named) => Some(resource(&app, named).await?),
         None => None,
     };
-    let is_read_only = app.handle.node().target_is_read_only(&target);
+    let is_read_only = app.handle.services().targets.is_read_only(&target);
     let types = if is_read_only { BTreeSet::from([NO_CHANGES.to_owned()]) } else { types };
     let secret = match secret {
         Some(text) => Key::from_text(&text).map_err(|it| invalid("secret", it.to_string()))?,
@@ -240,9 +240,9 @@ fn target(
     // Only webhooks have this option, so the default is not stored.
     options.retain(|name, value| name != "format" || *value != json!(Format::default()));
     let target = Target { url, options: Value::Object(options).to_string() };
-    match app.handle.node().target_fault(&target) {
-        Some((field, problem)) => Err(invalid(&field, problem)),
-        None => Ok(target),
+    match app.handle.services().targets.validate(&target) {
+        Err(error) => Err(invalid(&error.field, error.problem)),
+        Ok(()) => Ok(target),
     }
 }
 
@@ -361,10 +361,10 @@ pub(crate) async fn test(
     Id(system): Id,
 ) -> Result<Json<Value>, Problem> {
     let subscription = app.handle.ask(command::Target { system }).await?;
-    let answer = app.handle.node().target_tested(subscription).await;
+    let answer = app.handle.services().targets.test(subscription).await;
     Ok(Json(match answer {
         Ok(said) => json!({ "delivered": true, "answer": said }),
-        Err(problem) => json!({ "delivered": false, "problem": problem }),
+        Err(problem) => json!({ "delivered": false, "problem": problem.to_string() }),
     }))
 }
 
@@ -374,9 +374,11 @@ pub(crate) async fn check(
     Id(system): Id,
 ) -> Result<Json<Value>, Problem> {
     let subscription = app.handle.ask(command::Target { system }).await?;
-    let steps = app.handle.node().target_checked(subscription).await;
+    let steps = app.handle.services().targets.check(subscription).await;
     let passed = steps.iter().all(|it| it.1.is_ok());
-    let steps = steps.into_iter().map(|(step, it)| json!({ "step": step, "problem": it.err() }));
+    let steps = steps.into_iter().map(
+        |(step, it)| json!({ "step": step, "problem": it.err().map(|error| error.to_string()) }),
+    );
     Ok(Json(json!({ "passed": passed, "steps": steps.collect::<Vec<_>>() })))
 }
 
@@ -414,10 +416,11 @@ pub(crate) async fn resolve(
 ) -> Result<impl IntoResponse, Problem> {
     let Resolution { keep, dry_run } = body::parsed(&headers, body).await?;
     let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let held = app.handle.node().resolve_held(subscription, keep == Side::Remote && !dry_run);
-    let uids = held
-        .await
-        .map_err(|reason| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason))?;
+    let held =
+        app.handle.services().targets.resolve_held(subscription, keep == Side::Remote && !dry_run);
+    let uids = held.await.map_err(|reason| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
+    })?;
     if keep == Side::Fasti && !dry_run {
         let replay =
             |uid: &String| Replay { system: system.clone(), what: Replayed::Event(uid.clone()) };
@@ -487,7 +490,7 @@ pub(crate) async fn delivery_of(
         ..DeliveriesQuery::default()
     };
     let view = titled(&app, app.handle.ask(query).await?.0).await?.pop();
-    let (kind, body) = app.handle.node().delivery_shown(&subscription.target, &delivery);
+    let (kind, body) = app.handle.services().targets.preview(&subscription.target, &delivery);
     let mut shown = json!(view);
     shown["content_type"] = json!(kind);
     shown["body"] = json!(body);

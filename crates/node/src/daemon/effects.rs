@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use fasti_api::{Node as _, Record};
+use fasti_api::Record;
 use fasti_core::step::Appended;
 use fasti_core::{Effect, OfficeId, Reply, RequestId};
 use fasti_delivery::Deliverer;
@@ -12,7 +12,7 @@ use fasti_net::{self as net, Key};
 use tokio::sync::oneshot;
 
 use super::chunks::ChunkServer;
-use super::shared::Shared;
+use super::services::NodeServices;
 use super::system_log::SystemLog;
 use crate::folder::audit::INTERNAL;
 
@@ -20,7 +20,7 @@ use crate::folder::audit::INTERNAL;
 pub(crate) type Callers = BTreeMap<RequestId, oneshot::Sender<Reply>>;
 
 pub(crate) struct EffectRunner {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) services: Arc<NodeServices>,
     pub(crate) net: net::Handle,
     pub(crate) chunks: ChunkServer,
     pub(crate) deliverer: Deliverer,
@@ -53,7 +53,7 @@ impl EffectRunner {
                 }
                 Effect::Neighbours(neighbours) => self.net.neighbours(parse(neighbours)),
                 Effect::Appended(appended) => {
-                    self.shared.appended(&appended);
+                    self.services.database.record_changes(&appended);
                     let _ = self.appended.send(appended.into());
                 }
                 Effect::Subscriptions(all) => {
@@ -79,7 +79,7 @@ impl EffectRunner {
             refused: None,
             unrecorded: 0,
         };
-        if let Err(error) = self.shared.audit(&record) {
+        if let Err(error) = self.services.audit.write(&record) {
             tracing::error!(%error, "the audit log can't be written");
         }
     }

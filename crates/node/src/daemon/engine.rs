@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fasti_api::Request;
+use fasti_api::services::Health as _;
 use fasti_core::join::{JoinRequest, JoinRequestV2};
 use fasti_core::{
     Command, CommandError, Core, Input, Instant, Now, OfficeId, Reply, RequestId, TicketId,
@@ -20,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::effects::{Callers, EffectRunner};
 use super::joins;
 use super::membership::Membership;
-use super::shared::Shared;
+use super::services::NodeServices;
 
 /// Inputs that share a step at most: bounds how long the first of them waits for its answer.
 const INPUTS_PER_STEP: usize = 2048;
@@ -62,7 +63,7 @@ pub(crate) type Reopen = Box<dyn FnMut(Now) -> anyhow::Result<Core> + Send>;
 pub(crate) struct Io {
     pub(crate) clock: Clock,
     pub(crate) store: Arc<Store>,
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) services: Arc<NodeServices>,
     pub(crate) runtime: tokio::runtime::Handle,
     pub(crate) requests: mpsc::Receiver<Request>,
     pub(crate) events: mpsc::Receiver<net::Event>,
@@ -143,7 +144,7 @@ impl Engine {
                 let Some(wakeup) = self.try_next() else { break };
                 *going = self.take(wakeup);
             }
-            self.io.shared.panic_if_asked();
+            self.io.services.faults.panic_if_requested();
             self.step()
         };
         catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
@@ -243,13 +244,13 @@ impl Engine {
     /// Tells operators, once, and whoever asks whether this node can be worked with.
     fn note_membership(&mut self) {
         let why_not = self.core.removal().or_else(|| self.refusal());
-        match (self.io.shared.not_admitted(), &why_not) {
+        match (self.io.services.monitor.not_admitted(), &why_not) {
             (before, now) if before == *now => return,
             (None, Some(why)) => tracing::error!("{why}"),
             (Some(_), None) => tracing::info!("this office is admitted again"),
             _ => {}
         }
-        self.io.shared.admitted(why_not);
+        self.io.services.monitor.set_not_admitted(why_not);
     }
 
     /// Keeps what has to outlive the core, and says what it is told.
@@ -257,7 +258,7 @@ impl Engine {
         match event {
             net::Event::Listening { addresses } => {
                 self.addresses = addresses.iter().map(ToString::to_string).collect();
-                self.io.shared.listening(&self.addresses);
+                self.io.services.addresses.set_own(&self.addresses);
                 Some(Input::Listening(self.addresses.clone()))
             }
             net::Event::Connected { peer, address, dialled } => {
@@ -266,7 +267,7 @@ impl Engine {
                 tracing::info!(office, %address, "link up");
                 self.linked.insert(peer);
                 self.membership.linked(peer);
-                self.io.shared.linked(peer, dialled.then_some(address));
+                self.io.services.addresses.connected(peer, dialled.then_some(address));
                 Some(Input::Connected(peer))
             }
             net::Event::Disconnected { peer, reason } => {
@@ -274,7 +275,7 @@ impl Engine {
                 tracing::info!(office = self.core.called(&peer), %reason, "link down");
                 self.linked.remove(&peer);
                 self.membership.lost(&peer);
-                self.io.shared.lost(&peer);
+                self.io.services.addresses.disconnected(&peer);
                 Some(Input::Disconnected(peer))
             }
             net::Event::Refused { peer } => {
@@ -311,16 +312,16 @@ impl Engine {
 
     /// Makes what has come durable, then carries out what follows from it.
     fn step(&mut self) -> Result<(), String> {
-        let Io { clock, store, shared, effects: runner, .. } = &mut self.io;
+        let Io { clock, store, services, effects: runner, .. } = &mut self.io;
         let persisted = self.core.step(clock.now()).persist(|writes| {
             let started = std::time::Instant::now();
             store.commit(writes)?;
-            shared.committed(started.elapsed());
+            services.monitor.record_commit(started.elapsed());
             Ok(())
         });
         let effects =
             persisted.map_err(|error: CommitError| format!("{:#}", anyhow::Error::from(error)))?;
-        shared.holds(self.core.entries());
+        services.monitor.set_entries(self.core.entries());
         runner.run(effects, &mut self.callers);
         self.note_membership();
         Ok(())
@@ -340,7 +341,7 @@ impl Engine {
     /// there. Until that works, whoever asks is told why it doesn't. False if it is time to stop.
     fn start_again(&mut self, error: &str) -> bool {
         tracing::error!(error, "a step failed; nothing that was answered is lost, trying again");
-        self.io.shared.failed(error);
+        self.io.services.monitor.record_failure(error);
         for (_, caller) in std::mem::take(&mut self.callers) {
             let _ = caller.send(Err(CommandError::Storage(error.to_owned())));
         }
@@ -369,7 +370,7 @@ impl Engine {
                 },
             }
         }
-        self.io.shared.recovered();
+        self.io.services.monitor.record_recovery();
         tracing::warn!("the node works again");
         self.quiet_until = Some(tokio::time::Instant::now() + REOPEN_PAUSE);
         true

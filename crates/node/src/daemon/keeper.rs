@@ -17,7 +17,7 @@ use jiff::Timestamp;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::spawn_blocking;
 
-use super::shared::Shared;
+use super::services::BackupService;
 use crate::args::RunArgs;
 use crate::folder::audit::AuditLog;
 use crate::folder::{backup, keys, trial};
@@ -32,7 +32,7 @@ struct Shelf {
 }
 
 /// Takes backups as long as the node runs, if that was asked for.
-pub(crate) fn start(args: &RunArgs, dir: &Path, store: &Arc<Store>, shared: &Arc<Shared>) {
+pub(crate) fn start(args: &RunArgs, dir: &Path, store: &Arc<Store>, service: &Arc<BackupService>) {
     let Some(folder) = args.backup_dir.clone() else { return };
     let schedule =
         Schedule { every: args.backup_every.seconds(), keep: args.backup_keep.seconds() };
@@ -42,14 +42,14 @@ pub(crate) fn start(args: &RunArgs, dir: &Path, store: &Arc<Store>, shared: &Arc
         meta: store.meta().clone(),
         audit: AuditLog::new(dir, None),
     });
-    shared.tell_of_backups(|it| it.every_s = schedule.every);
-    tokio::spawn(run(shelf, dir.to_owned(), Arc::clone(store), Arc::clone(shared)));
+    service.update_schedule(|it| it.every_s = schedule.every);
+    tokio::spawn(run(shelf, dir.to_owned(), Arc::clone(store), Arc::clone(service)));
 }
 
-async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, shared: Arc<Shared>) {
+async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, service: Arc<BackupService>) {
     let (mut failures, mut taken) = (0, None);
     loop {
-        let pause = match shelf.advance(&dir, &store, &shared, &mut taken).await {
+        let pause = match shelf.advance(&dir, &store, &service, &mut taken).await {
             Ok(pause) => {
                 failures = 0;
                 pause
@@ -61,7 +61,7 @@ async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, shared: Arc<Sha
                 tracing::error!(
                     "there is no new backup: {error:#}; it is tried again in {seconds} s"
                 );
-                shared.tell_of_backups(|it| {
+                service.update_schedule(|it| {
                     it.failures += 1;
                     it.problem = Some(format!("{error:#}"));
                 });
@@ -79,19 +79,19 @@ impl Shelf {
         self: &Arc<Self>,
         dir: &Path,
         store: &Store,
-        shared: &Shared,
+        service: &BackupService,
         taken: &mut Option<i64>,
     ) -> anyhow::Result<Duration> {
         let shelf = Arc::clone(self);
         let last = spawn_blocking(move || shelf.tidy()).await?.map_err(|it| self.unusable(it))?;
         let known: Vec<i64> = last.into_iter().chain(*taken).collect();
         let last = self.schedule.last(&known, now());
-        shared.tell_of_backups(|it| it.last = last.map(|last| last * 1000));
+        service.update_schedule(|it| it.last = last.map(|last| last * 1000));
         if let Some(pause) = self.schedule.pause(last, now()) {
-            shared.tell_of_backups(|it| it.problem = None);
+            service.update_schedule(|it| it.problem = None);
             return Ok(pause);
         }
-        let turn = shared.backup_turn().await;
+        let turn = service.lock().await;
         let (shelf, snapshot, key) = (Arc::clone(self), store.snapshot()?, keys::read(dir)?);
         *taken = Some(spawn_blocking(move || shelf.take(snapshot, &key, turn)).await??);
         // What it left to be done is seen at once.

@@ -16,7 +16,7 @@ use anyhow::{Context as _, bail};
 use fasti_api::{Guard, Handle};
 use fasti_core::backup;
 use fasti_core::entry::Signer;
-use fasti_core::{Config, Core, Disk, Now, OfficeId, Reader};
+use fasti_core::{Config, Core, Disk, Now, OfficeId};
 use fasti_delivery::{Deliverer, Reach};
 use fasti_net as net;
 use fasti_store::Store;
@@ -26,7 +26,7 @@ use super::certificate::Certificate;
 use super::chunks::ChunkServer;
 use super::effects::EffectRunner;
 use super::engine::{Clock, Engine, Io};
-use super::shared::Shared;
+use super::services::NodeServices;
 use super::sign_on::sign_on;
 use super::system_log::SystemLog;
 use super::{Greet, http, keeper, notices, renewal, successor, systemd};
@@ -82,18 +82,14 @@ pub(crate) async fn run(
     let disk = Arc::clone(&store) as Arc<dyn Disk>;
     let reach = if args.public_targets_only { Reach::Public } else { Reach::Any };
     let (deliverer, reports) = Deliverer::new(reach, Arc::clone(&disk));
-    let shared = Arc::new(Shared::new(
-        core.office(),
-        Arc::clone(&store),
-        network.clone(),
-        deliverer.clone(),
-        Reader(&*disk).last_number()?,
-        AuditLog::new(dir, args.audit_syslog.clone()),
-    ));
-    let (handle, core_end) = Handle::new(Arc::clone(&shared) as Arc<dyn fasti_api::Node>);
+    let audit = AuditLog::new(dir, args.audit_syslog.clone());
+    let allow_faults = std::env::var_os("FASTI_FAULTS").is_some();
+    let services =
+        Arc::new(NodeServices::new(&store, &network, deliverer.clone(), audit, allow_faults)?);
+    let (handle, core_end) = Handle::with_services(services.for_api());
     let runtime = tokio::runtime::Handle::current();
     let effects = EffectRunner {
-        shared: Arc::clone(&shared),
+        services: Arc::clone(&services),
         deliverer: deliverer.clone(),
         systems: SystemLog::default(),
         net: network.clone(),
@@ -104,7 +100,7 @@ pub(crate) async fn run(
     let io = Io {
         clock,
         store: Arc::clone(&store),
-        shared: Arc::clone(&shared),
+        services: Arc::clone(&services),
         runtime,
         requests: core_end.requests,
         reports,
@@ -123,7 +119,7 @@ pub(crate) async fn run(
 
     let token = keys::find_or_draw_token(dir)?;
     let address = listener.local_addr()?;
-    shared.wait_until_listening().await;
+    services.addresses.wait_until_listening().await;
     let (local, socket) = match local::listen(dir) {
         Ok((listener, path)) => (Some(listener), Some(path)),
         Err(error) => {
@@ -138,20 +134,20 @@ pub(crate) async fn run(
         address: http::address_for_people(&args, address),
         certificate: certificate.as_ref().map(|certificate| certificate.fingerprint()),
         token: token.to_string(),
-        listen: shared.addresses(),
+        listen: services.addresses.own(),
         pid: std::process::id(),
     };
     file.write(dir).with_context(|| format!("node.json can't be written to {}", dir.display()))?;
-    shared.ready();
+    services.monitor.set_ready();
     if let Some(old) = store.setting(settings::PREDECESSOR)? {
         tokio::spawn(successor::remove_predecessor(old, handle.clone(), Arc::clone(&store)));
     }
-    keeper::start(&args, dir, &store, &shared);
+    keeper::start(&args, dir, &store, &services.backups);
     let page = file.address.clone().unwrap_or_else(|| file.http.clone());
     notices::start(handle.clone(), deliverer, Arc::clone(&store), page);
     renewal::start(&store, dir);
     let fingerprint = certificate.as_ref().map(|certificate| certificate.fingerprint_for_people());
-    tracing::info!(http = file.http, fingerprint, listen = ?shared.addresses(), "ready");
+    tracing::info!(http = file.http, fingerprint, listen = ?services.addresses.own(), "ready");
     systemd::tell("READY=1");
     if let Some(greet) = greet {
         let dir = dir.to_owned();
@@ -206,7 +202,7 @@ impl Drop for ExitOnPanic {
 /// A store that was copied or restored may lack entries of its log that others have. Others are asked before
 /// the first write; but where the file is seen to be another one, a new incarnation is begun at once.
 fn begin_anew_if_copied(store: &Store, dir: &Path) -> anyhow::Result<()> {
-    let Some(file) = identity(&dir.join("fasti.redb")) else { return Ok(()) };
+    let Some(file) = folder::store_identity(dir) else { return Ok(()) };
     let known = store.setting(settings::FILE)?;
     if known.as_deref() == Some(file.as_bytes()) {
         return Ok(());
@@ -240,19 +236,6 @@ fn tell_if_restored(store: &Store) -> anyhow::Result<()> {
         );
     }
     Ok(())
-}
-
-/// What tells a file from its copies on this machine. Elsewhere nothing does.
-#[cfg(unix)]
-pub(super) fn identity(file: &Path) -> Option<String> {
-    use std::os::unix::fs::MetadataExt as _;
-    let file = file.metadata().ok()?;
-    Some(format!("{}:{}", file.dev(), file.ino()))
-}
-
-#[cfg(not(unix))]
-pub(super) fn identity(_: &Path) -> Option<String> {
-    None
 }
 
 /// Opens the core from the store.

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 
 use fasti_store::{ReadError, Store};
 
-use super::node::identity;
-use crate::folder::settings;
+use crate::folder::{self, settings};
 
 /// How often the file is looked at.
 const EVERY: Duration = Duration::from_secs(5);
@@ -22,7 +21,7 @@ const SMALL: u64 = 64 << 20;
 
 /// Begins to look after it; ends with the process, and what is cut short is done again.
 pub(crate) fn start(store: &Arc<Store>, dir: &Path) {
-    let (store, file) = (Arc::clone(store), dir.join("fasti.redb"));
+    let (store, dir) = (Arc::clone(store), dir.to_owned());
     let look = move || {
         let mut checked: Option<Instant> = None;
         loop {
@@ -35,7 +34,7 @@ pub(crate) fn start(store: &Arc<Store>, dir: &Path) {
                     Err(error) => tracing::error!(%error, "the disk lost something"),
                 }
             }
-            if let Err(error) = look(&store, &file) {
+            if let Err(error) = look(&store, &dir) {
                 tracing::warn!(error = %format!("{error:#}"), "the store's file can't be made smaller");
             }
         }
@@ -53,7 +52,7 @@ fn apart<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     })
 }
 
-fn look(store: &Store, file: &Path) -> anyhow::Result<()> {
+fn look(store: &Store, dir: &Path) -> anyhow::Result<()> {
     let after_last = store.setting(settings::RENEWED)?;
     let after_last = after_last.and_then(|it| Some(u64::from_be_bytes(it.try_into().ok()?)));
     let before = store.bytes();
@@ -65,7 +64,7 @@ fn look(store: &Store, file: &Path) -> anyhow::Result<()> {
     let began = Instant::now();
     apart(|| store.renew())?;
     // It is no copy of the one before.
-    if let Some(identity) = identity(file) {
+    if let Some(identity) = folder::store_identity(dir) {
         store.set(settings::FILE, identity.as_bytes())?;
     }
     let after = store.bytes();

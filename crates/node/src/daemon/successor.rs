@@ -43,7 +43,7 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Handle, store: Arc<
                 CommandError::Only { .. }
                 | CommandError::NotAllowed(_)
                 | CommandError::UnknownMember(_),
-            ) if handle.node().not_admitted().is_none() => {}
+            ) if handle.services().health.not_admitted().is_none() => {}
             Err(error) => {
                 tracing::debug!(%error, "the old key can't be removed yet");
                 tokio::time::sleep(Duration::from_secs(1)).await;

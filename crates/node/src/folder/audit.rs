@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use fasti_api::Record;
+use fasti_api::services::AuditSink;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -24,6 +25,12 @@ pub(crate) struct AuditLog {
     folder: PathBuf,
     /// This machine's syslog, if it is to have them as well.
     syslog: Option<PathBuf>,
+}
+
+impl AuditSink for AuditLog {
+    fn append(&self, record: &Record) -> io::Result<()> {
+        self.write(record)
+    }
 }
 
 impl AuditLog {

@@ -18,7 +18,7 @@ pub(super) enum Kind {
 impl Kind {
     /// `None` for other targets, such as brokers.
     pub(super) fn of(app: &AppState, target: &Target) -> Option<Self> {
-        if app.handle.node().target_is_read_only(target) {
+        if app.handle.services().targets.is_read_only(target) {
             return Some(Self::Feed);
         }
         is_http(&target.url).then_some(Self::Webhook)
@@ -58,7 +58,7 @@ pub(super) fn direction(kind: Option<Kind>, target: &Target) -> &'static str {
 /// Refuses a presumed webhook that serves a calendar. Only webhooks have the plain format.
 pub(super) async fn probe(app: &AppState, target: &Target) -> Result<(), Problem> {
     if target.format() != Format::Plain
-        && app.handle.node().target_serves_calendar(target.clone()).await
+        && app.handle.services().targets.serves_calendar(target.clone()).await
     {
         let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
                        (--kind feed), or to \"webhook\" to send this office's events to it";

@@ -1,0 +1,49 @@
+//! Readiness and metrics.
+
+/// Reports the node's condition to operators.
+pub trait Health: Send + Sync + 'static {
+    /// The reason that the node is not ready, or `None` if it is.
+    fn unready(&self) -> Option<String>;
+
+    /// The reason that no member admits this office any more, or `None` while it is a member.
+    fn not_admitted(&self) -> Option<String>;
+
+    /// The node's metrics. Those with the same name are adjacent.
+    fn metrics(&self) -> Vec<Metric>;
+}
+
+/// A number for operators, in Prometheus' terms.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Metric {
+    /// Such as `fasti_events`; `[a-z_]` only.
+    pub name: &'static str,
+    /// One sentence.
+    pub help: &'static str,
+    /// How it behaves.
+    pub kind: MetricKind,
+    /// What tells it from others with the same name.
+    pub labels: Vec<(&'static str, String)>,
+    /// The number, in base units (seconds, bytes).
+    pub value: f64,
+}
+
+impl Metric {
+    /// A number that rises and falls.
+    pub fn gauge(name: &'static str, help: &'static str, value: f64) -> Self {
+        Self { name, help, kind: MetricKind::Gauge, labels: Vec::new(), value }
+    }
+
+    /// A number that only rises, until the node starts again.
+    pub fn counter(name: &'static str, help: &'static str, value: f64) -> Self {
+        Self { kind: MetricKind::Counter, ..Self::gauge(name, help, value) }
+    }
+}
+
+/// How a [`Metric`] behaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetricKind {
+    /// Only rises.
+    Counter,
+    /// Rises and falls.
+    Gauge,
+}

@@ -1,0 +1,57 @@
+//! Validation, description and testing of delivery targets.
+
+use std::sync::Arc;
+
+use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
+use serde_json::Value;
+
+use super::{Pending, ServiceError};
+
+/// Interprets delivery targets, which are opaque to the core and the API.
+pub trait Targets: Send + Sync + 'static {
+    /// Checks a target's URL and options without contacting it.
+    ///
+    /// # Errors
+    /// The first invalid field.
+    fn validate(&self, target: &Target) -> Result<(), InvalidTarget>;
+
+    /// Whether the target is only read and receives no deliveries.
+    fn is_read_only(&self, target: &Target) -> bool;
+
+    /// The target's options, without secrets.
+    fn describe(&self, target: &Target) -> Value;
+
+    /// The content type and body that the target would receive for a delivery.
+    fn preview(&self, target: &Target, delivery: &Delivery) -> (&'static str, String);
+
+    /// The reason that the last read of a system failed, if it did.
+    fn read_problem(&self, subscription: SubscriptionId) -> Option<String>;
+
+    /// Whether a would-be webhook answers a GET with iCalendar.
+    fn serves_calendar(&self, target: Target) -> Pending<bool>;
+
+    /// Sends a test message and describes the response.
+    fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>>;
+
+    /// Tries every operation that Fasti needs from a system, and cleans up afterward.
+    fn check(&self, subscription: Arc<Subscription>) -> Pending<Vec<CheckStep>>;
+
+    /// The UIDs of a synced calendar's held changes. With `accept`, they are imported first.
+    fn resolve_held(
+        &self,
+        subscription: Arc<Subscription>,
+        accept: bool,
+    ) -> Pending<Result<Vec<String>, ServiceError>>;
+}
+
+/// The description and result of one step of [`Targets::check`].
+pub type CheckStep = (String, Result<(), ServiceError>);
+
+/// An invalid field of a target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InvalidTarget {
+    /// `callback_url`, or the name of an option.
+    pub field: String,
+    /// The problem and the expected value.
+    pub problem: String,
+}

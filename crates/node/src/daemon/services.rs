@@ -1,0 +1,77 @@
+//! The node's implementations of the API's services, and the state that they share with the engine.
+
+mod backups;
+mod faults;
+mod health;
+mod network;
+mod reports;
+mod storage;
+mod streams;
+mod targets;
+
+use std::sync::Arc;
+
+use fasti_core::DiskError;
+use fasti_delivery::Deliverer;
+use fasti_net as net;
+use fasti_store::Store;
+
+pub(crate) use backups::BackupService;
+use faults::FaultInjector;
+use health::Monitor;
+use network::Addresses;
+use reports::ReportService;
+use storage::Database;
+use targets::TargetService;
+
+use crate::folder::audit::AuditLog;
+
+/// One implementation of each service.
+pub(crate) struct NodeServices {
+    pub(crate) addresses: Arc<Addresses>,
+    pub(crate) monitor: Arc<Monitor>,
+    pub(crate) database: Arc<Database>,
+    pub(crate) audit: Arc<AuditLog>,
+    pub(crate) backups: Arc<BackupService>,
+    pub(crate) faults: Arc<FaultInjector>,
+    reports: Arc<ReportService>,
+    targets: Arc<TargetService>,
+}
+
+impl NodeServices {
+    pub(crate) fn new(
+        store: &Arc<Store>,
+        net: &net::Handle,
+        deliverer: Deliverer,
+        audit: AuditLog,
+        allow_faults: bool,
+    ) -> Result<Self, DiskError> {
+        let audit = Arc::new(audit);
+        let backups = Arc::new(BackupService::new(Arc::clone(store), Arc::clone(&audit)));
+        let monitor = Arc::new(Monitor::new(net.clone(), Arc::clone(&backups)));
+        Ok(Self {
+            addresses: Arc::new(Addresses::new(store.meta().office)),
+            database: Arc::new(Database::new(Arc::clone(store), Arc::clone(&monitor))?),
+            faults: Arc::new(FaultInjector::new(net.clone(), allow_faults)),
+            reports: Arc::new(ReportService::new(Arc::clone(store))),
+            targets: Arc::new(TargetService(deliverer)),
+            monitor,
+            audit,
+            backups,
+        })
+    }
+
+    pub(crate) fn for_api(&self) -> fasti_api::services::Services {
+        fasti_api::services::Services {
+            network: self.addresses.clone(),
+            health: self.monitor.clone(),
+            storage: self.database.clone(),
+            access: self.database.clone(),
+            audit: self.audit.clone(),
+            backups: self.backups.clone(),
+            reports: self.reports.clone(),
+            targets: self.targets.clone(),
+            faults: self.faults.clone(),
+        }
+    }
+}

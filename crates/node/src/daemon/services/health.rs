@@ -1,0 +1,168 @@
+//! The node's readiness and metrics.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use fasti_api::services::{BackupSource as _, Backups, Health, Metric};
+use fasti_net as net;
+
+use super::backups::BackupService;
+
+pub(crate) struct Monitor {
+    net: net::Handle,
+    backups: Arc<BackupService>,
+    ready: AtomicBool,
+    /// The error of the last step, until the engine has recovered.
+    failure: Mutex<Option<String>>,
+    not_admitted: Mutex<Option<String>>,
+    entries: AtomicU64,
+    commits: AtomicU64,
+    commit_micros: AtomicU64,
+    failures: AtomicU64,
+}
+
+impl Monitor {
+    pub(super) fn new(net: net::Handle, backups: Arc<BackupService>) -> Self {
+        Self {
+            net,
+            backups,
+            ready: AtomicBool::default(),
+            failure: Mutex::default(),
+            not_admitted: Mutex::default(),
+            entries: AtomicU64::default(),
+            commits: AtomicU64::default(),
+            commit_micros: AtomicU64::default(),
+            failures: AtomicU64::default(),
+        }
+    }
+
+    pub(crate) fn set_ready(&self) {
+        self.ready.store(true, Relaxed);
+    }
+
+    pub(crate) fn set_entries(&self, entries: u64) {
+        self.entries.store(entries, Relaxed);
+    }
+
+    pub(crate) fn set_not_admitted(&self, reason: Option<String>) {
+        *self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner) = reason;
+    }
+
+    pub(crate) fn record_commit(&self, duration: Duration) {
+        self.commits.fetch_add(1, Relaxed);
+        self.commit_micros.fetch_add(duration.as_micros() as u64, Relaxed);
+    }
+
+    pub(crate) fn record_failure(&self, error: &str) {
+        self.failures.fetch_add(1, Relaxed);
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(error.to_owned());
+    }
+
+    pub(crate) fn record_recovery(&self) {
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    pub(super) fn failure(&self) -> Option<String> {
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Health for Monitor {
+    fn unready(&self) -> Option<String> {
+        self.failure()
+            .or_else(|| self.not_admitted())
+            .or_else(|| (!self.ready.load(Relaxed)).then(|| "the node is starting".into()))
+    }
+
+    fn not_admitted(&self) -> Option<String> {
+        self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        let counters = self.net.counters();
+        let lanes = [("push", counters.push), ("sync", counters.sync)];
+        let mut metrics = vec![
+            Metric::gauge(
+                "fasti_entries",
+                "Entries in the log.",
+                self.entries.load(Relaxed) as f64,
+            ),
+            Metric::counter(
+                "fasti_commits_total",
+                "Transactions.",
+                self.commits.load(Relaxed) as f64,
+            ),
+            Metric::counter(
+                "fasti_commit_seconds_total",
+                "Time spent in transactions.",
+                self.commit_micros.load(Relaxed) as f64 / 1e6,
+            ),
+            Metric::counter(
+                "fasti_commit_failures_total",
+                "Transactions that the disk refused.",
+                self.failures.load(Relaxed) as f64,
+            ),
+            Metric::gauge(
+                "fasti_admitted",
+                "0 where no member admits this office any more.",
+                f64::from(u8::from(self.not_admitted().is_none())),
+            ),
+            Metric::gauge("fasti_links", "Offices linked now.", counters.links as f64),
+            Metric::counter("fasti_dials_total", "Dials begun.", counters.dials as f64),
+            Metric::counter(
+                "fasti_dial_failures_total",
+                "Dials failed.",
+                counters.dial_failures as f64,
+            ),
+            Metric::counter("fasti_refused_total", "Connections refused.", counters.refused as f64),
+            Metric::counter(
+                "fasti_bad_frames_total",
+                "Frames that broke the rules.",
+                counters.bad_frames as f64,
+            ),
+            Metric::counter(
+                "fasti_dropped_pushes_total",
+                "Pushes not sent, to be made up for by anti-entropy.",
+                counters.dropped_pushes as f64,
+            ),
+        ];
+        if let Some(backups) = self.backups.schedule() {
+            metrics.extend(backup_metrics(&backups));
+        }
+        type Number = fn(&net::LaneCounters) -> u64;
+        let of_lanes: [(&str, &str, Number); 4] = [
+            ("fasti_frames_out_total", "Frames sent.", |lane| lane.frames_out),
+            ("fasti_frames_in_total", "Frames received.", |lane| lane.frames_in),
+            ("fasti_bytes_out_total", "Bytes of frames sent.", |lane| lane.bytes_out),
+            ("fasti_bytes_in_total", "Bytes of frames received.", |lane| lane.bytes_in),
+        ];
+        for (name, help, number) in of_lanes {
+            metrics.extend(lanes.iter().map(|(lane, numbers)| Metric {
+                labels: vec![("lane", (*lane).to_owned())],
+                ..Metric::counter(name, help, number(numbers) as f64)
+            }));
+        }
+        metrics
+    }
+}
+
+fn backup_metrics(backups: &Backups) -> [Metric; 3] {
+    [
+        Metric::gauge(
+            "fasti_backup_last_timestamp_seconds",
+            "When the last good backup was taken that the node took by itself; 0 if there is none.",
+            backups.last.unwrap_or_default() as f64 / 1000.0,
+        ),
+        Metric::gauge(
+            "fasti_backup_interval_seconds",
+            "How often the node takes a backup.",
+            backups.every_s as f64,
+        ),
+        Metric::counter(
+            "fasti_backup_failures_total",
+            "Backups that could not be taken, or not be restored.",
+            backups.failures as f64,
+        ),
+    ]
+}

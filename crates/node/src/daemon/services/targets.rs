@@ -1,0 +1,60 @@
+//! Connects the API's questions about delivery targets to `fasti_delivery`.
+
+use std::sync::Arc;
+
+use fasti_api::services::{CheckStep, InvalidTarget, Pending, ServiceError, Targets};
+use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
+use fasti_delivery::Deliverer;
+use serde_json::Value;
+
+pub(super) struct TargetService(pub(super) Deliverer);
+
+impl Targets for TargetService {
+    fn validate(&self, target: &Target) -> Result<(), InvalidTarget> {
+        fasti_delivery::check(target, self.0.reach())
+            .map_err(|error| InvalidTarget { field: error.field, problem: error.problem })
+    }
+
+    fn is_read_only(&self, target: &Target) -> bool {
+        fasti_delivery::is_read_only(target)
+    }
+
+    fn describe(&self, target: &Target) -> Value {
+        fasti_delivery::shown(target)
+    }
+
+    fn preview(&self, target: &Target, delivery: &Delivery) -> (&'static str, String) {
+        fasti_delivery::body(target, delivery)
+    }
+
+    fn read_problem(&self, subscription: SubscriptionId) -> Option<String> {
+        self.0.problem(subscription)
+    }
+
+    fn serves_calendar(&self, target: Target) -> Pending<bool> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { deliverer.serves_calendar(&target).await })
+    }
+
+    fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { Ok(deliverer.test(&subscription).await?) })
+    }
+
+    fn check(&self, subscription: Arc<Subscription>) -> Pending<Vec<CheckStep>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move {
+            let steps = deliverer.check(subscription).await.into_iter();
+            steps.map(|(step, result)| (step, result.map_err(ServiceError::from))).collect()
+        })
+    }
+
+    fn resolve_held(
+        &self,
+        subscription: Arc<Subscription>,
+        accept: bool,
+    ) -> Pending<Result<Vec<String>, ServiceError>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept).await?) })
+    }
+}
