@@ -2,6 +2,8 @@
 //! above. Between crates Cargo sees to that.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod cycles;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -90,7 +92,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "http",
+            "http services",
+            "node",
             "handle",
             "piecewise",
             "listing",
@@ -131,6 +134,20 @@ fn is_for_tests(path: &Path) -> bool {
     })
 }
 
+/// A file's source, without comments and tests.
+fn production_code(path: &Path) -> String {
+    let text = std::fs::read_to_string(path).unwrap();
+    let mut lines = text.split("#[cfg(test)]\nmod tests {").next().unwrap().lines();
+    let mut code = String::new();
+    while let Some(line) = lines.next() {
+        match line.trim() {
+            "#[cfg(test)]" => drop(lines.next()),
+            line => code.extend([line.split("//").next().unwrap(), "\n"]),
+        }
+    }
+    code
+}
+
 /// The sources of each top module, without comments and tests.
 fn modules(source: &Path) -> BTreeMap<String, String> {
     let mut modules = BTreeMap::new();
@@ -143,16 +160,8 @@ fn modules(source: &Path) -> BTreeMap<String, String> {
             if path.is_dir() {
                 folders.push((Some(module), path));
             } else if path.extension().is_some_and(|it| it == "rs") && !is_for_tests(&path) {
-                let text = std::fs::read_to_string(&path).unwrap();
-                let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
                 let all: &mut String = modules.entry(module).or_default();
-                let mut lines = code.lines();
-                while let Some(line) = lines.next() {
-                    match line.trim() {
-                        "#[cfg(test)]" => drop(lines.next()),
-                        line => all.extend([line.split("//").next().unwrap(), "\n"]),
-                    }
-                }
+                all.push_str(&production_code(&path));
             }
         }
     }
