@@ -1,6 +1,9 @@
-//! What HTTP asks of every route: bodies, conditions, parameters, and errors as people and programs see them.
+//! Building blocks for routes: extractors, typed responses, errors, and how each appears in the OpenAPI description.
 
 pub(crate) mod body;
 pub(crate) mod conditions;
 pub(crate) mod extract;
+pub(crate) mod json;
+pub(crate) mod operation;
 pub(crate) mod problem;
+pub(crate) mod response;

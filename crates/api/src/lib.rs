@@ -41,6 +41,7 @@ pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
 pub use node::{Checked, Node, Tested};
+pub use routes::openapi_description;
 #[cfg(feature = "testing")]
 pub use server::respond;
 pub use server::serve;

@@ -1,66 +1,168 @@
-//! The API, described: OpenAPI 3.1, written by hand, held true by the tests below.
+//! Assembles the OpenAPI 3.1 description from the route table and the handlers' types.
 
-use axum::http::{HeaderName, header};
+mod errors;
+mod schemas;
 
-pub(crate) async fn document() -> ([(HeaderName, &'static str); 1], &'static str) {
-    ([(header::CONTENT_TYPE, "application/json")], include_str!("openapi.json"))
+use fasti_core::command::PersonRole;
+use schemars::Schema;
+use serde_json::{Map, Value, json};
+
+use crate::http::operation::{Doc, Operation, RequestBody, Schemas, Success};
+use crate::http::problem::ProblemDocument;
+
+const INTRODUCTION: &str = "\
+A peer-to-peer policy calendar. Every node serves this API, by default on 127.0.0.1:8377.
+
+**Authentication.** Operators send the bearer token from `node.json` in the data directory. Users send a name and an app \
+password (`fasti user add`). Each operation's security requirement names the lowest sufficient role: reader, editor, approver \
+or operator. Repeated wrong credentials get 429; valid credentials bypass that limit.
+
+**Transport.** A node uses TLS unless it listens on loopback. Over plain HTTP, any request gets 421 unless its `Host` is an IP \
+address, `localhost` or a configured name. Any write from a web page of another origin gets 403.
+
+**Requests.** A body needs a `Content-Type` and must arrive within a minute. Null is equivalent to an absent field, except in \
+a merge patch and where noted. A write is durable before its response is sent.
+
+**Errors** are problem documents (RFC 9457). `detail` names the problem and `hint` the remedy.";
+
+/// A row of the route table.
+pub(crate) struct Endpoint {
+    /// In uppercase.
+    pub(crate) method: String,
+    pub(crate) path: &'static str,
+    /// The lowest sufficient role, or `None` if no credentials are needed.
+    pub(crate) role: Option<PersonRole>,
+    pub(crate) doc: Doc,
+    /// Functions that describe the handler's signature and its middleware.
+    pub(crate) describers: Vec<fn(&mut Operation<'_>)>,
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use serde_json::{Value, json};
-
-    use crate::routes::routes;
-
-    fn described() -> Value {
-        serde_json::from_str(include_str!("openapi.json")).unwrap()
+pub(crate) fn document(endpoints: impl Iterator<Item = Endpoint>) -> Value {
+    let mut schemas = Schemas::new();
+    let mut paths = json!({});
+    for endpoint in endpoints {
+        paths[endpoint.path][endpoint.method.to_lowercase()] = operation(&endpoint, &mut schemas);
     }
+    let problem = schemas.responses.subschema_for::<ProblemDocument>();
+    let license = env!("CARGO_PKG_LICENSE");
+    json!({
+        "openapi": "3.1.0",
+        "info": {
+            "title": "Fasti",
+            "version": env!("CARGO_PKG_VERSION"),
+            "license": { "name": license, "identifier": license },
+            "description": INTRODUCTION,
+        },
+        "servers": [{ "url": "http://127.0.0.1:8377" }],
+        "paths": paths,
+        "components": {
+            "securitySchemes": security_schemes(),
+            "responses": errors::components(&problem),
+            "schemas": schemas::components(schemas),
+        },
+    })
+}
 
-    /// Of each operation its method, its path, and which role it takes.
-    #[test]
-    fn every_route_is_described_and_every_described_one_exists() {
-        let routes = routes().into_iter().map(|it| {
-            let role = it.role.map(|role| json!(role));
-            (it.method, it.path.to_owned(), role.map(|it| it.as_str().unwrap().to_owned()))
-        });
-        let description = described();
-        let everywhere = &description["security"];
-        let mut described = BTreeSet::new();
-        for (path, operations) in description["paths"].as_object().unwrap() {
-            for (method, operation) in operations.as_object().unwrap() {
-                if method == "parameters" {
-                    continue;
-                }
-                let security = operation.get("security").unwrap_or(everywhere);
-                let of = |scheme: &str| {
-                    let all = security.as_array().unwrap();
-                    all.iter().find_map(|it| Some(it.get(scheme)?[0].as_str()?.to_owned()))
-                };
-                assert_eq!(of("password"), of("session"), "{method} {path}");
-                described.insert((method.to_uppercase(), path.clone(), of("password")));
+fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
+    let Endpoint { role, doc, .. } = endpoint;
+    let mut operation = Operation::new(schemas);
+    endpoint.describers.iter().for_each(|describe| describe(&mut operation));
+    operation.errors.extend(doc.errors);
+    operation.errors.extend(role.iter().flat_map(|_| [401, 429]));
+    operation.errors.extend((*role > Some(PersonRole::Reader)).then_some(403));
+
+    let mut described = json!({ "operationId": doc.id, "summary": doc.summary });
+    if let Some(details) = doc.details {
+        described["description"] = details.into();
+    }
+    described["security"] = match role {
+        Some(role) => json!([{ "token": [] }, { "password": [role] }, { "session": [role] }]),
+        None => json!([]),
+    };
+    described["parameters"] = parameters(endpoint, &operation).into();
+    if let Some(body) = operation.body {
+        described["requestBody"] = request_body(body);
+    }
+    let mut responses = successes(operation.successes);
+    for status in operation.errors {
+        responses[status.to_string()] = errors::response(status, operation.has_html_errors);
+    }
+    for (status, description) in doc.outcomes {
+        responses[status.to_string()]["description"] = json!(description);
+    }
+    described["responses"] = responses;
+    described
+}
+
+fn parameters(endpoint: &Endpoint, operation: &Operation<'_>) -> Vec<Value> {
+    let mut parameters = Vec::new();
+    let mut add =
+        |name: &str, location: &str, required: bool, description: Option<&str>, schema| {
+            let mut parameter = json!({ "name": name, "in": location, "required": required });
+            if let Some(description) = description {
+                parameter["description"] = description.into();
             }
-        }
-        assert_eq!(routes.collect::<BTreeSet<_>>(), described);
+            parameter["schema"] = schema;
+            parameters.push(parameter);
+        };
+    let mut description = endpoint.doc.path;
+    for name in
+        endpoint.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
+    {
+        add(name, "path", true, description.take(), json!({ "type": "string" }));
     }
+    if let Some(query) = operation.query.as_ref().map(Schema::as_value) {
+        for (name, property) in query["properties"].as_object().into_iter().flatten() {
+            let required =
+                query["required"].as_array().is_some_and(|all| all.contains(&json!(name)));
+            let description = property["description"].as_str();
+            add(name, "query", required, description, schemas::parameter(property.clone()));
+        }
+    }
+    for (header, schema) in &operation.headers {
+        let schema = schemas::parameter(schema.clone().into());
+        add(header.name, "header", false, Some(header.description), schema);
+    }
+    parameters
+}
 
-    #[test]
-    fn every_reference_leads_somewhere() {
-        fn check(root: &Value, value: &Value) {
-            match value {
-                Value::Object(object) => {
-                    if let Some(Value::String(reference)) = object.get("$ref") {
-                        let pointer = reference.strip_prefix('#').unwrap();
-                        assert!(root.pointer(pointer).is_some(), "{reference}");
-                    }
-                    object.values().for_each(|value| check(root, value));
-                }
-                Value::Array(items) => items.iter().for_each(|value| check(root, value)),
-                _ => {}
-            }
+fn request_body(body: RequestBody) -> Value {
+    let media_type = |(name, schema): (&str, Option<Schema>)| {
+        (name.to_owned(), schema.map_or_else(|| json!({}), |schema| json!({ "schema": schema })))
+    };
+    let content: Map<_, _> = body.content.into_iter().map(media_type).collect();
+    json!({ "required": body.is_required, "description": body.description, "content": content })
+}
+
+/// Groups responses by status. Different bodies with the same status and media type become alternatives.
+fn successes(mut successes: Vec<Success>) -> Value {
+    successes.sort_by_key(|success| success.status);
+    let mut responses = json!({});
+    for Success { status, headers, content } in successes {
+        let response = &mut responses[status.as_str()];
+        response["description"] = json!(status.canonical_reason());
+        for header in headers {
+            response["headers"][header.name] =
+                json!({ "description": header.description, "schema": { "type": "string" } });
         }
-        let root = described();
-        check(&root, &root);
+        if let Some((media_type, schema)) = content {
+            let slot = &mut response["content"][media_type]["schema"];
+            *slot = match slot.take() {
+                Value::Null => schema.into(),
+                earlier => json!({ "anyOf": [earlier, schema] }),
+            };
+        }
     }
+    responses
+}
+
+fn security_schemes() -> Value {
+    json!({
+        "token": { "type": "http", "scheme": "bearer", "description": "The `token` in `node.json` in the data directory." },
+        "password": { "type": "http", "scheme": "basic", "description": "A user name and an app password." },
+        "session": {
+            "type": "apiKey", "in": "cookie", "name": "fasti-OFFICE",
+            "description": "A web UI session from `POST /v1/session`. Writes must come from the node's own origin.",
+        },
+    })
 }

@@ -1,16 +1,21 @@
 //! Which request leads where, and what it takes of whoever asks: one table, so that no request can be answered that names
 //! nothing.
 
+use std::sync::LazyLock;
+
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{StatusCode, Uri};
+use axum::http::{StatusCode, Uri, header};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any, get};
-use fasti_core::command::PersonRole;
+use fasti_core::command::{Object, PersonRole};
 
 use crate::guard::{audit_log, auth, browser};
+use crate::http::json::JSON;
+use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
+use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
@@ -19,13 +24,21 @@ use crate::v1::{
 };
 use crate::{caldav, openapi, page};
 
-/// A request that is answered.
-pub(crate) struct Route {
-    /// In capitals.
-    pub(crate) method: String,
-    pub(crate) path: &'static str,
-    /// What people need for it, at least; none where strangers may ask.
-    pub(crate) role: Option<PersonRole>,
+/// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
+///
+/// ```
+/// let description: serde_json::Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
+/// assert_eq!(description["paths"]["/v1/publish"]["post"]["operationId"], "publish");
+/// ```
+pub fn openapi_description() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        format!("{:#}\n", openapi::document(routes().into_iter().map(|route| route.endpoint)))
+    });
+    &TEXT
+}
+
+struct Route {
+    endpoint: Endpoint,
     to: MethodRouter<AppState>,
 }
 
@@ -37,109 +50,141 @@ const APPROVER: Option<PersonRole> = Some(PersonRole::Approver);
 const OPERATOR: Option<PersonRole> = Some(PersonRole::Operator);
 
 macro_rules! routes {
-    ($($role:ident $method:ident $path:literal $to:path;)*) => {
+    ($($role:ident $method:ident $path:literal $module:ident::{$handler:ident, $doc:ident};)*) => {
         vec![$(Route {
-            method: stringify!($method).to_uppercase(),
-            path: $path,
-            role: $role,
-            to: axum::routing::$method($to),
+            endpoint: Endpoint {
+                method: stringify!($method).to_uppercase(),
+                path: $path,
+                role: $role,
+                doc: $module::$doc,
+                describers: vec![describer(&$module::$handler)],
+            },
+            to: axum::routing::$method($module::$handler),
         }),*]
     };
 }
 
 /// The API.
-pub(crate) fn routes() -> Vec<Route> {
-    routes! {
-        ANYONE   get    "/healthz"                         probes::healthy;
-        ANYONE   get    "/readyz"                          probes::ready;
-        READER   get    "/metrics"                         probes::metrics;
-        READER   get    "/v1/openapi.json"                 openapi::document;
+fn routes() -> Vec<Route> {
+    let mut routes = routes! {
+        ANYONE   get    "/healthz"                         probes::{healthy, HEALTHY};
+        ANYONE   get    "/readyz"                          probes::{ready, READY};
+        READER   get    "/metrics"                         probes::{metrics, METRICS};
+        READER   get    "/v1/openapi.json"                 self::{description, DESCRIPTION};
 
         // Who has yet to log in asks who they are, and logs in; who reads a feed has its address.
-        ANYONE   get    "/v1/session"                      login::who;
-        ANYONE   post   "/v1/session"                      login::begin;
-        ANYONE   delete "/v1/session"                      login::end;
-        ANYONE   get    "/sign-on"                         sign_on::leave;
-        ANYONE   get    "/sign-on/done"                    sign_on::arrive;
-        ANYONE   get    "/feeds/{file}"                    feeds::read;
+        ANYONE   get    "/v1/session"                      login::{who, WHO};
+        ANYONE   post   "/v1/session"                      login::{begin, BEGIN};
+        ANYONE   delete "/v1/session"                      login::{end, END};
+        ANYONE   get    "/sign-on"                         sign_on::{leave, LEAVE};
+        ANYONE   get    "/sign-on/done"                    sign_on::{arrive, ARRIVE};
+        ANYONE   get    "/feeds/{file}"                    feeds::{read, READ};
 
-        EDITOR   post   "/v1/publish"                      publish::publish;
-        READER   get    "/v1/events"                       events::list;
-        EDITOR   post   "/v1/events"                       events::create;
-        READER   get    "/v1/events/{uid}"                 events::read;
-        EDITOR   put    "/v1/events/{uid}"                 events::put;
-        EDITOR   patch  "/v1/events/{uid}"                 events::patch;
-        EDITOR   delete "/v1/events/{uid}"                 events::cancel;
-        READER   get    "/v1/events/{uid}/history"         events::history;
-        EDITOR   post   "/v1/events/{uid}/restore"         events::restore;
-        EDITOR   post   "/v1/events/{uid}/split"           split::split;
-        EDITOR   post   "/v1/undo"                         undo::undo;
-        READER   get    "/v1/search"                       events::search;
-        READER   get    "/v1/stream"                       stream::stream;
-        READER   get    "/v1/changes"                      changes::list;
-        READER   get    "/v1/calendars"                    calendars::list;
-        EDITOR   patch  "/v1/calendars/{id}"               calendars::edit;
-        READER   put    "/v1/calendars/{id}/hidden"        calendars::hide;
-        READER   get    "/v1/conflicts"                    conflicts::list;
-        EDITOR   post   "/v1/conflicts/{id}/resolve"       conflicts::resolve;
+        EDITOR   post   "/v1/publish"                      publish::{publish, PUBLISH};
+        READER   get    "/v1/events"                       events::{list, LIST};
+        EDITOR   post   "/v1/events"                       events::{create, CREATE};
+        READER   get    "/v1/events/{uid}"                 events::{read, READ};
+        EDITOR   put    "/v1/events/{uid}"                 events::{put, PUT};
+        EDITOR   patch  "/v1/events/{uid}"                 events::{patch, PATCH};
+        EDITOR   delete "/v1/events/{uid}"                 events::{cancel, CANCEL};
+        READER   get    "/v1/events/{uid}/history"         events::{history, HISTORY};
+        EDITOR   post   "/v1/events/{uid}/restore"         events::{restore, RESTORE};
+        EDITOR   post   "/v1/events/{uid}/split"           split::{split, SPLIT};
+        EDITOR   post   "/v1/undo"                         undo::{undo, UNDO};
+        READER   get    "/v1/search"                       events::{search, SEARCH};
+        READER   get    "/v1/stream"                       stream::{stream, STREAM};
+        READER   get    "/v1/changes"                      changes::{list, LIST};
+        READER   get    "/v1/calendars"                    calendars::{list, LIST};
+        EDITOR   patch  "/v1/calendars/{id}"               calendars::{edit, EDIT};
+        READER   put    "/v1/calendars/{id}/hidden"        calendars::{hide, HIDE};
+        READER   get    "/v1/conflicts"                    conflicts::{list, LIST};
+        EDITOR   post   "/v1/conflicts/{id}/resolve"       conflicts::{resolve, RESOLVE};
 
-        READER   get    "/v1/policies"                     policies::list;
-        READER   get    "/v1/policies/{id}"                policies::read;
-        EDITOR   post   "/v1/policies/{id}/propose"        policies::propose;
-        APPROVER post   "/v1/policies/{id}/approve"        policies::approve;
-        EDITOR   post   "/v1/policies/{id}/withdraw"       policies::withdraw;
-        OPERATOR put    "/v1/four-eyes"                    policies::four_eyes;
-        READER   get    "/v1/report"                       report::report;
+        READER   get    "/v1/policies"                     policies::{list, LIST};
+        READER   get    "/v1/policies/{id}"                policies::{read, READ};
+        EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
+        APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
+        EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
+        OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
+        READER   get    "/v1/report"                       report::{report, REPORT};
 
-        READER   get    "/v1/resources"                    bookings::resources;
-        EDITOR   post   "/v1/resources"                    bookings::add;
-        EDITOR   patch  "/v1/resources/{id}"               bookings::edit;
-        READER   get    "/v1/resources/{id}/free"          bookings::free;
-        READER   get    "/v1/bookings"                     bookings::list;
-        EDITOR   post   "/v1/bookings"                     bookings::book;
-        EDITOR   delete "/v1/bookings/{uid}"               bookings::cancel;
+        READER   get    "/v1/resources"                    bookings::{resources, RESOURCES};
+        EDITOR   post   "/v1/resources"                    bookings::{add, ADD};
+        EDITOR   patch  "/v1/resources/{id}"               bookings::{edit, EDIT};
+        READER   get    "/v1/resources/{id}/free"          bookings::{free, FREE};
+        READER   get    "/v1/bookings"                     bookings::{list, LIST};
+        EDITOR   post   "/v1/bookings"                     bookings::{book, BOOK};
+        EDITOR   delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
 
-        READER   get    "/v1/passwords"                    passwords::list;
-        READER   post   "/v1/passwords"                    passwords::add;
-        READER   delete "/v1/passwords/{id}"               passwords::remove;
+        READER   get    "/v1/passwords"                    passwords::{list, LIST};
+        READER   post   "/v1/passwords"                    passwords::{add, ADD};
+        READER   delete "/v1/passwords/{id}"               passwords::{remove, REMOVE};
 
         // Who has a say, here and in the network, and where this node sends what it knows.
-        READER   get    "/v1/status"                       members::status;
-        READER   get    "/v1/members"                      members::list;
-        READER   get    "/v1/members/former"               members::former;
-        OPERATOR delete "/v1/members/{office}"             members::remove;
-        OPERATOR post   "/v1/invite"                       members::invite;
-        OPERATOR post   "/v1/successor"                    members::succeed;
-        OPERATOR put    "/v1/level"                        level::activate;
-        OPERATOR get    "/v1/users"                        users::list;
-        OPERATOR post   "/v1/users"                        users::add;
-        OPERATOR patch  "/v1/users/{name}"                 users::edit;
-        OPERATOR delete "/v1/users/{name}"                 users::remove;
-        OPERATOR post   "/v1/session/link"                 login::link;
-        OPERATOR get    "/v1/feeds"                        feeds::list;
-        OPERATOR post   "/v1/feeds"                        feeds::add;
-        OPERATOR delete "/v1/feeds/{id}"                   feeds::remove;
-        READER   get    "/v1/subscriptions"                subscriptions::list;
-        OPERATOR post   "/v1/subscriptions"                subscriptions::add;
-        READER   get    "/v1/subscriptions/{name}"         subscriptions::read;
-        OPERATOR patch  "/v1/subscriptions/{name}"         subscriptions::edit;
-        OPERATOR delete "/v1/subscriptions/{name}"         subscriptions::remove;
-        OPERATOR post   "/v1/subscriptions/{name}/rotate"  subscriptions::rotate;
-        OPERATOR post   "/v1/subscriptions/{name}/test"    subscriptions::test;
-        OPERATOR post   "/v1/subscriptions/{name}/check"   subscriptions::check;
-        OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::replay;
-        OPERATOR post   "/v1/subscriptions/{name}/resolve" subscriptions::resolve;
-        READER   get    "/v1/deliveries"                   subscriptions::deliveries;
-        READER   get    "/v1/deliveries/{system}/{uid}"    subscriptions::delivery_of;
+        READER   get    "/v1/status"                       members::{status, STATUS};
+        READER   get    "/v1/members"                      members::{list, LIST};
+        READER   get    "/v1/members/former"               members::{former, FORMER};
+        OPERATOR delete "/v1/members/{office}"             members::{remove, REMOVE};
+        OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
+        OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};
+        OPERATOR put    "/v1/level"                        level::{activate, ACTIVATE};
+        OPERATOR get    "/v1/users"                        users::{list, LIST};
+        OPERATOR post   "/v1/users"                        users::{add, ADD};
+        OPERATOR patch  "/v1/users/{name}"                 users::{edit, EDIT};
+        OPERATOR delete "/v1/users/{name}"                 users::{remove, REMOVE};
+        OPERATOR post   "/v1/session/link"                 login::{link, LINK};
+        OPERATOR get    "/v1/feeds"                        feeds::{list, LIST};
+        OPERATOR post   "/v1/feeds"                        feeds::{add, ADD};
+        OPERATOR delete "/v1/feeds/{id}"                   feeds::{remove, REMOVE};
+        READER   get    "/v1/subscriptions"                subscriptions::{list, LIST};
+        OPERATOR post   "/v1/subscriptions"                subscriptions::{add, ADD};
+        READER   get    "/v1/subscriptions/{name}"         subscriptions::{read, READ};
+        OPERATOR patch  "/v1/subscriptions/{name}"         subscriptions::{edit, EDIT};
+        OPERATOR delete "/v1/subscriptions/{name}"         subscriptions::{remove, REMOVE};
+        OPERATOR post   "/v1/subscriptions/{name}/rotate"  subscriptions::{rotate, ROTATE};
+        OPERATOR post   "/v1/subscriptions/{name}/test"    subscriptions::{test, TEST};
+        OPERATOR post   "/v1/subscriptions/{name}/check"   subscriptions::{check, CHECK};
+        OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::{replay, REPLAY};
+        OPERATOR post   "/v1/subscriptions/{name}/resolve" subscriptions::{resolve, RESOLVE};
+        READER   get    "/v1/deliveries"                   subscriptions::{deliveries, DELIVERIES};
+        READER   get    "/v1/deliveries/{system}/{uid}"    subscriptions::{delivery_of, DELIVERY_OF};
 
-        READER   get    "/v1/erasures"                     erasures::list;
-        OPERATOR post   "/v1/erasures"                     erasures::add;
-        OPERATOR post   "/v1/erasures/people"              person_erasures::add;
-        OPERATOR put    "/v1/retention"                    retention::edit;
-        OPERATOR get    "/v1/records"                      records::read;
-        OPERATOR get    "/v1/backup"                       backup::stream;
-        OPERATOR post   "/v1/restore/skip-catch-up"        backup::skip_catch_up;
-        OPERATOR put    "/v1/faults"                       faults::set;
+        READER   get    "/v1/erasures"                     erasures::{list, LIST};
+        OPERATOR post   "/v1/erasures"                     erasures::{add, ADD};
+        OPERATOR post   "/v1/erasures/people"              person_erasures::{add, ADD};
+        OPERATOR put    "/v1/retention"                    retention::{edit, EDIT};
+        OPERATOR get    "/v1/records"                      records::{read, READ};
+        OPERATOR get    "/v1/backup"                       backup::{stream, STREAM};
+        OPERATOR post   "/v1/restore/skip-catch-up"        backup::{skip_catch_up, SKIP_CATCH_UP};
+        OPERATOR put    "/v1/faults"                       faults::{set, SET};
+    };
+    for route in routes.iter_mut().filter(|route| returns_secret(&route.endpoint)) {
+        route.endpoint.describers.push(idempotency::KeyHeader::describe);
+    }
+    routes
+}
+
+fn returns_secret(endpoint: &Endpoint) -> bool {
+    endpoint.method == "POST" && idempotency::SECRET_ROUTES.contains(&endpoint.path)
+}
+
+const DESCRIPTION: Doc = Doc::new("readDescription", "Get this OpenAPI description");
+
+async fn description() -> Description {
+    Description
+}
+
+struct Description;
+
+impl IntoResponse for Description {
+    fn into_response(self) -> Response {
+        ([(header::CONTENT_TYPE, JSON)], openapi_description()).into_response()
+    }
+}
+
+impl Output for Description {
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        axum::Json::<Object>::describe(operation)
     }
 }
 
@@ -158,14 +203,14 @@ pub(crate) fn router(app: AppState) -> Router {
         let router = paths.iter().fold(Router::new(), add);
         router.route_layer(apps.clone()).route_layer(from_fn(caldav::introduce))
     };
-    let api =
-        routes().into_iter().fold(Router::new(), |router, Route { method, path, role, mut to }| {
-            if method == "POST" && idempotency::SECRET_ROUTES.contains(&path) {
-                to = to.route_layer(from_fn_with_state(app.clone(), idempotency::at_most_once));
-            }
-            let guard = |role| from_fn_with_state((app.clone(), role), auth::require);
-            router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
-        });
+    let api = routes().into_iter().fold(Router::new(), |router, Route { endpoint, mut to }| {
+        let Endpoint { path, role, .. } = endpoint;
+        if returns_secret(&endpoint) {
+            to = to.route_layer(from_fn_with_state(app.clone(), idempotency::at_most_once));
+        }
+        let guard = |role| from_fn_with_state((app.clone(), role), auth::require);
+        router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
+    });
     api.merge(of_apps(|| any(caldav::serve), &APPS))
         // What iOS asks there, whatever it was told.
         .merge(of_apps(|| any(caldav::elsewhere), &["/principals", "/principals/"]))
@@ -207,6 +252,22 @@ mod tests {
     const ROLES: [PersonRole; 4] =
         [PersonRole::Reader, PersonRole::Editor, PersonRole::Approver, PersonRole::Operator];
 
+    fn endpoints() -> impl Iterator<Item = Endpoint> {
+        routes().into_iter().map(|route| route.endpoint)
+    }
+
+    #[test]
+    fn every_route_is_described_once_with_its_role() {
+        let description: Value = serde_json::from_str(openapi_description()).unwrap();
+        let mut ids = std::collections::BTreeSet::new();
+        for Endpoint { method, path, role, .. } in endpoints() {
+            let operation = &description["paths"][path][method.to_lowercase()];
+            assert!(ids.insert(operation["operationId"].as_str().unwrap()), "{method} {path}");
+            assert_eq!(operation["security"][1]["password"][0], json!(role), "{method} {path}");
+            assert_eq!(operation["security"][2]["session"][0], json!(role), "{method} {path}");
+        }
+    }
+
     struct Asking {
         node: TestNode,
         agent: ureq::Agent,
@@ -241,19 +302,15 @@ mod tests {
 
     /// What operators may besides, as the documentation has it.
     fn table_of_operators() -> String {
-        let api: Value = serde_json::from_str(include_str!("openapi.json")).unwrap();
-        let routes = routes().into_iter().filter(|it| it.role == Some(PersonRole::Operator));
-        let row = |it: Route| {
-            let summary = &api["paths"][it.path][it.method.to_lowercase()]["summary"];
-            format!("| `{} {}` | {} |\n", it.method, it.path, summary.as_str().unwrap_or_default())
-        };
+        let routes = endpoints().filter(|it| it.role == Some(PersonRole::Operator));
+        let row = |it: Endpoint| format!("| `{} {}` | {} |\n", it.method, it.path, it.doc.summary);
         routes.map(row).collect()
     }
 
     /// What the others may, as the documentation has it.
     fn table_of_people() -> String {
         let row = |(role, may): (PersonRole, &str)| {
-            let routes = routes().into_iter().filter(|it| it.role == Some(role));
+            let routes = endpoints().filter(|it| it.role == Some(role));
             let routes: Vec<String> =
                 routes.map(|it| format!("`{} {}`", it.method, it.path)).collect();
             let methods: Vec<&str> =
@@ -306,7 +363,7 @@ mod tests {
                 .map(|path| (method.to_owned(), path, Some(role)))
         });
         asking.node.audited();
-        let api = routes().into_iter().map(|it| (it.method, it.path, it.role));
+        let api = endpoints().map(|it| (it.method, it.path, it.role));
         for (method, path, needed) in api.chain(of_apps) {
             let (stranger, _) = asking.ask(&method, path, "", "");
             assert_eq!(

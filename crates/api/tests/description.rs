@@ -69,6 +69,44 @@ fn every_operation_answers_as_it_is_described() {
     assert_eq!(unseen, ELSEWHERE.map(|(operation, _)| operation).into());
 }
 
+#[test]
+fn references_resolve_and_every_response_has_a_body_or_needs_none() {
+    fn check(root: &Value, value: &Value) {
+        if let Some(reference) = value["$ref"].as_str() {
+            assert!(root.pointer(&reference[1..]).is_some(), "{reference}");
+            // The generator numbers schemas whose names collide.
+            assert!(!reference.ends_with(char::is_numeric), "{reference} needs a unique name");
+        }
+        match value {
+            Value::Object(object) => object.values().for_each(|value| check(root, value)),
+            Value::Array(items) => items.iter().for_each(|value| check(root, value)),
+            _ => {}
+        }
+    }
+    let root: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
+    check(&root, &root);
+
+    // This catches a `Doc` that explains a status which its handler cannot return.
+    let paths = root["paths"].as_object().unwrap().values();
+    for operation in paths.flat_map(|path| path.as_object().unwrap().values()) {
+        for (status, response) in operation["responses"].as_object().unwrap() {
+            let has_body = response["content"].is_object() || response["$ref"].is_string();
+            let is_empty = ["204", "303", "304"].contains(&status.as_str());
+            assert_ne!(has_body, is_empty, "{} {status}", operation["operationId"]);
+        }
+    }
+}
+
+#[test]
+fn invalid_queries_get_described_errors() {
+    let node = TestNode::start();
+    json(&node, "GET /v1/conflicts?to_decide=maybe", "").assert_problem(400, "malformed", "");
+    json(&node, "GET /v1/resources?from=noon", "").assert_problem(400, "malformed", "together");
+    json(&node, "POST /v1/resources", r#"{"name":"Room 1"}"#);
+    let backward = "GET /v1/resources?from=2124-04-02T00:00:00Z&to=2124-04-01T00:00:00Z";
+    json(&node, backward, "").assert_problem(422, "invalid", "");
+}
+
 fn events(tour: &mut Tour) {
     let event = json!({
         "uid": "round", "title": "Round", "start": "2024-04-01T09:00:00", "duration": "PT1H",

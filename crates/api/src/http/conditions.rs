@@ -1,9 +1,68 @@
 //! `If-Match` and `If-None-Match` (RFC 9110, sections 13.1.1 and 13.1.2) as the core's [`Condition`].
 
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use fasti_core::command::Condition;
 
+use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
+use crate::http::response::ETag;
+
+/// Extracts the condition of a write.
+pub(crate) struct Precondition(pub(crate) Condition);
+
+impl<S: Sync> FromRequestParts<S> for Precondition {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        of_write(&parts.headers).map(Self)
+    }
+}
+
+impl Input for Precondition {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.header::<String>(
+            "If-Match",
+            "Write only if the event has one of these entity tags. `*` matches any existing event.",
+        );
+        operation.header::<String>(
+            "If-None-Match",
+            "`*` writes only if the event does not exist. No other value is allowed.",
+        );
+        operation.errors.insert(412);
+    }
+}
+
+/// Extracts the entity tags that a reader has cached.
+pub(crate) struct IfNoneMatch(Option<Tags>);
+
+impl IfNoneMatch {
+    pub(crate) fn matches(&self, etag: &str) -> bool {
+        match &self.0 {
+            None => false,
+            Some(Tags::Any) => true,
+            Some(Tags::Listed { strong, weak }) => strong.iter().chain(weak).any(|tag| tag == etag),
+        }
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        tags(&parts.headers, &header::IF_NONE_MATCH).map(Self)
+    }
+}
+
+impl Input for IfNoneMatch {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.header::<String>(
+            "If-None-Match",
+            "Return 304 if one of these entity tags is current.",
+        );
+    }
+}
 
 /// What a header lists.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,11 +96,7 @@ pub(crate) fn of_write(headers: &HeaderMap) -> Result<Condition, Problem> {
 
 /// Whether a reader already has what bears this tag.
 pub(crate) fn is_fresh(headers: &HeaderMap, etag: &str) -> Result<bool, Problem> {
-    Ok(match tags(headers, &header::IF_NONE_MATCH)? {
-        None => false,
-        Some(Tags::Any) => true,
-        Some(Tags::Listed { strong, weak }) => strong.iter().chain(&weak).any(|tag| tag == etag),
-    })
+    Ok(IfNoneMatch(tags(headers, &header::IF_NONE_MATCH)?).matches(etag))
 }
 
 /// The tag as a header.
@@ -50,6 +105,11 @@ pub(crate) fn etag(tag: &str) -> Result<[(HeaderName, HeaderValue); 1], Problem>
         Ok(value) => Ok([(header::ETAG, value)]),
         Err(_) => Err(Problem::unexpected()),
     }
+}
+
+/// Like [`etag`], for typed responses.
+pub(crate) fn typed_etag(tag: &str) -> Result<ETag, Problem> {
+    etag(tag).map(|[(_, value)]| ETag(value))
 }
 
 fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, Problem> {

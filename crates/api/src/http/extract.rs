@@ -1,10 +1,11 @@
 //! Parameters of paths and queries.
 
-use axum::extract::{FromRequestParts, Path, Query};
-use axum::http::Uri;
+use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
+use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
 
 /// The one parameter of a path.
@@ -21,11 +22,30 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for Id<T> {
     }
 }
 
+impl<T> Input for Id<T> {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.errors.insert(400);
+    }
+}
+
 /// The query's parameters.
-pub(crate) fn query<T: DeserializeOwned>(uri: &Uri) -> Result<T, Problem> {
-    match Query::try_from_uri(uri) {
-        Ok(Query(parameters)) => Ok(parameters),
-        Err(error) => Err(Problem::malformed(error.to_string())),
+pub(crate) struct Query<T>(pub(crate) T);
+
+impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Query<T> {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        match axum::extract::Query::try_from_uri(&parts.uri) {
+            Ok(query) => Ok(Self(query.0)),
+            Err(error) => Err(Problem::malformed(error.to_string())),
+        }
+    }
+}
+
+impl<T: JsonSchema> Input for Query<T> {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.query = Some(T::json_schema(&mut operation.schemas.requests));
+        operation.errors.insert(400);
     }
 }
 

@@ -1,10 +1,14 @@
 //! Errors as people and programs see them: RFC 9457 problem documents, whose `hint` says what to do.
 
+use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use fasti_core::command::PersonRole;
 use fasti_core::{CommandError, DiskError, Who};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::http::operation::{Operation, Output, Success};
 
 /// Seconds after which a caller should try again what the node could not do yet.
 const RETRY_AFTER_S: u64 = 1;
@@ -22,10 +26,41 @@ pub(crate) struct Problem {
     detail: String,
     /// What helps, in terms of this API, where `detail` doesn't say it.
     hint: Option<&'static str>,
-    /// A member beyond RFC 9457's own.
-    more: Option<(&'static str, String)>,
+    more: Option<Extra>,
     /// Seconds.
     retry_after: Option<u64>,
+}
+
+/// A member beyond RFC 9457's own.
+#[derive(Clone, Debug)]
+enum Extra {
+    Path(String),
+    ETag(String),
+}
+
+/// A problem document (RFC 9457).
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Problem")]
+pub(crate) struct ProblemDocument {
+    /// A stable identifier, such as `urn:fasti:problem:unknown-event`.
+    r#type: String,
+    title: String,
+    /// The HTTP status.
+    status: u16,
+    /// The problem.
+    detail: String,
+    /// The remedy, if `detail` does not include it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    hint: Option<&'static str>,
+    /// For `invalid`: the field, as a JSON Pointer without the leading slash.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    path: Option<String>,
+    /// For `precondition-failed`: the event's current entity tag.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    etag: Option<String>,
 }
 
 impl Problem {
@@ -64,20 +99,29 @@ impl Problem {
     }
 
     /// The document; also an item of a batch's answer.
-    pub(crate) fn to_json(&self) -> Value {
-        let mut document = json!({
-            "type": format!("urn:fasti:problem:{}", self.name),
-            "title": title(self.name),
-            "status": self.status.as_u16(),
-            "detail": self.detail,
-        });
-        if let Some(hint) = self.hint {
-            document["hint"] = json!(hint);
+    pub(crate) fn into_document(self) -> ProblemDocument {
+        let (path, etag) = match self.more {
+            Some(Extra::Path(path)) => (Some(path), None),
+            Some(Extra::ETag(etag)) => (None, Some(etag)),
+            None => (None, None),
+        };
+        ProblemDocument {
+            r#type: format!("urn:fasti:problem:{}", self.name),
+            title: title(self.name),
+            status: self.status.as_u16(),
+            detail: self.detail,
+            hint: self.hint,
+            path,
+            etag,
         }
-        if let Some((member, value)) = &self.more {
-            document[*member] = json!(value);
-        }
-        document
+    }
+}
+
+impl Output for Problem {
+    /// Any request that reaches the engine or the disk can fail in these ways.
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        operation.errors.extend([503, 507]);
+        Vec::new()
     }
 }
 
@@ -102,10 +146,11 @@ impl IntoResponse for Problem {
         if let Some(seconds) = self.retry_after {
             headers.insert(header::RETRY_AFTER, seconds.into());
         }
-        let mut response = (self.status, headers, self.to_json().to_string()).into_response();
+        let (status, name) = (self.status, self.name);
+        let mut response = (status, headers, Json(self.into_document())).into_response();
         let (unknown, forbidden) = (StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN);
-        if [unknown, forbidden, StatusCode::TOO_MANY_REQUESTS].contains(&self.status) {
-            response.extensions_mut().insert(Refused(self.name));
+        if [unknown, forbidden, StatusCode::TOO_MANY_REQUESTS].contains(&status) {
+            response.extensions_mut().insert(Refused(name));
         }
         response
     }
@@ -146,9 +191,9 @@ impl From<CommandError> for Problem {
         let problem = Self { hint: hint(&error), ..Self::new(status, name, error.to_string()) };
         match error {
             CommandError::Precondition { now: Some(etag) } => {
-                Self { more: Some(("etag", etag)), ..problem }
+                Self { more: Some(Extra::ETag(etag)), ..problem }
             }
-            CommandError::Invalid { path, .. } => Self { more: Some(("path", path)), ..problem },
+            CommandError::Invalid { path, .. } => Self { more: Some(Extra::Path(path)), ..problem },
             _ => problem,
         }
     }

@@ -2,33 +2,51 @@
 
 use std::io;
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{StatusCode, header};
-use axum::response::{IntoResponse as _, Response};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
 use fasti_core::command::SkipCatchUp;
 use fasti_core::{Reader, backup};
 use futures::stream::{self, StreamExt as _};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use crate::guard::audit;
+use crate::guard::audit::{self, Did};
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::Binary;
 use crate::services::{ByteStream, ServiceError};
 use crate::state::AppState;
 
-/// An answer that breaks off is no backup: its last piece says that it is whole.
-pub(crate) async fn stream(State(app): State<AppState>) -> Result<Response, Problem> {
+pub(crate) const STREAM: Doc = Doc::new("backUp", "Download a backup").details(
+    "The data that `fasti backup` saves, without the office's secret key. Only one backup runs at a time. A failure truncates \
+     the response, which `fasti restore --check` detects.",
+);
+
+pub(crate) async fn stream(
+    State(app): State<AppState>,
+) -> Result<(Extension<Did>, Binary), Problem> {
     let pieces = pieces(app.handle.services().backups.stream()).await?;
-    Ok((audit::did("took a backup"), pieces).into_response())
+    Ok((audit::did("took a backup"), pieces))
 }
 
-/// Lets a restored node act on the data that it has.
-pub(crate) async fn skip_catch_up(State(app): State<AppState>) -> Result<Response, Problem> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CatchUpSkipped {
+    /// False if the node was not waiting.
+    skipped: bool,
+}
+
+pub(crate) const SKIP_CATCH_UP: Doc = Doc::new("skipCatchUp", "Let a restored node deliver and grant bookings without catching up")
+    .details("Use this when no other office is reachable. The node may resend erased text or grant a time twice.");
+
+pub(crate) async fn skip_catch_up(
+    State(app): State<AppState>,
+) -> Result<(Option<Extension<Did>>, Json<CatchUpSkipped>), Problem> {
     let skipped = is_catching_up(&app).await?;
     app.handle.ask(SkipCatchUp).await?;
     let done = skipped.then(|| audit::did("skipped catching up after a restore"));
-    Ok((done, Json(json!({ "skipped": skipped }))).into_response())
+    Ok((done, Json(CatchUpSkipped { skipped })))
 }
 
 pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
@@ -36,7 +54,7 @@ pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
 }
 
 /// Streams what a node writes, once its first piece has come.
-pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Response, Problem> {
+pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Binary, Problem> {
     let unavailable =
         |why: String| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", why);
     let mut pieces = begun.map_err(|error| unavailable(error.to_string()))?;
@@ -50,5 +68,5 @@ pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Re
     };
     let rest = stream::poll_fn(move |context| pieces.poll_recv(context));
     let body = Body::from_stream(stream::iter([Ok::<_, io::Error>(first)]).chain(rest));
-    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], body).into_response())
+    Ok(Binary(body))
 }

@@ -2,13 +2,64 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
 use fasti_core::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Request, Written};
-use serde_json::Value;
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use crate::http::problem::Problem;
+use crate::http::json::JSON;
+use crate::http::operation::Operation;
+use crate::http::problem::{Problem, ProblemDocument};
+use crate::http::response::{Created, MultiStatus, responses};
 use crate::state::AppState;
+
+/// The result that the item would have had in a request of its own.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum BatchItem {
+    Written(BatchWritten),
+    Failed(ProblemDocument),
+}
+
+/// The result of a successful batch item.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BatchWritten {
+    #[serde(flatten)]
+    written: Written,
+    /// Always 201.
+    status: u16,
+}
+
+responses! {
+    pub(crate) enum BatchResponse {
+        Complete(Created<Json<Vec<BatchItem>>>),
+        Partial(MultiStatus<Json<Vec<BatchItem>>>),
+    }
+}
+
+pub(crate) const OUTCOMES: &[(u16, &str)] = &[
+    (201, "Everything was written. The response to a batch has no `ETag` or `Location`."),
+    (207, "Some or all items of a batch failed."),
+];
+
+/// Describes a body that is one `T` or an array of them.
+///
+/// The alternative media types get no schema: with several schemas, openapi-python-client emits an `isinstance` check against
+/// `list[...]`, which raises `TypeError`.
+pub(crate) fn describe_body<T: JsonSchema>(
+    operation: &mut Operation<'_>,
+    alternatives: &[&'static str],
+) {
+    let generator = &mut operation.schemas.requests;
+    let schema = schemars::json_schema!({
+        "anyOf": [generator.subschema_for::<T>(), generator.subschema_for::<Vec<T>>()],
+    });
+    let body = operation.body::<T>(&[]);
+    body.content.push((JSON, Some(schema)));
+    body.content.extend(alternatives.iter().map(|name| (*name, None)));
+    body.description = "One item of at most 256 KiB, or an array of at most 8 MiB and 10,000 items. \
+        The items have the same schema in every media type.";
+}
 
 /// Does what the items ask for, in their order; those that can't be read bring their problem along. `refused` says how an
 /// error of the core is told.
@@ -17,7 +68,7 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     key: Option<IdempotencyKey>,
     items: Vec<Result<R, Problem>>,
     refused: fn(CommandError) -> Problem,
-) -> Result<Response, Problem> {
+) -> Result<BatchResponse, Problem> {
     if let Some(key) = key {
         // Refuses a different batch as a whole. A retry goes on, to finish an interrupted batch.
         app.handle.ask(ClaimKey { key }).await?;
@@ -39,17 +90,16 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
         // The node fails, whatever is asked: all of it is to be tried again.
         return Err(failure.clone());
     }
-    let status = match failure.count() {
-        0 => StatusCode::CREATED,
-        _ => StatusCode::MULTI_STATUS,
-    };
+    let is_complete = failure.count() == 0;
     let item = |answer: Result<Written, Problem>| match answer {
         Ok(written) => {
-            let mut item = serde_json::to_value(&written).unwrap_or_default();
-            item["status"] = StatusCode::CREATED.as_u16().into();
-            item
+            BatchItem::Written(BatchWritten { written, status: StatusCode::CREATED.as_u16() })
         }
-        Err(problem) => problem.to_json(),
+        Err(problem) => BatchItem::Failed(problem.into_document()),
     };
-    Ok((status, Json(answers.into_iter().map(item).collect::<Value>())).into_response())
+    let items = Json(answers.into_iter().map(item).collect());
+    Ok(match is_complete {
+        true => BatchResponse::Complete(Created(items)),
+        false => BatchResponse::Partial(MultiStatus(items)),
+    })
 }

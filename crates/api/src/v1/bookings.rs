@@ -1,75 +1,115 @@
 //! Resources and bookings: rooms, people and vehicles, and who has them when.
 
 use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
-use fasti_core::OfficeId;
 use fasti_core::command::{
-    BookRequest, BookingState, BookingsQuery, CancelBooking, EditResource, Free, FreeView,
-    NewResource, Object, Once, ResourceEdit, ResourceView, Resources,
+    BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
+    Free, FreeView, NewResource, Object, Once, ResourceEdit, ResourceView, Resources,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_core::resource::{BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms};
+use fasti_core::{OfficeId, ResourceId};
 use jiff::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
-use crate::http::body;
-use crate::http::extract::{Id, query};
+use crate::http::extract::{Id, Query};
+use crate::http::json::JsonObject;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::Created;
 use crate::state::AppState;
 use crate::v1::events::random_uid;
-use crate::v1::idempotency;
+use crate::v1::idempotency::Idempotent;
 
 /// Bookings in an answer.
 const BOOKINGS: usize = 1000;
 
-#[derive(Deserialize)]
+const RESOURCE: &str = "The resource's name or ID.";
+
+/// A new resource. By default it is a room with capacity 1 and no buffers, owned by this office.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Wanted {
+pub(crate) struct AddResourceBody {
+    /// 1 to 200 bytes without control characters.
+    #[schemars(length(min = 1, max = 200))]
     name: String,
     kind: Option<ResourceKind>,
+    /// The maximum number of simultaneous bookings.
+    #[schemars(range(min = 1, max = CAPACITY_MAX))]
     capacity: Option<u32>,
+    /// The buffer before each booking, in seconds.
+    #[schemars(range(max = BUFFER_MAX))]
     before_s: Option<u32>,
+    /// The buffer after each booking, in seconds.
+    #[schemars(range(max = BUFFER_MAX))]
     after_s: Option<u32>,
+    /// The office that grants its bookings.
+    #[schemars(with = "Option<OfficeId>")]
     owner: Option<String>,
 }
 
-#[derive(Deserialize)]
+/// Changes to a resource. Absent fields keep their values.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Edit {
+pub(crate) struct EditResourceBody {
+    /// 1 to 200 bytes without control characters.
+    #[schemars(length(min = 1, max = 200))]
     name: Option<String>,
     kind: Option<ResourceKind>,
+    /// The maximum number of simultaneous bookings.
+    #[schemars(range(min = 1, max = CAPACITY_MAX))]
     capacity: Option<u32>,
+    /// The buffer before each booking, in seconds.
+    #[schemars(range(max = BUFFER_MAX))]
     before_s: Option<u32>,
+    /// The buffer after each booking, in seconds.
+    #[schemars(range(max = BUFFER_MAX))]
     after_s: Option<u32>,
+    /// The office that grants its bookings.
+    #[schemars(with = "Option<OfficeId>")]
     owner: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Span {
+pub(crate) struct Span {
+    #[schemars(extend("format" = "date-time"))]
     from: String,
+    #[schemars(extend("format" = "date-time"))]
     to: String,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// Only bookings of this resource, by name or ID.
     resource: Option<String>,
+    /// Only bookings of this event.
     uid: Option<String>,
+    /// Only bookings that end after this time.
+    #[schemars(extend("format" = "date-time"))]
     from: Option<String>,
+    /// Only bookings that start before this time.
+    #[schemars(extend("format" = "date-time"))]
     to: Option<String>,
+    /// Only bookings in this state.
     state: Option<BookingState>,
+    /// The maximum number of bookings.
+    #[schemars(range(min = 1, max = BOOKINGS), extend("default" = BOOKINGS))]
     limit: Option<usize>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Booking {
+pub(crate) struct BookBody {
+    /// The resource's name or ID.
     resource: String,
+    /// The event's UID. Without `event`, the event must exist.
     uid: Option<String>,
+    /// An event to write before booking.
+    #[schemars(with = "Option<EventText>")]
     event: Option<Object>,
+    /// The time zone for an event without one. The default is UTC.
     zone: Option<String>,
 }
 
@@ -87,27 +127,61 @@ fn invalid(path: &str, problem: &str) -> Problem {
     fasti_core::CommandError::Invalid { path, problem }.into()
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ResourcesQuery {
+pub(crate) struct ResourcesQuery {
+    /// With `to`: include each resource's free times in this range.
+    #[schemars(extend("format" = "date-time"))]
     from: Option<String>,
+    /// The end of that range.
+    #[schemars(extend("format" = "date-time"))]
     to: Option<String>,
 }
 
-#[derive(Serialize)]
-struct Listed {
+/// A room, person or vehicle that can be booked.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Resource {
     #[serde(flatten)]
     resource: ResourceView,
-    /// When it is free in a range, if one was asked for.
+    /// Its free times, if a range was requested.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<FreeView>")]
     free: Option<Vec<FreeView>>,
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ResourceList {
+    resources: Vec<Resource>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FreeTimes {
+    resource: ResourceId,
+    free: Vec<FreeView>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BookingPage {
+    /// Sorted by resource and time.
+    bookings: Vec<BookingView>,
+    /// Whether the limit cut off further bookings.
+    more: bool,
+}
+
+/// An event's bookings after a change.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BookingList {
+    bookings: Vec<BookingView>,
+}
+
+pub(crate) const RESOURCES: Doc =
+    Doc::new("listResources", "List rooms, people and vehicles").errors(&[422]);
+
 pub(crate) async fn resources(
     State(app): State<AppState>,
-    uri: Uri,
-) -> Result<Json<Value>, Problem> {
-    let range = match query::<ResourcesQuery>(&uri)? {
+    Query(query): Query<ResourcesQuery>,
+) -> Result<Json<ResourceList>, Problem> {
+    let range = match query {
         ResourcesQuery { from: None, to: None } => None,
         ResourcesQuery { from: Some(from), to: Some(to) } => {
             Some((moment("from", &from)?, moment("to", &to)?))
@@ -123,17 +197,17 @@ pub(crate) async fn resources(
                 Some(app.handle.ask(Free { resource, from, to }).await?.1)
             }
         };
-        resources.push(Listed { resource, free });
+        resources.push(Resource { resource, free });
     }
-    Ok(Json(json!({ "resources": resources })))
+    Ok(Json(ResourceList { resources }))
 }
+
+pub(crate) const ADD: Doc = Doc::new("addResource", "Add a resource").errors(&[404]);
 
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<(StatusCode, Json<ResourceView>), Problem> {
-    let (key, wanted): (_, Wanted) = idempotency::parsed(&headers, "/v1/resources", body).await?;
+    Idempotent(key, wanted): Idempotent<AddResourceBody>,
+) -> Result<Created<Json<Resource>>, Problem> {
     let terms = Terms {
         capacity: wanted.capacity.unwrap_or(1),
         before: wanted.before_s.unwrap_or(0),
@@ -144,16 +218,22 @@ pub(crate) async fn add(
         description: Description { name: wanted.name, kind, terms },
         owner: owner(wanted.owner)?,
     };
-    Ok((StatusCode::CREATED, Json(app.handle.ask(Once { key, request: new }).await?)))
+    let resource = app.handle.ask(Once { key, request: new }).await?;
+    Ok(Created(Json(Resource { resource, free: None })))
 }
+
+pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit or transfer a resource")
+    .details(
+        "Only the owner can edit a resource. Capacity and buffers apply to later bookings. Changing the owner takes an \
+         operator at the current owner or at an admin office.",
+    )
+    .path(RESOURCE).errors(&[404, 409]);
 
 pub(crate) async fn edit(
     State(app): State<AppState>,
     Id(resource): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Json<ResourceView>, Problem> {
-    let wanted: Edit = body::parsed(&headers, body).await?;
+    JsonObject(wanted): JsonObject<EditResourceBody>,
+) -> Result<Json<Resource>, Problem> {
     let edit = ResourceEdit {
         name: wanted.name,
         kind: wanted.kind,
@@ -162,7 +242,8 @@ pub(crate) async fn edit(
         after: wanted.after_s,
         owner: owner(wanted.owner)?,
     };
-    Ok(Json(app.handle.ask(EditResource { resource, edit }).await?))
+    let resource = app.handle.ask(EditResource { resource, edit }).await?;
+    Ok(Json(Resource { resource, free: None }))
 }
 
 /// A moment: seconds since 1970.
@@ -173,19 +254,25 @@ fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     Ok(at.as_second())
 }
 
+pub(crate) const FREE: Doc =
+    Doc::new("freeTimes", "List a resource's free times").path(RESOURCE).errors(&[404, 409, 422]);
+
 pub(crate) async fn free(
     State(app): State<AppState>,
     Id(resource): Id,
-    uri: Uri,
-) -> Result<Json<Value>, Problem> {
-    let Span { from, to } = query(&uri)?;
+    Query(Span { from, to }): Query<Span>,
+) -> Result<Json<FreeTimes>, Problem> {
     let (from, to) = (moment("from", &from)?, moment("to", &to)?);
     let (resource, free) = app.handle.ask(Free { resource, from, to }).await?;
-    Ok(Json(json!({ "resource": resource, "free": free })))
+    Ok(Json(FreeTimes { resource, free }))
 }
 
-pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Json<Value>, Problem> {
-    let asked: ListQuery = query(&uri)?;
+pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[404, 409]);
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(asked): Query<ListQuery>,
+) -> Result<Json<BookingPage>, Problem> {
     let limit = asked.limit.unwrap_or(BOOKINGS);
     if !(1..=BOOKINGS).contains(&limit) {
         return Err(Problem::malformed(format!("limit is a number from 1 to {BOOKINGS}")));
@@ -200,17 +287,20 @@ pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Json<V
         limit,
     };
     let (bookings, more) = app.handle.ask(query).await?;
-    Ok(Json(json!({ "bookings": bookings, "more": more })))
+    Ok(Json(BookingPage { bookings, more }))
 }
 
-/// Books a resource for an event: the times are the event's.
+pub(crate) const BOOK: Doc = Doc::new("book", "Book a resource for an event")
+    .details(
+        "Books the event's times. For a series, it books up to 1,000 occurrences in the next 400 days. The event's other \
+         bookings of this resource are released.",
+    )
+    .errors(&[404]);
+
 pub(crate) async fn book(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<(StatusCode, Json<Value>), Problem> {
-    let (key, Booking { resource, uid, event, zone }) =
-        idempotency::parsed(&headers, "/v1/bookings", body).await?;
+    Idempotent(key, BookBody { resource, uid, event, zone }): Idempotent<BookBody>,
+) -> Result<Created<Json<BookingList>>, Problem> {
     let said = event.as_ref().and_then(|event| event.get("uid")?.as_str());
     let uid = match uid.or_else(|| said.map(str::to_owned)) {
         Some(uid) => uid,
@@ -219,21 +309,23 @@ pub(crate) async fn book(
     };
     let request =
         Once { key, request: BookRequest { resource, uid, event, slots: Vec::new(), zone } };
-    Ok((StatusCode::CREATED, Json(json!({ "bookings": app.handle.ask(request).await? }))))
+    Ok(Created(Json(BookingList { bookings: app.handle.ask(request).await? })))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct CancelQuery {
+pub(crate) struct CancelQuery {
+    /// Release only this resource, by name or ID, and keep the event.
     resource: Option<String>,
 }
 
-/// Gives up all that an event has booked, and cancels it; or one resource alone.
+pub(crate) const CANCEL: Doc =
+    Doc::new("cancelBooking", "Release an event's bookings and cancel it").errors(&[404, 409]);
+
 pub(crate) async fn cancel(
     State(app): State<AppState>,
     Id(uid): Id,
-    uri: Uri,
-) -> Result<Json<Value>, Problem> {
-    let CancelQuery { resource } = query(&uri)?;
-    Ok(Json(json!({ "bookings": app.handle.ask(CancelBooking { uid, resource }).await? })))
+    Query(CancelQuery { resource }): Query<CancelQuery>,
+) -> Result<Json<BookingList>, Problem> {
+    Ok(Json(BookingList { bookings: app.handle.ask(CancelBooking { uid, resource }).await? }))
 }

@@ -3,74 +3,137 @@
 
 use std::collections::BTreeSet;
 
-use axum::body::Body;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::extract::{FromRequest, Request, State};
+use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::Reader;
 use fasti_core::collection::is_name;
 use fasti_core::command::{EditCalendar, Object};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::guard::auth::Caller;
 use crate::http::body;
 use crate::http::extract::Id;
+use crate::http::json::{JsonBody, MERGE_PATCH, nullable};
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::listing::{text, title};
 use crate::state::AppState;
 
-/// What people may say of a calendar. Apps say more, by CalDAV.
-const MEMBERS: [&str; 4] = ["title", "color", "description", "privacy"];
+/// A calendar's shared properties.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Calendar {
+    /// The value of `fasti:calendar` in its events.
+    id: String,
+    /// The display name. It defaults to the ID.
+    title: String,
+    color: Option<String>,
+    description: Option<String>,
+    #[schemars(with = "Privacy")]
+    privacy: String,
+    /// Whether the caller has hidden it from their calendar apps.
+    hidden: bool,
+}
+
+/// How much other offices see of a calendar's events.
+#[derive(Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Privacy {
+    /// Everything.
+    Public,
+    /// Only their times.
+    Private,
+    /// Nothing.
+    Secret,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CalendarList {
+    /// Sorted by ID. Events without a calendar are in `default`.
+    calendars: Vec<Calendar>,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listCalendars", "List calendars");
 
 pub(crate) async fn list(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<CalendarList>, Problem> {
     let calendars = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
     let hidden = app.people.hidden(&caller.name);
-    let calendars = calendars.iter().map(|(id, about)| shown(id, about, &hidden));
-    Ok(Json(json!({ "calendars": calendars.collect::<Vec<_>>() })))
+    let calendars = calendars.iter().map(|(id, about)| shown(id, about, &hidden)).collect();
+    Ok(Json(CalendarList { calendars }))
 }
 
-fn shown(id: &str, about: &Object, hidden: &BTreeSet<String>) -> Value {
-    json!({
-        "id": id,
-        "title": title(id, about),
-        "color": text(about, "color"),
-        "description": text(about, "description"),
-        "privacy": text(about, "privacy").unwrap_or("public"),
-        "hidden": hidden.contains(id),
-    })
+fn shown(id: &str, about: &Object, hidden: &BTreeSet<String>) -> Calendar {
+    Calendar {
+        id: id.to_owned(),
+        title: title(id, about).to_owned(),
+        color: text(about, "color").map(str::to_owned),
+        description: text(about, "description").map(str::to_owned),
+        privacy: text(about, "privacy").unwrap_or("public").to_owned(),
+        hidden: hidden.contains(id),
+    }
 }
 
-/// Says something of a calendar, which is there from then on; a JSON Merge Patch (RFC 7396).
+/// A JSON Merge Patch (RFC 7396) for a calendar. Null removes a property.
+#[derive(Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct CalendarPatch {
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
+    title: Option<Option<String>>,
+    /// A CSS color, such as `#1a73e8`.
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
+    color: Option<Option<String>>,
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
+    description: Option<Option<String>>,
+    #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
+    privacy: Option<Option<Privacy>>,
+}
+
+impl<S: Sync> FromRequest<S> for CalendarPatch {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        let patch = body::read_object(&parts.headers, body, MERGE_PATCH).await?;
+        // Serde's errors do not name the member, so check each one separately.
+        for (name, value) in &patch {
+            Self::deserialize(json!({ name: value }))
+                .map_err(|error| invalid(format!("{name}: {error}")))?;
+        }
+        body::typed(patch.into())
+    }
+}
+
+impl Input for CalendarPatch {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.body::<Self>(MERGE_PATCH);
+        operation.errors.insert(422);
+    }
+}
+
+fn invalid(detail: String) -> Problem {
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+}
+
+pub(crate) const EDIT: Doc = Doc::new("editCalendar", "Create or edit a calendar").details(
+    "Changes apply at every office. A private or secret calendar stays at this office, and a calendar that other offices \
+     already know cannot become one.",
+);
+
 pub(crate) async fn edit(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
     Id(id): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Json<Value>, Problem> {
-    let invalid =
-        |detail: String| Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail);
+    patch: CalendarPatch,
+) -> Result<Json<Calendar>, Problem> {
     if !is_name(&id) {
         return Err(invalid("a calendar's id is 1 to 259 bytes without control characters".into()));
     }
-    let patch: Object =
-        body::read_object(&headers, body, &["application/merge-patch+json", "application/json"])
-            .await?;
-    for (name, value) in &patch {
-        if !MEMBERS.contains(&name.as_str()) || !(value.is_string() || value.is_null()) {
-            let detail = format!("{name}: expected {} as texts, or null", MEMBERS.join(", "));
-            return Err(invalid(detail));
-        }
-    }
-    if let Some(privacy) = patch.get("privacy").and_then(Value::as_str)
-        && !["public", "private", "secret"].contains(&privacy)
-    {
-        return Err(invalid("privacy: expected public, private or secret".into()));
-    }
+    let patch = body::object(json!(patch))?;
     app.handle.ask(EditCalendar { calendar: id.clone(), patch: Some(patch) }).await?;
     let hidden = app.people.hidden(&caller.name);
     let read = move |it: Reader<'_>| {
@@ -80,21 +143,28 @@ pub(crate) async fn edit(
     app.handle.read(read).await.map(Json)
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Hidden {
+pub(crate) struct HideCalendarBody {
     hidden: bool,
 }
 
-/// Hides a calendar from the person who asks, in their apps, or shows it again.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CalendarVisibility {
+    id: String,
+    hidden: bool,
+}
+
+pub(crate) const HIDE: Doc = Doc::new("hideCalendar", "Hide or show a calendar in your own apps")
+    .details("Deleting a nonempty calendar in a calendar app has the same effect.")
+    .errors(&[403, 404]);
+
 pub(crate) async fn hide(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
     Id(id): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Json<Value>, Problem> {
-    let Hidden { hidden } = body::asked(&headers, body).await?;
+    JsonBody(HideCalendarBody { hidden }): JsonBody<HideCalendarBody>,
+) -> Result<Json<CalendarVisibility>, Problem> {
     if caller.name.is_empty() {
         let detail =
             "whoever has the node's token has no apps that a calendar could be hidden from";
@@ -106,7 +176,7 @@ pub(crate) async fn hide(
         let detail = format!("there is no calendar {id:?}");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-calendar", detail));
     }
-    let answer = json!({ "id": id, "hidden": hidden });
+    let answer = CalendarVisibility { id: id.clone(), hidden };
     app.people.change(move |people| people.hide(&caller.name, &id, hidden)).await?;
     Ok(Json(answer))
 }

@@ -2,47 +2,71 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::Uri;
 use fasti_core::step::Appended;
-use fasti_core::{CommandError, Reader};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use fasti_core::{CommandError, EntryHash, OfficeId, Reader};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::http::extract::query;
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
 /// Most changes in an answer.
 const CHANGES_MAX: u64 = 200;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// Only changes with a higher number.
     #[serde(default)]
     after: u64,
 }
 
-pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Json<Value>, Problem> {
+/// A log entry and the events that it changed.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Change {
+    /// The sequence number at this node.
+    number: u64,
+    entry: EntryHash,
+    office: OfficeId,
+    /// The time by the office's clock (Unix milliseconds).
+    time: i64,
+    /// The UIDs of the changed events.
+    uids: Vec<String>,
+    /// The user, if the office recorded one.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    person: String,
+}
+
+impl From<Appended> for Change {
+    fn from(Appended { number, hash, author, time, person, uids }: Appended) -> Self {
+        Self { number, entry: hash, office: author, time, uids, person }
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ChangeList {
+    /// At most the last 200, oldest first.
+    changes: Vec<Change>,
+    /// The number of this node's latest change.
+    last: u64,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listChanges", "List recent changes")
+    .details("Shows who changed which events, without their content. To receive every change, use `/v1/stream`.");
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(query): Query<ListQuery>,
+) -> Result<Json<ChangeList>, Problem> {
     let last = app.handle.services().storage.last_change();
     // Numbers are the node's own: who knows a greater one knows another node's.
-    let after = Some(query::<ListQuery>(&uri)?.after).filter(|it| *it <= last).unwrap_or_default();
+    let after = Some(query.after).filter(|it| *it <= last).unwrap_or_default();
     let after = after.max(last.saturating_sub(CHANGES_MAX));
     let read = move |reader: Reader<'_>| {
         Ok::<_, CommandError>(reader.changes(after, usize::try_from(CHANGES_MAX).unwrap_or(1))?)
     };
     let changes = app.handle.read(read).await?;
-    let changes: Vec<Value> = changes.iter().map(told).collect();
-    Ok(Json(json!({ "changes": changes, "last": last })))
-}
-
-/// A change as the stream tells it.
-pub(crate) fn told(change: &Appended) -> Value {
-    let mut told = json!({
-        "number": change.number, "entry": change.hash, "office": change.author, "time": change.time,
-        "uids": change.uids,
-    });
-    if !change.person.is_empty() {
-        told["person"] = json!(change.person);
-    }
-    told
+    Ok(Json(ChangeList { changes: changes.into_iter().map(Change::from).collect(), last }))
 }

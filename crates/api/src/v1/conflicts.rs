@@ -1,60 +1,91 @@
 //! What needs a person: one list over all kinds.
 
-use axum::Json;
-use axum::body::Body;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::{IntoResponse as _, Response};
+use axum::extract::{FromRequest, Request, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
 use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, Resolve};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use crate::guard::audit;
+use crate::guard::audit::{self, Did};
 use crate::http::body;
-use crate::http::extract::{Id, query};
+use crate::http::extract::{Id, Query};
+use crate::http::json::JsonObject;
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::state::AppState;
-use crate::v1::events;
+use crate::v1::events::{self, WriteResult};
 
 /// Decisions that the audit log names.
 const DECISIONS: [&str; 7] =
     ["approve", "withdraw", "restore", "cancel", "follow", "both", "remove"];
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// True lists the conflicts that the caller may resolve, and false lists the others.
     to_decide: Option<bool>,
+    /// The `next` value of the previous page.
     #[serde(default)]
     after: String,
 }
 
-#[derive(Serialize)]
-pub(crate) struct List {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ConflictPage {
+    /// At most 200, grouped by kind.
     conflicts: Vec<ConflictView>,
-    /// What comes after it is on the next page.
+    /// The `after` value for the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
     next: Option<String>,
 }
 
-pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Json<List>, Problem> {
-    let ListQuery { to_decide, after } = query(&uri)?;
+pub(crate) const LIST: Doc = Doc::new("listConflicts", "List open conflicts");
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(ListQuery { to_decide, after }): Query<ListQuery>,
+) -> Result<Json<ConflictPage>, Problem> {
     let conflicts = app.handle.ask(ConflictsQuery { to_decide, after }).await?;
     let last = conflicts.iter().map(|it| &it.id).max();
     let next = last.filter(|_| conflicts.len() == CONFLICTS_AT_ONCE).cloned();
-    Ok(Json(List { conflicts, next }))
+    Ok(Json(ConflictPage { conflicts, next }))
 }
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct ResolveConflictBody {
+    /// The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field.
+    keep: Value,
+}
+
+impl<S: Sync> FromRequest<S> for ResolveConflictBody {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        body::typed(body::parsed(&parts.headers, body).await?).map_err(|_| {
+            let detail = "\"keep\" is missing: the value to keep, such as {\"keep\": \"Room 2\"}";
+            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+        })
+    }
+}
+
+impl Input for ResolveConflictBody {
+    fn describe(operation: &mut Operation<'_>) {
+        JsonObject::<Self>::describe(operation);
+    }
+}
+
+pub(crate) const RESOLVE: Doc = Doc::new("resolveConflict", "Resolve a conflict")
+    .details("Each of the conflict's choices states whether the caller may select it.")
+    .errors(&[404]);
 
 pub(crate) async fn resolve(
     State(app): State<AppState>,
     Id(conflict): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let mut decision = body::read_object(&headers, body, &["application/json"]).await?;
-    // Null is a decision too (no value at all), so that a missing one must not be taken for it.
-    let Some(keep) = decision.shift_remove("keep") else {
-        let detail = "\"keep\" is missing: the value to keep, such as {\"keep\": \"Room 2\"}";
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail));
-    };
+    ResolveConflictBody { keep }: ResolveConflictBody,
+) -> Result<(Extension<Did>, WriteResult), Problem> {
     // A value may be somebody's text; what is approved, given up and the like is a version, or one of a few words.
     let is_version = |it: &str| !it.is_empty() && it.bytes().all(|it| it.is_ascii_hexdigit());
     let is_told = |it: &&str| DECISIONS.contains(it) || is_version(it);
@@ -66,5 +97,5 @@ pub(crate) async fn resolve(
         uid => format!(" about event {uid:?}"),
     };
     let done = audit::did(format!("decided conflict {conflict:?}{about}: {what}"));
-    Ok((done, events::answer(&written)?).into_response())
+    Ok((done, events::write_result(written)?))
 }

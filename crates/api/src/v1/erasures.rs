@@ -2,51 +2,80 @@
 
 use std::collections::BTreeSet;
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
-use fasti_core::command::{Erase, Erasures, Once, PersonErasures, PlanErasure};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use axum::{Extension, Json};
+use fasti_core::command::{
+    Erase, ErasurePlan, ErasureView, Erasures, Once, PersonErasureView, PersonErasures, PlanErasure,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use crate::guard::audit;
-use crate::http::body;
+use crate::guard::audit::{self, Did};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
-use crate::v1::idempotency;
+use crate::v1::idempotency::KeyHeader;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+pub(crate) struct EraseEventsBody {
+    /// The UIDs of 1 to 256 events.
+    #[schemars(with = "Vec<String>", length(min = 1))]
     events: BTreeSet<String>,
+    /// Erase only the history and the approvals, and keep the current state.
     #[serde(default)]
     keep_present: bool,
+    /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
 }
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<Value>, Problem> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ErasureList {
+    /// Erasures of events, oldest first.
+    erasures: Vec<ErasureView>,
+    /// Erasures of people.
+    people: Vec<PersonErasureView>,
+}
+
+responses! {
+    pub(crate) enum EraseResponse {
+        Plan(Json<ErasurePlan>),
+        Started(Accepted<Json<ErasureView>>),
+    }
+}
+
+pub(crate) const LIST: Doc = Doc::new("listErasures", "List erasures and their progress");
+
+pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<ErasureList>, Problem> {
     let (erasures, people) =
         (app.handle.ask(Erasures).await?, app.handle.ask(PersonErasures).await?);
-    Ok(Json(json!({ "erasures": erasures, "people": people })))
+    Ok(Json(ErasureList { erasures, people }))
 }
+
+pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every office")
+    .details(
+        "Requires an admin's node. Each office hides the events when it receives the erasure, and external systems get \
+         cancellations. The data is destroyed once every writing office has acknowledged it. Later edits are not affected.",
+    )
+    .outcomes(&[(200, "The plan of a dry run."), (202, "The events are hidden at this node.")]).errors(&[404]);
 
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Asked = body::asked(&headers, body).await?;
+    header: KeyHeader,
+    JsonBody(asked): JsonBody<EraseEventsBody>,
+) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let (uids, keep) = (asked.events, asked.keep_present);
     if asked.dry_run {
         let plan = app.handle.ask(PlanErasure { uids }).await?;
-        return Ok((audit::did("previewed an erasure"), Json(plan)).into_response());
+        return Ok((audit::did("previewed an erasure"), EraseResponse::Plan(Json(plan))));
     }
     let scope = if keep { "the history of events" } else { "events" };
     let done = audit::did(format!("erased {scope}: {}", json!(uids)));
-    let key = idempotency::key(&headers, "/v1/erasures", &json!([uids, keep]))?;
+    let key = header.key(&json!([uids, keep]));
     let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await?;
-    Ok((StatusCode::ACCEPTED, done, Json(erasure)).into_response())
+    Ok((done, EraseResponse::Started(Accepted(Json(erasure)))))
 }

@@ -1,32 +1,33 @@
 //! Events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
 
+mod bodies;
+
 use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderValue, StatusCode};
 use fasti_core::command::{
-    AgendaQuery, Cancel, Condition, EventText, EventView, EventsQuery, History, Once, Patch, Put,
-    Request, Restore, Written,
+    AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, History, Once,
+    Patch, Put, Restore, Written, WrittenView,
 };
 use fasti_core::{CommandError, Reader};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::http::extract::{Id, path_segment, query};
+use self::bodies::{Event, EventPatch, Events};
+use crate::http::body;
+use crate::http::conditions::{IfNoneMatch, Precondition, typed_etag};
+use crate::http::extract::{Id, Query, path_segment};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::http::{body, conditions};
+use crate::http::response::{Created, ETag, Location, NotModified, Rendered, responses};
 use crate::state::AppState;
-use crate::v1::idempotency;
-use crate::v1::{batch, report};
-
-/// RFC 8984, section 6; a plain `application/json` is taken as well.
-const EVENT: &str = "application/jscalendar+json;type=event";
-const TASK: &str = "application/jscalendar+json;type=task";
-const WHOLE: &[&str] = &["application/json", "application/jscalendar+json"];
-const PATCHES: &[&str] = &["application/merge-patch+json", "application/json"];
+use crate::v1::batch::{self, BatchResponse};
+use crate::v1::idempotency::KeyHeader;
+use crate::v1::report;
 
 /// Events on a page, unless the caller wants another number of at most [`PAGE_MAX`].
 const PAGE: usize = 100;
@@ -34,28 +35,51 @@ const PAGE_MAX: usize = 1000;
 /// The same for occurrences.
 const OCCURRENCES_MAX: usize = 10_000;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// Only events that end after this day or local date-time.
+    #[schemars(example = &"2024-04-01")]
     from: Option<String>,
+    /// Only events that start before this local date-time, or on or before this day.
+    #[schemars(example = &"2024-04-30")]
     to: Option<String>,
+    /// The `next` value of the previous page. Not allowed with `expand`.
     after: Option<String>,
+    /// Up to 1,000 events (100 by default), or with `expand` up to 10,000 occurrences (1,000 by default).
+    #[schemars(range(min = 1, max = OCCURRENCES_MAX))]
     limit: Option<usize>,
-    expand: Option<bool>,
+    /// List occurrences. Requires `from` and `to`.
+    #[serde(default)]
+    expand: bool,
+    /// Only with `expand`: the time zone of the range and of events without one. The default is UTC.
     zone: Option<String>,
 }
 
-/// A page of events.
-#[derive(Serialize)]
-struct Page {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct EventPage {
+    /// Sorted by UID.
     events: Vec<EventView<EventText>>,
-    /// Where the next one begins, if there is one.
+    /// The `after` value for the next page. Null on the last page.
     next: Option<String>,
 }
 
-pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
-    let asked: ListQuery = query(&uri)?;
-    if asked.expand == Some(true) {
+responses! {
+    pub(crate) enum ListResponse {
+        Page(Rendered<Json<EventPage>>),
+        Agenda(Rendered<Json<AgendaView>>),
+    }
+}
+
+pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurrences")
+    .outcomes(&[(200, "A page of events, or with `expand` an agenda.")])
+    .errors(&[422]);
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(asked): Query<ListQuery>,
+) -> Result<ListResponse, Problem> {
+    if asked.expand {
         return expanded(&app, asked).await;
     }
     if asked.zone.is_some() {
@@ -75,13 +99,13 @@ pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Respon
     let read = move |reader: Reader<'_>| {
         let (events, more) = reader.events(&events)?;
         let next = events.last().filter(|_| more).map(|event| event.uid.clone());
-        Ok(Json(Page { events, next }).into_response())
+        Ok(ListResponse::Page(Rendered::new(Json(EventPage { events, next }))))
     };
     app.handle.read(read).await
 }
 
 /// What takes place in a range: each event once, and its occurrences.
-async fn expanded(app: &AppState, asked: ListQuery) -> Result<Response, Problem> {
+async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Problem> {
     let (Some(from), Some(to), None) = (asked.from, asked.to, asked.after) else {
         let detail = "expanding recurrences takes from and to, and no after";
         return Err(Problem::malformed(detail));
@@ -91,7 +115,8 @@ async fn expanded(app: &AppState, asked: ListQuery) -> Result<Response, Problem>
     if !(1..=OCCURRENCES_MAX).contains(&query.limit) {
         return Err(Problem::malformed(format!("limit is a number from 1 to {OCCURRENCES_MAX}")));
     }
-    app.handle.read(move |reader| Ok(Json(reader.agenda(&query)?).into_response())).await
+    let read = move |reader: Reader<'_>| Ok(Rendered::new(Json(reader.agenda(&query)?)));
+    app.handle.read(read).await.map(ListResponse::Agenda)
 }
 
 /// What happens in a range, as much as can be asked for at once.
@@ -109,46 +134,63 @@ const FOUND_MAX: usize = 50;
 /// Longest text that is looked for, in bytes.
 const WORDS_MAX: usize = 200;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct SearchQuery {
+pub(crate) struct SearchQuery {
+    /// The search terms, at most 200 bytes.
     words: String,
 }
 
-pub(crate) async fn search(State(app): State<AppState>, uri: Uri) -> Result<Json<Value>, Problem> {
-    let SearchQuery { words } = query(&uri)?;
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SearchResults {
+    /// At most 50. Title matches come first, and among them upcoming events.
+    events: Vec<EventView<EventText>>,
+}
+
+pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
+    .details("Finds events that contain every word in their title, description, locations, policy ID or payload, including overrides.");
+
+pub(crate) async fn search(
+    State(app): State<AppState>,
+    Query(SearchQuery { words }): Query<SearchQuery>,
+) -> Result<Json<SearchResults>, Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words has at most {WORDS_MAX} bytes")));
     }
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
     let read = move |it: Reader<'_>| Ok::<_, Problem>(it.search(&words, &now, FOUND_MAX)?);
-    Ok(Json(json!({ "events": app.handle.read(read).await? })))
+    Ok(Json(SearchResults { events: app.handle.read(read).await? }))
 }
 
-/// Creates an event, or each of an array of them.
+responses! {
+    pub(crate) enum CreateResponse {
+        One(Created<(Option<Location>, WriteResult)>),
+        Batch(BatchResponse),
+    }
+}
+
+pub(crate) const CREATE: Doc = Doc::new("createEvent", "Create events")
+    .details("An event without a `uid` gets a random one. Items of a batch succeed or fail separately, and the response has their results in order.")
+    .outcomes(batch::OUTCOMES);
+
 pub(crate) async fn create(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    body::require_media_type(&headers, WHOLE)?;
-    let value = body::read_one_or_many(body).await?;
-    let key = idempotency::key(&headers, "/v1/events", &value)?;
+    header: KeyHeader,
+    Events(value): Events,
+) -> Result<CreateResponse, Problem> {
+    let key = header.key(&value);
     let event = match value {
         Value::Array(events) => {
             let all = events.into_iter().map(creation).collect();
-            return batch::write(&app, key, all, not_created).await;
+            return batch::write(&app, key, all, not_created).await.map(CreateResponse::Batch);
         }
         event => event,
     };
     let written =
         app.handle.ask(Once { key, request: creation(event)? }).await.map_err(not_created)?;
-    let mut response = answer(&written)?;
     let location = format!("/v1/events/{}", path_segment(&written.uid));
-    if let Ok(location) = HeaderValue::try_from(location) {
-        response.headers_mut().insert(header::LOCATION, location);
-    }
-    Ok(response)
+    let location = HeaderValue::try_from(location).ok().map(Location);
+    Ok(CreateResponse::One(Created((location, write_result(written)?))))
 }
 
 fn creation(event: Value) -> Result<Put, Problem> {
@@ -177,114 +219,142 @@ fn not_created(error: CommandError) -> Problem {
     }
 }
 
+responses! {
+    pub(crate) enum ReadResponse {
+        Current(Event),
+        Cached(NotModified<()>),
+    }
+}
+
+pub(crate) const READ: Doc = Doc::new("readEvent", "Get an event").errors(&[404]);
+
 pub(crate) async fn read(
     State(app): State<AppState>,
     Id(uid): Id,
-    headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let event = event(&app, uid).await?;
-    if conditions::is_fresh(&headers, &event.etag)? {
-        return Ok((StatusCode::NOT_MODIFIED, conditions::etag(&event.etag)?).into_response());
-    }
-    shown(&event)
+    cached: IfNoneMatch,
+) -> Result<(ETag, ReadResponse), Problem> {
+    let view = event(&app, uid).await?;
+    let response = match cached.matches(&view.etag) {
+        true => ReadResponse::Cached(NotModified(())),
+        false => ReadResponse::Current(Event(view.event)),
+    };
+    Ok((typed_etag(&view.etag)?, response))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct HistoryQuery {
+pub(crate) struct HistoryQuery {
+    /// The maximum number of edits. The latest are returned.
+    #[schemars(range(min = 1, max = PAGE_MAX), extend("default" = PAGE))]
     limit: Option<usize>,
 }
 
-/// Who edited it, and when.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct EventHistory {
+    /// The accepted edits, ordered by their authors' clocks.
+    edits: Vec<WrittenView>,
+    /// Whether there are earlier edits.
+    more: bool,
+}
+
+pub(crate) const HISTORY: Doc = Doc::new("readHistory", "List an event's edits").errors(&[404]);
+
 pub(crate) async fn history(
     State(app): State<AppState>,
     Id(uid): Id,
-    uri: Uri,
-) -> Result<Json<Value>, Problem> {
-    let limit = query::<HistoryQuery>(&uri)?.limit.unwrap_or(PAGE);
+    Query(query): Query<HistoryQuery>,
+) -> Result<Json<EventHistory>, Problem> {
+    let limit = query.limit.unwrap_or(PAGE);
     if !(1..=PAGE_MAX).contains(&limit) {
         return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
     }
     let (edits, more) = app.handle.ask(History { uid, limit }).await?;
-    Ok(Json(json!({ "edits": edits, "more": more })))
+    Ok(Json(EventHistory { edits, more }))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Restored {
+pub(crate) struct RestoreEventBody {
+    /// The entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+    #[schemars(example = &"2024-04-01T09:00:00Z")]
     as_of: String,
+    /// The fields to restore, as JSON Pointers without the leading slash, such as
+    /// `recurrenceOverrides/2024-04-08T09:00:00`. The default is all fields.
     #[serde(default)]
     fields: Vec<String>,
 }
 
-/// Makes it what it was.
+pub(crate) const RESTORE: Doc = Doc::new("restoreEvent", "Restore an earlier state of an event")
+    .details("Writes a new edit, so a restore can be undone. Released bookings are not restored. Private events have no history.")
+    .errors(&[404, 422]);
+
 pub(crate) async fn restore(
     State(app): State<AppState>,
     Id(uid): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let Restored { as_of, fields } = body::asked(&headers, body).await?;
-    write(&app, Restore { uid, as_of: report::as_of(&as_of)?, fields, condition }).await
+    Precondition(condition): Precondition,
+    JsonBody(RestoreEventBody { as_of, fields }): JsonBody<RestoreEventBody>,
+) -> Result<WriteResult, Problem> {
+    let restore = Restore { uid, as_of: report::as_of(&as_of)?, fields, condition };
+    write_result(app.handle.ask(restore).await?)
 }
+
+responses! {
+    pub(crate) enum PutResponse {
+        Replaced(WriteResult),
+        New(Created<WriteResult>),
+    }
+}
+
+pub(crate) const PUT: Doc = Doc::new("putEvent", "Create or replace an event")
+    .details("Only changed fields are written, so concurrent edits to other fields survive.");
 
 pub(crate) async fn put(
     State(app): State<AppState>,
     Id(uid): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let event = body::read_object(&headers, body, WHOLE).await?;
-    write(&app, Put { uid, event, condition }).await
+    Precondition(condition): Precondition,
+    Event(event): Event,
+) -> Result<PutResponse, Problem> {
+    let written = app.handle.ask(Put { uid, event, condition }).await?;
+    Ok(match written.created {
+        true => PutResponse::New(Created(write_result(written)?)),
+        false => PutResponse::Replaced(write_result(written)?),
+    })
 }
+
+pub(crate) const PATCH: Doc = Doc::new("patchEvent", "Change fields of an event").errors(&[404]);
 
 pub(crate) async fn patch(
     State(app): State<AppState>,
     Id(uid): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let patch = body::read_object(&headers, body, PATCHES).await?;
-    write(&app, Patch { uid, patch, condition }).await
+    Precondition(condition): Precondition,
+    EventPatch(patch): EventPatch,
+) -> Result<WriteResult, Problem> {
+    write_result(app.handle.ask(Patch { uid, patch, condition }).await?)
 }
 
-/// Cancelling is a status, not a removal: the answer is the event as it stands.
+pub(crate) const CANCEL: Doc = Doc::new("cancelEvent", "Cancel an event")
+    .details("Sets the status to `cancelled` and returns the event. No data is removed.")
+    .errors(&[404]);
+
 pub(crate) async fn cancel(
     State(app): State<AppState>,
     Id(uid): Id,
-    headers: HeaderMap,
-) -> Result<Response, Problem> {
-    let condition = conditions::of_write(&headers)?;
+    Precondition(condition): Precondition,
+) -> Result<(ETag, Event), Problem> {
     app.handle.ask(Cancel { uid: uid.clone(), condition }).await?;
-    shown(&event(&app, uid).await?)
+    let view = event(&app, uid).await?;
+    Ok((typed_etag(&view.etag)?, Event(view.event)))
 }
 
-/// Does a write and says what became of it.
-pub(crate) async fn write<R>(app: &AppState, request: R) -> Result<Response, Problem>
-where
-    R: Request<Answer = Written>,
-{
-    answer(&app.handle.ask(request).await?)
-}
+pub(crate) type WriteResult = (ETag, Json<Written>);
 
-pub(crate) fn answer(written: &Written) -> Result<Response, Problem> {
-    let status = if written.created { StatusCode::CREATED } else { StatusCode::OK };
-    Ok((status, conditions::etag(&written.etag)?, Json(written)).into_response())
+pub(crate) fn write_result(written: Written) -> Result<WriteResult, Problem> {
+    Ok((typed_etag(&written.etag)?, Json(written)))
 }
 
 async fn event(app: &AppState, uid: String) -> Result<EventView, Problem> {
     let read = move |it: Reader<'_>| it.event(&uid)?.ok_or(CommandError::UnknownEvent(uid));
     Ok(app.handle.read(read).await?)
-}
-
-fn shown(event: &EventView) -> Result<Response, Problem> {
-    let is_task = event.event.get("@type").is_some_and(|kind| kind == "Task");
-    let content_type = [(header::CONTENT_TYPE, if is_task { TASK } else { EVENT })];
-    let etag = conditions::etag(&event.etag)?;
-    Ok((etag, content_type, Value::Object(event.event.clone()).to_string()).into_response())
 }
 
 /// A day or a local date-time as a local date-time. A day as the end of a span belongs to it, as it

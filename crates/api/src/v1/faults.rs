@@ -3,35 +3,38 @@
 
 use std::collections::BTreeSet;
 
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
 use fasti_core::OfficeId;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::http::body;
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::NoContent;
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Faults {
-    /// Offices to be cut off from; replaces those before.
+pub(crate) struct SetFaultsBody {
+    /// The offices to disconnect from. Replaces the previous list.
     cut: BTreeSet<OfficeId>,
-    /// Whether the program is to fail, once.
+    /// Make the engine's next step panic.
     #[serde(default)]
     panic: bool,
 }
 
+pub(crate) const SET: Doc = Doc::new("setFaults", "Simulate a partition or a crash")
+    .details("For demos and tests. The node must run with `FASTI_FAULTS=1` in its environment.");
+
 pub(crate) async fn set(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<StatusCode, Problem> {
-    let faults: Faults = body::asked(&headers, body).await?;
+    JsonBody(faults): JsonBody<SetFaultsBody>,
+) -> Result<NoContent, Problem> {
     let node = &app.handle.services().faults;
     if node.cut(faults.cut) && (!faults.panic || node.panic_once()) {
-        return Ok(StatusCode::NO_CONTENT);
+        return Ok(NoContent);
     }
     let detail = "this node makes no faults: they are for demonstrations, and need FASTI_FAULTS=1 in the environment of `fasti run`";
     Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail))

@@ -1,49 +1,84 @@
 //! Read-only feeds: a calendar under an address with a secret in it, for apps that can subscribe and nothing else. Kept
 //! as hashes: a list that leaks opens nothing.
 
-use axum::Json;
-use axum::body::Body;
-use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::{Extension, Json};
 use data_encoding::BASE64URL_NOPAD;
 use fasti_core::Reader;
 use fasti_core::command::Object;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::access::feeds::{FEEDS_MAX, Feed, hash};
-use crate::guard::{audit, auth};
-use crate::http::extract::{Id, path_segment, query};
+use crate::guard::audit::{self, Did};
+use crate::guard::auth;
+use crate::http::conditions::{IfNoneMatch, typed_etag};
+use crate::http::extract::{Id, Query, path_segment};
+use crate::http::json::JsonObject;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::http::{body, conditions};
-use crate::listing;
-use crate::listing::Listing;
+use crate::http::response::{Created, Directive, ETag, ICalendar, NotModified, responses};
+use crate::listing::{self, Listing};
 use crate::state::AppState;
+use crate::v1::login::ClientAddress;
 
 /// How often an app should look again (RFC 7986, section 5.7).
 const REFRESH: &str = "PT15M";
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct NewFeed {
+pub(crate) struct AddFeedBody {
+    /// The calendar's ID, such as `default` or `policies`.
     calendar: String,
 }
 
-pub(crate) async fn list(State(app): State<AppState>) -> Json<Value> {
-    let feeds = app.feeds.list().into_iter();
-    let feeds =
-        feeds.map(|(id, it)| json!({ "id": id, "calendar": it.calendar, "added": it.added }));
-    Json(json!({ "feeds": feeds.collect::<Vec<_>>() }))
+/// A read-only feed, without its secret.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Feed")]
+pub(crate) struct FeedSummary {
+    id: String,
+    /// The calendar's ID.
+    calendar: String,
+    /// The creation time (Unix milliseconds).
+    added: i64,
 }
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FeedList {
+    feeds: Vec<FeedSummary>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AddedFeed {
+    id: String,
+    calendar: String,
+    /// The path and query, including the secret: `/feeds/policies.ics?token=...`.
+    path: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RemovedFeed {
+    id: String,
+    calendar: String,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listFeeds", "List read-only calendar feeds");
+
+pub(crate) async fn list(State(app): State<AppState>) -> Json<FeedList> {
+    let summary =
+        |(id, feed): (String, Feed)| FeedSummary { id, calendar: feed.calendar, added: feed.added };
+    Json(FeedList { feeds: app.feeds.list().into_iter().map(summary).collect() })
+}
+
+pub(crate) const ADD: Doc = Doc::new("addFeed", "Create a secret read-only URL for a calendar")
+    .details("The URL is shown only in this response.");
 
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let NewFeed { calendar } = body::parsed(&headers, body).await?;
+    JsonObject(AddFeedBody { calendar }): JsonObject<AddFeedBody>,
+) -> Result<(Extension<Did>, Created<Json<AddedFeed>>), Problem> {
     let invalid =
         |detail: String| Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail);
     let known = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
@@ -72,41 +107,61 @@ pub(crate) async fn add(
     kept.await.map_err(|_| Problem::unexpected())??;
     let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
     let done = audit::did(format!("added feed {id} of calendar {calendar:?}"));
-    let answer = json!({ "id": id, "calendar": calendar, "path": path });
-    Ok((StatusCode::CREATED, done, Json(answer)).into_response())
+    Ok((done, Created(Json(AddedFeed { id, calendar, path }))))
 }
 
-pub(crate) async fn remove(State(app): State<AppState>, Id(id): Id) -> Result<Response, Problem> {
+pub(crate) const REMOVE: Doc = Doc::new("removeFeed", "Remove a feed")
+    .details("Its URL stops working immediately.")
+    .errors(&[404]);
+
+pub(crate) async fn remove(
+    State(app): State<AppState>,
+    Id(id): Id,
+) -> Result<(Extension<Did>, Json<RemovedFeed>), Problem> {
     let done = audit::did(format!("removed feed {id}"));
     let (feeds, handle) = (app.feeds.clone(), app.handle.clone());
     let removed = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| match feeds.remove(&id) {
-            Some(feed) => Ok(json!({ "id": id, "calendar": feed.calendar })),
+            Some(feed) => Ok(RemovedFeed { id, calendar: feed.calendar }),
             None => {
                 let detail = "there is no feed with this id; see fasti feed list";
                 Err(Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail))
             }
         })
     });
-    Ok((done, Json(removed.await.map_err(|_| Problem::unexpected())??)).into_response())
+    Ok((done, Json(removed.await.map_err(|_| Problem::unexpected())??)))
 }
 
-#[derive(Deserialize)]
-struct Secret {
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct FeedQuery {
+    /// The feed's secret.
+    #[schemars(required)]
     token: Option<String>,
 }
 
-/// The feed itself: whoever has its address may read it, and no more.
+responses! {
+    pub(crate) enum FeedResponse {
+        Current((Directive, ICalendar)),
+        Cached(NotModified<()>),
+    }
+}
+
+pub(crate) const READ: Doc = Doc::new("readFeed", "Download a calendar feed")
+    .details(
+        "Returns all the calendar's events in iCalendar format. The token is the only credential.",
+    )
+    .path("The calendar's ID, followed by `.ics`.")
+    .errors(&[404, 429]);
+
 pub(crate) async fn read(
     State(app): State<AppState>,
+    ClientAddress(source): ClientAddress,
     Id(file): Id,
-    uri: Uri,
-    request: Request,
-) -> Result<Response, Problem> {
-    let source = auth::source(&app, &request);
-    let headers = request.headers();
+    Query(query): Query<FeedQuery>,
+    cached: Result<IfNoneMatch, Problem>,
+) -> Result<(ETag, FeedResponse), Problem> {
     let calendar = file.strip_suffix(".ics").unwrap_or(&file).to_owned();
-    let secret = query::<Secret>(&uri)?.token.unwrap_or_default();
+    let secret = query.token.unwrap_or_default();
     if !app.feeds.opens(&calendar, &secret) {
         // Guesses wait as those of tokens do; and nobody learns which calendars there are.
         return Err(auth::wrong(&app, source, || {
@@ -116,8 +171,8 @@ pub(crate) async fn read(
     }
     let id = calendar.clone();
     let (about, etag) = app.handle.read(move |it| state(it, &id)).await?;
-    if conditions::is_fresh(headers, &etag)? {
-        return Ok((StatusCode::NOT_MODIFIED, conditions::etag(&etag)?).into_response());
+    if cached?.matches(&etag) {
+        return Ok((typed_etag(&etag)?, FeedResponse::Cached(NotModified(()))));
     }
     let name = listing::title(&calendar, &about).to_owned();
     let properties =
@@ -125,12 +180,9 @@ pub(crate) async fn read(
     // Nobody knows who has the address.
     let read = |reader: Reader<'_>, uid: &str| reader.item_told(uid);
     let file = listing::file(&app.handle, calendar, properties, read).await?;
-    let content_type = [(header::CONTENT_TYPE, "text/calendar; charset=utf-8")];
-    let mut response = (conditions::etag(&etag)?, content_type, file).into_response();
     // It has a secret in its address: no cache but the reader's.
-    let private = HeaderValue::from_static("private, no-cache");
-    response.headers_mut().insert(header::CACHE_CONTROL, private);
-    Ok(response)
+    let private = [(header::CACHE_CONTROL, "private, no-cache")];
+    Ok((typed_etag(&etag)?, FeedResponse::Current((private, ICalendar(file)))))
 }
 
 /// What is said of a calendar, and a tag that changes with all that its feed says.

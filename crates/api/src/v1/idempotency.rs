@@ -1,16 +1,18 @@
 //! The `Idempotency-Key` header.
 
-use axum::body::Body;
-use axum::extract::{Request, State};
-use axum::http::HeaderMap;
+use axum::extract::{FromRequest, FromRequestParts, Request, State};
+use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
 use fasti_core::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, ReleaseKey};
+use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::http::body;
+use crate::http::json::JsonObject;
+use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
@@ -21,31 +23,70 @@ pub(crate) const SECRET_ROUTES: [&str; 5] =
 const HEADER: &str = "idempotency-key";
 const KEY_BYTES_MAX: usize = 255;
 
-/// The key of a request with this path and body, if it has one. Quotes around it are optional.
-pub(crate) fn key(
-    headers: &HeaderMap,
-    path: &str,
-    body: &Value,
-) -> Result<Option<IdempotencyKey>, Problem> {
-    let mut values = headers.get_all(HEADER).iter();
-    let Some(value) = values.next() else { return Ok(None) };
-    let key = value.to_str().unwrap_or_default().trim_matches('"');
-    if values.next().is_some() || !(1..=KEY_BYTES_MAX).contains(&key.len()) {
-        return Err(Problem::malformed(format!(
-            "Idempotency-Key must be one value of 1 to {KEY_BYTES_MAX} ASCII characters, such as a UUID"
-        )));
-    }
-    Ok(Some(IdempotencyKey::new(key, path, body)))
+/// Extracts the header, for handlers that compute the key from their body.
+pub(crate) struct KeyHeader {
+    text: Option<String>,
+    path: String,
 }
 
-/// Like [`body::parsed`], and also returns the request's key.
-pub(crate) async fn parsed<T: DeserializeOwned>(
-    headers: &HeaderMap,
-    path: &str,
-    body: Body,
-) -> Result<(Option<IdempotencyKey>, T), Problem> {
-    let value: Value = body::parsed(headers, body).await?;
-    Ok((key(headers, path, &value)?, body::typed(value)?))
+impl KeyHeader {
+    /// Quotes around the value are optional.
+    fn parse(parts: &Parts) -> Result<Self, Problem> {
+        let mut values = parts.headers.get_all(HEADER).iter();
+        let text = values.next().map(|value| value.to_str().unwrap_or_default().trim_matches('"'));
+        if values.next().is_some()
+            || text.is_some_and(|text| !(1..=KEY_BYTES_MAX).contains(&text.len()))
+        {
+            return Err(Problem::malformed(format!(
+                "Idempotency-Key must be one value of 1 to {KEY_BYTES_MAX} ASCII characters, such as a UUID"
+            )));
+        }
+        Ok(Self { text: text.map(str::to_owned), path: parts.uri.path().to_owned() })
+    }
+
+    /// The key of the request with this body, if it has the header.
+    pub(crate) fn key(&self, body: &Value) -> Option<IdempotencyKey> {
+        self.text.as_ref().map(|text| IdempotencyKey::new(text, &self.path, body))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for KeyHeader {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        Self::parse(parts)
+    }
+}
+
+impl Input for KeyHeader {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.header::<String>(
+            "Idempotency-Key",
+            "A unique value of 1 to 255 ASCII characters, such as a UUID. For 7 days, this node does not repeat a request \
+             that succeeded with this key. The same key with a different request gets 422.",
+        );
+        operation.errors.extend([409, 422]);
+    }
+}
+
+/// A [`JsonObject`] and the request's key.
+pub(crate) struct Idempotent<T>(pub(crate) Option<IdempotencyKey>, pub(crate) T);
+
+impl<S: Sync, T: DeserializeOwned> FromRequest<S> for Idempotent<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        let value: Value = body::parsed(&parts.headers, body).await?;
+        Ok(Self(KeyHeader::parse(&parts)?.key(&value), body::typed(value)?))
+    }
+}
+
+impl<T: JsonSchema> Input for Idempotent<T> {
+    fn describe(operation: &mut Operation<'_>) {
+        KeyHeader::describe(operation);
+        JsonObject::<T>::describe(operation);
+    }
 }
 
 /// Refuses a retry instead of creating a second credential. The key is claimed first, so a crash
@@ -62,7 +103,7 @@ pub(crate) async fn at_most_once(
     let bytes = body::read(body, body::EVENT_BYTES_MAX).await?;
     // The handler reports a malformed body.
     let value = body::parse(&bytes).unwrap_or_default();
-    let key = key(&parts.headers, parts.uri.path(), &value)?.ok_or_else(Problem::unexpected)?;
+    let key = KeyHeader::parse(&parts)?.key(&value).ok_or_else(Problem::unexpected)?;
     if !app.handle.ask(ClaimKey { key }).await? {
         return Err(CommandError::AlreadyProcessed.into());
     }

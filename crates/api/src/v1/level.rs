@@ -1,34 +1,41 @@
 //! Activating a feature level. The current level is part of the status.
 
-use axum::body::Body;
+use axum::Extension;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
 use fasti_core::command::ActivateLevel;
 use fasti_core::level::Level;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::guard::audit;
-use crate::http::body;
+use crate::guard::audit::{self, Did};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::NoContent;
 use crate::state::AppState;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ActivateLevelBody {
+    level: Level,
+    /// Proceed without outdated offices. They see no later work, including removals of members, until they upgrade.
+    #[serde(default)]
+    force: bool,
+}
+
+pub(crate) const ACTIVATE: Doc = Doc::new("activateLevel", "Activate a feature level")
+    .details(
+        "Requires an admin's node. Activation is permanent and applies to the whole network. Repeating the active level \
+         changes nothing. The status lists the offices that still need to upgrade.",
+    )
+    .outcomes(&[(409, "Some offices have not advertised support for the level. The detail names them.")]).errors(&[409, 422]);
 
 pub(crate) async fn activate(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let Request { level, force } = body::asked(&headers, body).await?;
+    JsonBody(ActivateLevelBody { level, force }): JsonBody<ActivateLevelBody>,
+) -> Result<(Extension<Did>, NoContent), Problem> {
     app.handle.ask(ActivateLevel { level, force }).await?;
     let forced = if force { " (forced)" } else { "" };
     let record = audit::did(format!("activated feature level {level}{forced}"));
-    Ok((StatusCode::NO_CONTENT, record).into_response())
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Request {
-    level: Level,
-    #[serde(default)]
-    force: bool,
+    Ok((record, NoContent))
 }

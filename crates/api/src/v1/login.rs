@@ -1,85 +1,186 @@
 //! Logging in and out, for the web page. What a session is worth, and how long, `sessions` says.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Instant;
 
 use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::extract::{FromRequest, FromRequestParts, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::{Extension, Json};
+use fasti_core::OfficeId;
 use fasti_core::command::PersonRole;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::access::attempts::Source;
 use crate::access::people::{Hash, Proof};
 use crate::access::sessions::{LINK_TTL, Whose};
-use crate::guard::auth::{By, Caller};
+use crate::guard::audit::{self, Did};
+use crate::guard::auth::{self, By, Caller};
+use crate::guard::browser;
 use crate::guard::cookie::cookie_name;
-use crate::guard::{audit, auth, browser};
 use crate::http::body;
+use crate::http::json::{JSON, JsonBody};
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
+use crate::http::response::{Created, Directive, NoContent, Rendered, SetCookie};
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+const NO_STORE: Directive = [(header::CACHE_CONTROL, "no-store")];
+
+/// Extracts the address that failed logins are counted against.
+pub(crate) struct ClientAddress(pub(crate) Source);
+
+impl FromRequestParts<AppState> for ClientAddress {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self, Infallible> {
+        Ok(Self(auth::source(app, &Request::from_parts(parts.clone(), Body::empty()))))
+    }
+}
+
+impl Input for ClientAddress {}
+
+/// A user's name and app password, the node's token, or the code from a `fasti login` link.
+#[derive(Deserialize, JsonSchema)]
 #[serde(untagged, deny_unknown_fields)]
-enum Shown {
-    Password { name: String, password: Zeroizing<String> },
-    Token { token: Zeroizing<String> },
-    Code { code: Zeroizing<String> },
+pub(crate) enum Credentials {
+    Password {
+        name: String,
+        #[schemars(with = "String")]
+        password: Zeroizing<String>,
+    },
+    Token {
+        #[schemars(with = "String")]
+        token: Zeroizing<String>,
+    },
+    Code {
+        #[schemars(with = "String")]
+        code: Zeroizing<String>,
+    },
 }
 
-/// Who is asking, if that can be told, and what they may do. Nobody is an answer too: a page asks this first.
-pub(crate) async fn who(State(app): State<AppState>, request: Request) -> Response {
-    let (parts, source) = head(&app, request);
-    private(match auth::identify(&app, &parts.method, &parts.headers, source).await {
-        Ok(known) => match told(&app, &known.caller, known.by).await {
-            Ok(told) => {
-                let mut response =
-                    (Extension(Arc::clone(&known.caller)), Json(told)).into_response();
-                known.tell(&mut response);
-                response
-            }
-            Err(problem) => problem.into_response(),
-        },
+impl<S: Sync> FromRequest<S> for Credentials {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        body::require_media_type(request.headers(), &[JSON])?;
+        let bytes = body::read(request.into_body(), body::EVENT_BYTES_MAX).await?;
+        serde_json::from_slice(&bytes).map_err(|_| {
+            let detail = "expected {\"name\", \"password\"} of a person, {\"token\"} of node.json, or {\"code\"} of a link";
+            Problem::malformed(detail)
+        })
+    }
+}
+
+impl Input for Credentials {
+    fn describe(operation: &mut Operation<'_>) {
+        JsonBody::<Self>::describe(operation);
+    }
+}
+
+/// The caller's identity. An anonymous caller gets only `role` and `sign_on`.
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct Session {
+    /// Null for an anonymous caller.
+    role: Option<PersonRole>,
+    /// The user's name. Null for the node's token.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    name: Option<Option<String>>,
+    /// This node's office.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "OfficeId")]
+    office: Option<OfficeId>,
+    /// Whether the office may write. An auditor's node is read-only for every user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    writes: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "LoginMethod")]
+    by: Option<LoginMethod>,
+    /// Whether an anonymous caller can use single sign-on at `/sign-on`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    sign_on: bool,
+}
+
+/// How the caller was authenticated.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+enum LoginMethod {
+    /// The node's token.
+    Token,
+    /// An app password.
+    Password,
+    /// An identity provider.
+    SignOn,
+    /// A trusted reverse proxy.
+    Proxy,
+}
+
+pub(crate) const WHO: Doc = Doc::new("session", "Identify the caller")
+    .details("Also succeeds without credentials.")
+    .errors(&[429]);
+
+pub(crate) async fn who(
+    State(app): State<AppState>,
+    ClientAddress(source): ClientAddress,
+    method: Method,
+    headers: HeaderMap,
+) -> (Directive, Result<Rendered<(Option<Extension<Caller>>, Json<Session>)>, Problem>) {
+    let response = match auth::identify(&app, &method, &headers, source).await {
+        Ok(known) => session(&app, &known.caller, known.by).await.map(|session| {
+            let caller = Some(Extension(Arc::clone(&known.caller)));
+            let mut response = Rendered::new((caller, Json(session)));
+            known.tell(response.response_mut());
+            response
+        }),
         Err(problem) if problem.is_unauthorized() => {
-            let mut answer = json!({ "role": null });
-            if app.sign_on.provider.is_some() {
-                answer["sign_on"] = json!(true);
-            }
-            Json(answer).into_response()
+            let anonymous =
+                Session { sign_on: app.sign_on.provider.is_some(), ..Session::default() };
+            Ok(Rendered::new((None, Json(anonymous))))
         }
-        Err(problem) => problem.into_response(),
-    })
+        Err(problem) => Err(problem),
+    };
+    (NO_STORE, response)
 }
 
-/// Begins a session.
-pub(crate) async fn begin(State(app): State<AppState>, request: Request) -> Response {
-    private(match begun(&app, request).await {
-        Ok(response) => response,
-        Err(problem) => problem.into_response(),
-    })
+type LoggedIn = (SetCookie, Extension<Did>, Extension<Caller>, Created<Json<Session>>);
+
+pub(crate) const BEGIN: Doc = Doc::new("logIn", "Log in to the web UI")
+    .details("The session cookie is valid only for this node's web UI.")
+    .errors(&[401, 429]);
+
+pub(crate) async fn begin(
+    State(app): State<AppState>,
+    ClientAddress(source): ClientAddress,
+    headers: HeaderMap,
+    credentials: Result<Credentials, Problem>,
+) -> (Directive, Result<LoggedIn, Problem>) {
+    (NO_STORE, async { log_in(&app, source, &headers, credentials?).await }.await)
 }
 
-async fn begun(app: &AppState, request: Request) -> Result<Response, Problem> {
-    let source = auth::source(app, &request);
-    let (parts, body) = request.into_parts();
-    let shown = read(&parts.headers, body).await?;
-    let (caller, by, whose) = match shown {
-        Shown::Password { name, password } => {
+async fn log_in(
+    app: &AppState,
+    source: Source,
+    headers: &HeaderMap,
+    credentials: Credentials,
+) -> Result<LoggedIn, Problem> {
+    let (caller, by, whose) = match credentials {
+        Credentials::Password { name, password } => {
             let password = Hash::of(&password);
             let person = auth::check_password(app, &name, &password, source)?;
             let proof = Proof::Password(password);
             (person.into(), By::Password, Whose::Person { name, proof })
         }
-        Shown::Token { token } => {
+        Credentials::Token { token } => {
             auth::check_token(app, token.trim(), source)?;
             (auth::operator(), By::Token, Whose::Operator)
         }
-        Shown::Code { code } => {
+        Credentials::Code { code } => {
             if !app.sessions.follow(&code, Instant::now()) {
                 return Err(auth::wrong(app, source, || {
                     let detail =
@@ -90,11 +191,10 @@ async fn begun(app: &AppState, request: Request) -> Result<Response, Problem> {
             (auth::operator(), By::Token, Whose::Operator)
         }
     };
-    let cookie = begin_session(app, &parts.headers, whose, caller.role)?;
-    let answer = Json(told(app, &caller, by).await?);
+    let cookie = begin_session(app, headers, whose, caller.role)?;
+    let session = Json(session(app, &caller, by).await?);
     let done = audit::did("logged in to the page");
-    Ok((StatusCode::CREATED, [(header::SET_COOKIE, cookie)], done, Extension(caller), answer)
-        .into_response())
+    Ok((SetCookie(cookie), done, Extension(caller), Created(session)))
 }
 
 /// Begins a session, and gives its cookie.
@@ -117,66 +217,64 @@ pub(crate) fn begin_session(
     Ok(cookie)
 }
 
-/// A request without its body, and where it comes from.
-fn head(app: &AppState, request: Request) -> (Parts, Source) {
-    let source = auth::source(app, &request);
-    (request.into_parts().0, source)
-}
+pub(crate) const END: Doc =
+    Doc::new("logOut", "Log out").details("Ends the cookie's session, if there is one.");
 
-async fn read(headers: &HeaderMap, body: Body) -> Result<Shown, Problem> {
-    body::require_media_type(headers, &["application/json"])?;
-    let bytes = body::read(body, body::EVENT_BYTES_MAX).await?;
-    serde_json::from_slice(&bytes).map_err(|_| {
-        let detail = "expected {\"name\", \"password\"} of a person, {\"token\"} of node.json, or {\"code\"} of a link";
-        Problem::malformed(detail)
-    })
-}
-
-/// Ends the session that the request came with, if any.
-pub(crate) async fn end(State(app): State<AppState>, request: Request) -> Response {
-    let (parts, source) = head(&app, request);
-    let known = auth::identify(&app, &parts.method, &parts.headers, source).await;
+pub(crate) async fn end(
+    State(app): State<AppState>,
+    ClientAddress(source): ClientAddress,
+    method: Method,
+    headers: HeaderMap,
+) -> (Directive, Option<SetCookie>, Option<SetCookie>, NoContent) {
+    let known = auth::identify(&app, &method, &headers, source).await;
     if let Some(id) = known.ok().and_then(|it| it.session) {
         app.sessions.end(id);
     }
-    let mut response = StatusCode::NO_CONTENT.into_response();
-    for is_https in [false, true] {
+    let [http, https] = [false, true].map(|is_https| {
         let (name, secure) = cookie_name(&app, is_https);
         let cookie = format!("{name}=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict{secure}");
-        if let Ok(cookie) = HeaderValue::try_from(cookie) {
-            response.headers_mut().append(header::SET_COOKIE, cookie);
-        }
-    }
-    private(response)
+        HeaderValue::try_from(cookie).ok().map(SetCookie)
+    });
+    (NO_STORE, http, https, NoContent)
 }
 
-/// A link into the page, for whoever has the node's token and no name: who has one would lose it that way.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LoginLink {
+    /// Append this to the node's URL.
+    path: String,
+    /// The number of seconds until the link expires.
+    ttl_s: u64,
+}
+
+pub(crate) const LINK: Doc = Doc::new("link", "Create a single-use login link for the operator")
+    .details("The link that `fasti login` prints. It requires the node's token, because its session has no user name.");
+
 pub(crate) async fn link(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
-) -> Result<Response, Problem> {
+) -> Result<Created<Json<LoginLink>>, Problem> {
     if !caller.name.is_empty() {
         let detail =
             "links are for whoever has the node's token: log in with your own name and password";
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
     }
     let code = app.sessions.link(Instant::now()).map_err(|_| Problem::unexpected())?;
-    let answer = json!({ "path": format!("/#/login/{}", *code), "ttl_s": LINK_TTL.as_secs() });
-    Ok((StatusCode::CREATED, Json(answer)).into_response())
+    Ok(Created(Json(LoginLink { path: format!("/#/login/{}", *code), ttl_s: LINK_TTL.as_secs() })))
 }
 
-async fn told(app: &AppState, caller: &Caller, by: By) -> Result<Value, Problem> {
+async fn session(app: &AppState, caller: &Caller, by: By) -> Result<Session, Problem> {
     let writes = app.handle.read(|it| Ok::<_, Problem>(it.may_write()?)).await?;
-    Ok(json!({
-        "role": caller.role,
-        "name": Some(&caller.name).filter(|it| !it.is_empty()),
-        "office": app.handle.services().network.office().to_string(),
-        "writes": writes,
-        "by": by,
-    }))
-}
-
-fn private(mut response: Response) -> Response {
-    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response
+    Ok(Session {
+        role: Some(caller.role),
+        name: Some(Some(caller.name.clone()).filter(|name| !name.is_empty())),
+        office: Some(app.handle.services().network.office()),
+        writes: Some(writes),
+        by: Some(match by {
+            By::Token => LoginMethod::Token,
+            By::Password => LoginMethod::Password,
+            By::SignOn => LoginMethod::SignOn,
+            By::Proxy => LoginMethod::Proxy,
+        }),
+        sign_on: false,
+    })
 }

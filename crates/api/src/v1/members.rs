@@ -2,23 +2,25 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::{IntoResponse, Response};
-use fasti_core::command::{FormerMembers, Members, Reach, Status};
+use axum::{Extension, Json};
+use fasti_core::command::{
+    FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, Status, StatusView,
+};
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
 use fasti_core::ticket::Ticket;
 use fasti_core::{CommandError, NetworkId, OfficeId};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::guard::audit;
-use crate::http::body;
-use crate::http::extract::{Id, query};
+use crate::Backups;
+use crate::guard::audit::{self, Did};
+use crate::http::extract::{Id, Query};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Created, NoContent};
 use crate::state::AppState;
 
 /// A day: a ticket is a key, and keys that lie around get lost.
@@ -27,15 +29,37 @@ const TTL_S: u64 = 24 * 60 * 60;
 /// A year.
 const TTL_S_MAX: u64 = 365 * 24 * 60 * 60;
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<Value>, Problem> {
-    Ok(Json(json!({ "members": app.handle.ask(Members).await? })))
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MemberList {
+    members: Vec<MemberView>,
 }
 
-pub(crate) async fn former(State(app): State<AppState>) -> Result<Json<Value>, Problem> {
-    Ok(Json(json!({ "members": app.handle.ask(FormerMembers).await? })))
+pub(crate) const LIST: Doc = Doc::new("listMembers", "List member offices");
+
+pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<MemberList>, Problem> {
+    Ok(Json(MemberList { members: app.handle.ask(Members).await? }))
 }
 
-pub(crate) async fn remove(State(app): State<AppState>, id: Id) -> Result<Response, Problem> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FormerMemberList {
+    members: Vec<FormerMemberView>,
+}
+
+pub(crate) const FORMER: Doc =
+    Doc::new("listFormerMembers", "List offices that left or were removed");
+
+pub(crate) async fn former(State(app): State<AppState>) -> Result<Json<FormerMemberList>, Problem> {
+    Ok(Json(FormerMemberList { members: app.handle.ask(FormerMembers).await? }))
+}
+
+pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an office from the network")
+    .details("Requires an admin's node, unless an office removes itself. The entries that this node has received from the office remain valid. Its key is revoked.")
+    .path("The office's public key, as 64 hex digits.").errors(&[404]);
+
+pub(crate) async fn remove(
+    State(app): State<AppState>,
+    id: Id,
+) -> Result<(Extension<Did>, NoContent), Problem> {
     let office = id.0.parse().map_err(|_| CommandError::UnknownMember(id.0))?;
     let members = app.handle.ask(Members).await?;
     let name = members.into_iter().find(|it| it.office == office).map(|it| it.name);
@@ -44,24 +68,27 @@ pub(crate) async fn remove(State(app): State<AppState>, id: Id) -> Result<Respon
         "removed office {:?} ({office:?}) from the network",
         name.unwrap_or_default()
     ));
-    Ok((StatusCode::NO_CONTENT, done).into_response())
+    Ok((done, NoContent))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Successor {
+pub(crate) struct SucceedBody {
+    /// The new public key.
     office: OfficeId,
-    /// 128 hex digits.
+    /// The new key's signature over the network ID and the old key, as specified in docs/protocol.md.
+    #[schemars(pattern("^[0-9a-f]{128}$"))]
     proof: String,
 }
+
+pub(crate) const SUCCEED: Doc = Doc::new("succeed", "Rotate this office's key")
+    .details("Used by `fasti key rotate`. The new key inherits the office's name and roles, and revokes the old key on first use.").errors(&[422]);
 
 /// The new key's secret stays with the caller, who made the proof with it.
 pub(crate) async fn succeed(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Successor = body::asked(&headers, body).await?;
+    JsonBody(asked): JsonBody<SucceedBody>,
+) -> Result<(Extension<Did>, NoContent), Problem> {
     let mut proof = [0; 64];
     hex::decode_to_slice(&asked.proof, &mut proof).map_err(|_| CommandError::Invalid {
         path: "proof".into(),
@@ -70,55 +97,110 @@ pub(crate) async fn succeed(
     let succeed = Succeed { office: asked.office, proof: Signature::from_bytes(&proof) };
     app.handle.ask(succeed).await?;
     let done = audit::did(format!("gave this office a new key, {:?}", asked.office));
-    Ok((StatusCode::NO_CONTENT, done).into_response())
+    Ok((done, NoContent))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct StatusQuery {
+pub(crate) struct StatusQuery {
+    /// A policy ID or an event UID. The response's `policy` then lists the offices and external systems that have it.
     policy: Option<String>,
 }
 
-/// With `policy`, also how far that has come.
-pub(crate) async fn status(State(app): State<AppState>, uri: Uri) -> Result<Json<Value>, Problem> {
-    let asked: StatusQuery = query(&uri)?;
-    let reach = match asked.policy {
+/// A summary of a node's state.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Status")]
+pub(crate) struct NodeStatus {
+    #[serde(flatten)]
+    core: StatusView,
+    /// Why the members no longer admit this office, in which case writes are refused. Null while it is a member.
+    not_admitted: Option<String>,
+    /// The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer.
+    catching_up: bool,
+    /// Null if no backups are scheduled.
+    backups: Option<BackupStatus>,
+    /// Present if the request names a policy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ReachView")]
+    policy: Option<ReachView>,
+}
+
+/// The status of scheduled backups.
+#[derive(Serialize, JsonSchema)]
+struct BackupStatus {
+    /// The time of the last successful backup (Unix milliseconds).
+    last: Option<i64>,
+    /// The interval in seconds.
+    every_s: u64,
+    /// The number of failed attempts since startup.
+    failures: u64,
+    /// The error, if the last attempt failed.
+    problem: Option<String>,
+}
+
+impl From<Backups> for BackupStatus {
+    fn from(Backups { last, every_s, failures, problem }: Backups) -> Self {
+        Self { last, every_s, failures, problem }
+    }
+}
+
+pub(crate) const STATUS: Doc =
+    Doc::new("readStatus", "Get the node's status, and optionally a policy's reach").errors(&[404]);
+
+pub(crate) async fn status(
+    State(app): State<AppState>,
+    Query(query): Query<StatusQuery>,
+) -> Result<Json<NodeStatus>, Problem> {
+    let policy = match query.policy {
         None => None,
         Some(policy) => Some(app.handle.ask(Reach { policy }).await?),
     };
-    let mut status = json!(app.handle.ask(Status).await?);
-    status["not_admitted"] = json!(app.handle.services().health.not_admitted());
-    // Status must keep working when the disk does not.
-    status["catching_up"] = json!(super::backup::is_catching_up(&app).await.unwrap_or(false));
-    status["backups"] = json!(app.handle.services().backups.schedule());
-    if let Some(reach) = reach {
-        status["policy"] = json!(reach);
-    }
-    Ok(Json(status))
+    Ok(Json(NodeStatus {
+        core: app.handle.ask(Status).await?,
+        not_admitted: app.handle.services().health.not_admitted(),
+        // Status must keep working when the disk does not.
+        catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
+        backups: app.handle.services().backups.schedule().map(BackupStatus::from),
+        policy,
+    }))
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Invitation {
+pub(crate) struct InviteBody {
+    /// The new office's name: 1 to 200 bytes without control characters.
+    #[schemars(length(min = 1, max = 200))]
     name: String,
+    /// The default is `office`.
     #[serde(default)]
     roles: Vec<Role>,
+    /// The number of seconds until the ticket expires.
     #[serde(default = "ttl_s")]
+    #[schemars(range(min = 1, max = TTL_S_MAX))]
     ttl_s: u64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Invitation {
+    /// The argument for `fasti join`.
+    ticket: String,
+    /// The expiration time (Unix milliseconds).
+    expires: i64,
 }
 
 fn ttl_s() -> u64 {
     TTL_S
 }
 
+pub(crate) const INVITE: Doc = Doc::new("invite", "Invite an office")
+    .details("Requires an admin's node. The ticket is a single-use secret.");
+
 /// The ticket's secret is drawn here, and stays in the answer: the core and the log only ever see its
 /// public half.
 pub(crate) async fn invite(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Invitation = body::asked(&headers, body).await?;
+    JsonBody(asked): JsonBody<InviteBody>,
+) -> Result<(Extension<Did>, Created<Json<Invitation>>), Problem> {
     if !(1..=TTL_S_MAX).contains(&asked.ttl_s) {
         let problem = format!("expected 1 to {TTL_S_MAX} seconds (a year)");
         return Err(CommandError::Invalid { path: "ttl_s".into(), problem }.into());
@@ -141,8 +223,7 @@ pub(crate) async fn invite(
     let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };
     let network = app.handle.ask(invite).await?;
     let done = audit::did(format!("invited office {:?}", asked.name));
-    let ticket = json!({ "ticket": ticket(network).to_text(), "expires": expires });
-    Ok((StatusCode::CREATED, done, Json(ticket)).into_response())
+    Ok((done, Created(Json(Invitation { ticket: ticket(network).to_text(), expires }))))
 }
 
 fn now_ms() -> i64 {

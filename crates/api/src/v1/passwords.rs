@@ -1,74 +1,129 @@
 //! People's own app passwords, as they manage them themselves: those who sign on. Who has nothing but an app password can't make
 //! another one of it.
 
-use axum::body::Body;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::extract::{FromRequestParts, State};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
 use axum::{Extension, Json};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
 
 use crate::access::people::AppPassword;
-use crate::guard::audit;
+use crate::guard::audit::{self, Did};
 use crate::guard::auth::{By, Caller};
-use crate::http::body;
 use crate::http::extract::Id;
+use crate::http::json::JsonBody;
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
+use crate::http::response::Created;
 use crate::state::AppState;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewPassword {
-    label: String,
-}
+/// Extracts the caller's name, and refuses callers who did not use single sign-on.
+pub(crate) struct Owner(String);
 
-/// Whose passwords they are, if it is for them to say.
-fn owner(caller: &Caller, by: By) -> Result<String, Problem> {
-    match by {
-        By::SignOn | By::Proxy => Ok(caller.name.clone()),
-        By::Token | By::Password => {
-            let detail = "app passwords are made by people who signed on to the web page; for others whoever runs this node makes one: fasti user add NAME";
-            Err(Problem::new(StatusCode::FORBIDDEN, "sign-on-only", detail))
+impl<S: Sync> FromRequestParts<S> for Owner {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let caller = parts.extensions.get::<Caller>().ok_or_else(Problem::unexpected)?;
+        match parts.extensions.get::<By>().ok_or_else(Problem::unexpected)? {
+            By::SignOn | By::Proxy => Ok(Self(caller.name.clone())),
+            By::Token | By::Password => {
+                let detail = "app passwords are made by people who signed on to the web page; for others whoever runs this node makes one: fasti user add NAME";
+                Err(Problem::new(StatusCode::FORBIDDEN, "sign-on-only", detail))
+            }
         }
     }
 }
 
+impl Input for Owner {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.errors.insert(403);
+    }
+}
+
+/// An app password, without its secret.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Password {
+    id: String,
+    label: String,
+    /// The creation time (Unix milliseconds).
+    added: i64,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PasswordList {
+    /// Oldest first.
+    passwords: Vec<Password>,
+}
+
+pub(crate) const LIST: Doc =
+    Doc::new("listPasswords", "List your app passwords").details("Requires single sign-on.");
+
 pub(crate) async fn list(
     State(app): State<AppState>,
-    Extension(caller): Extension<Caller>,
-    Extension(by): Extension<By>,
-) -> Result<Json<Value>, Problem> {
-    let name = owner(&caller, by)?;
+    Owner(name): Owner,
+) -> Result<Json<PasswordList>, Problem> {
     let passwords = app.people.change(move |people| people.passwords(&name)).await?;
-    let shown = |it: AppPassword| json!({ "id": it.id(), "label": it.label, "added": it.added });
-    Ok(Json(json!({ "passwords": passwords.into_iter().map(shown).collect::<Vec<_>>() })))
+    let summary = |password: AppPassword| Password {
+        id: password.id().to_owned(),
+        label: password.label,
+        added: password.added,
+    };
+    Ok(Json(PasswordList { passwords: passwords.into_iter().map(summary).collect() }))
 }
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AddPasswordBody {
+    /// The app or device that will use it.
+    #[schemars(length(min = 1, max = 64))]
+    label: String,
+}
+
+/// Credentials for HTTP Basic authentication.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AddedPassword {
+    name: String,
+    #[schemars(with = "String")]
+    password: Zeroizing<String>,
+}
+
+pub(crate) const ADD: Doc = Doc::new("addPassword", "Create an app password").details(
+    "Requires single sign-on. The password is shown only in this response and grants at most the editor role. It expires if \
+     the user stops signing on (`fasti run --sign-on-lapse`).",
+);
 
 pub(crate) async fn add(
     State(app): State<AppState>,
-    Extension(caller): Extension<Caller>,
-    Extension(by): Extension<By>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let name = owner(&caller, by)?;
-    let NewPassword { label } = body::asked(&headers, body).await?;
+    Owner(name): Owner,
+    JsonBody(AddPasswordBody { label }): JsonBody<AddPasswordBody>,
+) -> Result<(Extension<Did>, Created<Json<AddedPassword>>), Problem> {
     let done = audit::did(format!("made an app password for {label:?}"));
-    let added = app.people.change(move |people| people.add_password(&name, label));
-    let answer = json!({ "name": caller.name, "password": *added.await? });
-    Ok((StatusCode::CREATED, done, Json(answer)).into_response())
+    let added = app.people.change(move |people| {
+        let password = people.add_password(&name, label)?;
+        Ok(AddedPassword { name, password })
+    });
+    Ok((done, Created(Json(added.await?))))
 }
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RemovedPassword {
+    id: String,
+}
+
+pub(crate) const REMOVE: Doc = Doc::new("removePassword", "Revoke one of your app passwords")
+    .details("Its sessions and streams end immediately.")
+    .errors(&[404]);
 
 pub(crate) async fn remove(
     State(app): State<AppState>,
-    Extension(caller): Extension<Caller>,
-    Extension(by): Extension<By>,
+    Owner(name): Owner,
     Id(id): Id,
-) -> Result<Response, Problem> {
-    let name = owner(&caller, by)?;
+) -> Result<(Extension<Did>, Json<RemovedPassword>), Problem> {
     let done = audit::did(format!("took back app password {id}"));
-    let answer = json!({ "id": id });
+    let removed = RemovedPassword { id: id.clone() };
     app.people.change(move |people| people.remove_password(&name, &id)).await?;
-    Ok((done, Json(answer)).into_response())
+    Ok((done, Json(removed)))
 }

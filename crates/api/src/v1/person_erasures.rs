@@ -2,42 +2,83 @@
 
 use std::collections::BTreeSet;
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasePerson, Erasures, PERSON_EVENTS_AT_ONCE, RequestPersonErasure, Status,
+    ErasePerson, ErasurePlan, ErasureView, Erasures, PERSON_EVENTS_AT_ONCE, PersonErasureView,
+    RequestPersonErasure, Status,
 };
 use fasti_core::reader::PersonMatches;
 use fasti_core::retention::cleanup::PERSON_ERASURE;
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::guard::audit;
-use crate::http::body;
+use crate::guard::audit::{self, Did};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
 use crate::v1::records::{check_person, other_offices};
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Request {
+pub(crate) struct ErasePersonBody {
+    /// A full name or an email address.
+    #[schemars(length(min = 2))]
     person: String,
+    /// The UIDs of events that may lose their approvals. Other events with approvals are kept.
     #[serde(default)]
+    #[schemars(with = "Vec<String>")]
     void_approvals: BTreeSet<String>,
+    /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PersonOutcome {
+    /// The name and addresses that were searched for.
+    names: Vec<String>,
+    plan: ErasurePlan,
+    /// The number of records that cannot be erased, such as bookings.
+    other_records: u64,
+    /// The offices whose private events this node cannot search.
+    other_offices: Vec<String>,
+    /// Why the other offices cannot be asked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    not_requested: Option<String>,
+    /// The request to the other offices.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "PersonErasureView")]
+    request: Option<PersonErasureView>,
+    /// The last erasure of event history that this request started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ErasureView")]
+    erasure: Option<ErasureView>,
+}
+
+responses! {
+    pub(crate) enum EraseResponse {
+        Plan(Json<PersonOutcome>),
+        Started(Accepted<Json<PersonOutcome>>),
+    }
+}
+
+pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every office")
+    .details(
+        "Requires an admin's node. Removes the person from participants and preserved iCalendar lines, erases the history of \
+         those events, and asks every office to do the same in its private events. Repeating the request is safe.",
+    )
+    .outcomes(&[(200, "The plan of a dry run."), (202, "The result at this office.")]).errors(&[422]);
+
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let Request { person, void_approvals, dry_run } = body::asked(&headers, body).await?;
+    JsonBody(request): JsonBody<ErasePersonBody>,
+) -> Result<(Extension<Did>, EraseResponse), Problem> {
+    let ErasePersonBody { person, void_approvals, dry_run } = request;
     check_person(&person)?;
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&person)?));
     let PersonMatches { names, uids, other_records } = search.await?;
@@ -57,22 +98,31 @@ pub(crate) async fn add(
     }
     let (offices, active) =
         (other_offices(&app).await?, app.handle.ask(Status).await?.level.active);
-    let mut answer = json!({ "names": names, "plan": plan, "other_records": other_records, "other_offices": offices });
     let mut action = format!("erased a person from {} events", plan.erased.count);
+    let mut outcome = PersonOutcome {
+        names: names.iter().cloned().collect(),
+        plan,
+        other_records,
+        other_offices: offices,
+        not_requested: None,
+        request: None,
+        erasure: None,
+    };
     if active < PERSON_ERASURE.level {
         let refusal = CommandError::FeatureInactive { feature: PERSON_ERASURE, active };
-        answer["not_requested"] = json!(refusal.to_string());
+        outcome.not_requested = Some(refusal.to_string());
     } else if !dry_run {
         let request = app.handle.ask(RequestPersonErasure { names }).await?;
         action.push_str(&format!(" and sent request {:?} to all offices", request.by.entry));
-        answer["request"] = json!(request);
+        outcome.request = Some(request);
     }
     if dry_run {
-        return Ok((audit::did("previewed the erasure of a person"), Json(answer)).into_response());
+        return Ok((
+            audit::did("previewed the erasure of a person"),
+            EraseResponse::Plan(Json(outcome)),
+        ));
     }
     let mut erasures = app.handle.ask(Erasures).await?.into_iter();
-    if let Some(erasure) = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry)) {
-        answer["erasure"] = json!(erasure);
-    }
-    Ok((StatusCode::ACCEPTED, audit::did(action), Json(answer)).into_response())
+    outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
+    Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))
 }

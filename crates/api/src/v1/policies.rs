@@ -1,47 +1,63 @@
 //! Policies and their approval.
 
-use axum::Json;
-use axum::body::Body;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::{IntoResponse, Response};
+use axum::extract::{FromRequest, Request, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
 use fasti_core::command::{
     AgendaView, Approve, EventView, FourEyes, POLICIES_AT_ONCE, Policies, Policy, PolicyView,
     Propose, Withdraw,
 };
 use fasti_core::{CommandError, Reader};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::guard::audit;
-use crate::http::extract::{Id, query};
+use crate::guard::audit::{self, Did};
+use crate::http::body;
+use crate::http::conditions::Precondition;
+use crate::http::extract::{Id, Query};
+use crate::http::json::{JSON, JsonBody};
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
-use crate::http::{body, conditions};
+use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
 use crate::v1::events;
 
-#[derive(Deserialize)]
+const POLICY: &str = "The publisher's policy ID, or the event's UID.";
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// With `to`: only policies that end after this day or local date-time.
     from: Option<String>,
+    /// With `from`: only policies that start before this local date-time, or on or before this day.
     to: Option<String>,
+    /// Only with a range: its time zone. The default is UTC.
     zone: Option<String>,
+    /// Only policies that await approval. Ignored with a range.
     #[serde(default)]
     proposed: bool,
+    /// Only policies with an approved version. Ignored with a range.
     #[serde(default)]
     approved: bool,
 }
 
-#[derive(Serialize)]
-struct List {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PolicyList {
+    /// Sorted by event UID.
     policies: Vec<PolicyView>,
-    /// Whether there are more in a range than fit.
+    /// Only with a range: whether policies may have been omitted because the range has too many occurrences.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
     more: Option<bool>,
 }
 
-pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
-    let asked: ListQuery = query(&uri)?;
+pub(crate) const LIST: Doc =
+    Doc::new("listPolicies", "List policies and their approvals").errors(&[422]);
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(asked): Query<ListQuery>,
+) -> Result<Rendered<Json<PolicyList>>, Problem> {
     match (asked.from, asked.to) {
         (None, None) if asked.zone.is_none() => {}
         (Some(from), Some(to)) => return in_range(&app, &from, &to, asked.zone).await,
@@ -58,7 +74,7 @@ pub(crate) async fn list(State(app): State<AppState>, uri: Uri) -> Result<Respon
             break;
         }
     }
-    Ok(app.handle.aside(move || Json(List { policies, more: None }).into_response()).await?)
+    Ok(app.handle.aside(move || Rendered::new(Json(PolicyList { policies, more: None }))).await?)
 }
 
 /// Those that a calendar shows in a range. One question for each, so that whoever asks for something else
@@ -68,7 +84,7 @@ async fn in_range(
     from: &str,
     to: &str,
     zone: Option<String>,
-) -> Result<Response, Problem> {
+) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let range = events::range(from, to, zone)?;
     let read = move |reader: Reader<'_>| {
         let AgendaView { events, more, .. } = reader.agenda(&range)?;
@@ -86,8 +102,11 @@ async fn in_range(
         }
     }
     let more = Some(more);
-    Ok(app.handle.aside(move || Json(List { policies, more }).into_response()).await?)
+    Ok(app.handle.aside(move || Rendered::new(Json(PolicyList { policies, more }))).await?)
 }
+
+pub(crate) const READ: Doc =
+    Doc::new("readPolicy", "Get a policy and its approval").path(POLICY).errors(&[404]);
 
 pub(crate) async fn read(
     State(app): State<AppState>,
@@ -96,55 +115,82 @@ pub(crate) async fn read(
     Ok(Json(app.handle.ask(Policy { policy }).await?))
 }
 
+pub(crate) const PROPOSE: Doc =
+    Doc::new("proposePolicy", "Request approval of a policy's current version")
+        .path(POLICY)
+        .errors(&[404, 413]);
+
 pub(crate) async fn propose(
     State(app): State<AppState>,
     Id(policy): Id,
-    headers: HeaderMap,
+    Precondition(condition): Precondition,
 ) -> Result<Json<PolicyView>, Problem> {
-    let condition = conditions::of_write(&headers)?;
     Ok(Json(app.handle.ask(Propose { policy, condition }).await?))
 }
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct ApprovePolicyBody {
+    /// The policies that this one replaces.
+    supersedes: Option<Vec<String>>,
+}
+
+impl<S: Sync> FromRequest<S> for ApprovePolicyBody {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
+        body::typed(object.into()).map_err(|_| {
+            let detail = "\"supersedes\" is a list of policies, such as [\"YSP-2023\"]";
+            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+        })
+    }
+}
+
+impl Input for ApprovePolicyBody {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.body::<Self>(&[JSON]).is_required = false;
+        operation.errors.insert(422);
+    }
+}
+
+pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's current version")
+    .details("Both the office and the user need the approver role. The entry signs the content for the office and names the user.")
+    .path(POLICY).errors(&[404]);
 
 pub(crate) async fn approve(
     State(app): State<AppState>,
     Id(policy): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<impl IntoResponse, Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let mut asked = body::read_optional_object(&headers, body).await?.unwrap_or_default();
-    let supersedes = match asked.shift_remove("supersedes") {
-        None | Some(Value::Null) => Some(Vec::new()),
-        Some(Value::Array(all)) => {
-            all.into_iter().map(|it| it.as_str().map(str::to_owned)).collect()
-        }
-        Some(_) => None,
-    };
-    let Some(supersedes) = supersedes else {
-        let detail = "\"supersedes\" is a list of policies, such as [\"YSP-2023\"]";
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail));
-    };
+    Precondition(condition): Precondition,
+    request: ApprovePolicyBody,
+) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
+    let supersedes = request.supersedes.unwrap_or_default();
     let done = audit::did(format!("approved policy {policy:?}"));
     Ok((done, Json(app.handle.ask(Approve { policy, supersedes, condition }).await?)))
 }
 
-/// Whether nobody may approve what they wrote or proposed.
+pub(crate) const FOUR_EYES: Doc = Doc::new("setFourEyes", "Turn the four-eyes rule on or off")
+    .details("Requires an admin's node. The rule is on by default, and the status shows the current setting.");
+
 pub(crate) async fn four_eyes(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: FourEyes = body::asked(&headers, body).await?;
+    JsonBody(asked): JsonBody<FourEyes>,
+) -> Result<(Extension<Did>, NoContent), Problem> {
     app.handle.ask(asked).await?;
     let what = if asked.on { "every policy takes" } else { "no policy takes" };
     let done = audit::did(format!("said that {what} four eyes"));
-    Ok((StatusCode::NO_CONTENT, done).into_response())
+    Ok((done, NoContent))
 }
+
+pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal or an approval")
+    .details("Approvers can withdraw either. An office can also withdraw its own proposal.")
+    .path(POLICY)
+    .errors(&[404, 412, 413]);
 
 pub(crate) async fn withdraw(
     State(app): State<AppState>,
     Id(policy): Id,
-) -> Result<impl IntoResponse, Problem> {
+) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
     let done = audit::did(format!("withdrew policy {policy:?}"));
     Ok((done, Json(app.handle.ask(Withdraw { policy }).await?)))
 }

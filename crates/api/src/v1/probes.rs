@@ -4,13 +4,14 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::{StatusCode, header};
-use axum::response::IntoResponse;
+use axum::http::StatusCode;
 use fasti_core::command::{Status, StatusView, SubscriptionView, Subscriptions};
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{PlainText, Prometheus};
 use crate::services::Targets;
 use crate::state::AppState;
 use crate::{Metric, MetricKind};
@@ -18,19 +19,22 @@ use crate::{Metric, MetricKind};
 /// How long a probe waits for what else there is to say.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The process answers: that is all.
-pub(crate) async fn healthy() -> &'static str {
-    "ok\n"
+pub(crate) const HEALTHY: Doc = Doc::new("isHealthy", "Check that the process responds");
+
+pub(crate) async fn healthy() -> PlainText {
+    PlainText("ok\n".into())
 }
 
-/// Whether to send work here; and of a newcomer, how much of the calendar has come.
-pub(crate) async fn ready(State(app): State<AppState>) -> Result<String, Problem> {
+pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve requests")
+    .details("A new node also reports the progress of its first sync.");
+
+pub(crate) async fn ready(State(app): State<AppState>) -> Result<PlainText, Problem> {
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
     // A busy core is ready as well.
     let status = tokio::time::timeout(PATIENCE, app.handle.ask(Status)).await;
-    Ok(match status {
+    let text = match status {
         Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
                 "ready\n{entries} entries are here, and {awaited} are on their way; {unverified} events are shown as another \
@@ -38,11 +42,13 @@ pub(crate) async fn ready(State(app): State<AppState>) -> Result<String, Problem
             )
         }
         _ => "ready\n".into(),
-    })
+    };
+    Ok(PlainText(text.into()))
 }
 
-pub(crate) async fn metrics(State(app): State<AppState>) -> impl IntoResponse {
-    let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
+pub(crate) const METRICS: Doc = Doc::new("readMetrics", "Get Prometheus metrics");
+
+pub(crate) async fn metrics(State(app): State<AppState>) -> Prometheus {
     let mut metrics = app.handle.services().health.metrics();
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
     if let Ok(status) = app.handle.ask(Status).await {
@@ -51,7 +57,7 @@ pub(crate) async fn metrics(State(app): State<AppState>) -> impl IntoResponse {
     if let Ok(all) = app.handle.ask(Subscriptions).await {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
-    (content_type, exposition(&metrics))
+    Prometheus(exposition(&metrics).into())
 }
 
 fn of_network(status: &StatusView) -> Vec<Metric> {

@@ -1,48 +1,88 @@
 //! Publishing policy events: one, or a batch, plainly or as CloudEvents 1.0 (JSON format and HTTP
 //! binding, structured, batched and binary mode).
 
-use axum::Json;
 use axum::body::Body;
-use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::extract::{FromRequest, Request, State};
+use axum::http::HeaderMap;
 use fasti_core::command::{Condition, IdempotencyKey, Once};
 use fasti_core::policy::PolicyEvent;
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
+use crate::http::body;
+use crate::http::conditions::Precondition;
+use crate::http::json::JSON;
+use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
-use crate::http::{body, conditions};
+use crate::http::response::{Created, responses};
 use crate::state::AppState;
-use crate::v1::{batch, idempotency};
+use crate::v1::batch::{self, BatchResponse};
+use crate::v1::events::{WriteResult, write_result};
+use crate::v1::idempotency::KeyHeader;
 
 const ONE: &str = "application/cloudevents+json";
 const BATCH: &str = "application/cloudevents-batch+json";
-const JSON: &str = "application/json";
+
+/// One publication, or an array of them.
+pub(crate) struct Publications {
+    value: Value,
+    allows_batch: bool,
+}
+
+impl<S: Sync> FromRequest<S> for Publications {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        let value = read(&parts.headers, body).await?;
+        Ok(Self { value, allows_batch: body::media_type(&parts.headers) != ONE })
+    }
+}
+
+impl Input for Publications {
+    fn describe(operation: &mut Operation<'_>) {
+        batch::describe_body::<PolicyEvent>(operation, &[ONE, BATCH]);
+        operation.errors.insert(422);
+    }
+}
+
+responses! {
+    pub(crate) enum PublishResponse {
+        One(Created<WriteResult>),
+        Batch(BatchResponse),
+    }
+}
+
+pub(crate) const PUBLISH: Doc = Doc::new("publish", "Publish policy events")
+    .details(
+        "Accepts `{\"type\", \"payload\"}` or a CloudEvent 1.0, in structured, batched or binary mode. Publishing a policy \
+         again updates it. Items of a batch succeed or fail separately, and the response has their results in order.",
+    )
+    .outcomes(batch::OUTCOMES).errors(&[404]);
 
 pub(crate) async fn publish(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let value = read(&headers, body).await?;
-    let key = idempotency::key(&headers, "/v1/publish", &value)?;
+    Precondition(condition): Precondition,
+    header: KeyHeader,
+    Publications { value, allows_batch }: Publications,
+) -> Result<PublishResponse, Problem> {
+    let key = header.key(&value);
     match value {
-        Value::Array(items) if body::media_type(&headers) != ONE => {
+        Value::Array(items) if allows_batch => {
             if condition != Condition::Always {
                 return Err(Problem::malformed(
                     "If-Match and If-None-Match apply to one policy; send the publication by itself, not in a batch",
                 ));
             }
             let items = items.into_iter().map(|item| publication(item, Condition::Always));
-            batch::write(&app, key, items.collect(), Problem::from).await
+            batch::write(&app, key, items.collect(), Problem::from)
+                .await
+                .map(PublishResponse::Batch)
         }
         value => {
             let request = publication(value, condition)?;
             let written = app.handle.ask(Once { key, request }).await?;
-            let etag = conditions::etag(&written.etag)?;
-            Ok((StatusCode::CREATED, etag, Json(written)).into_response())
+            Ok(PublishResponse::One(Created(write_result(written)?)))
         }
     }
 }

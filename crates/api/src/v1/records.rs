@@ -1,29 +1,44 @@
 //! What is held of a person, for requests by law.
 
-use axum::Json;
 use axum::extract::State;
-use axum::http::Uri;
-use axum::response::{IntoResponse as _, Response};
+use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::Members;
+use fasti_core::command::{Members, RecordView};
 use fasti_core::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::guard::audit;
-use crate::http::extract::query;
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+pub(crate) struct RecordsQuery {
+    /// A name or an email address.
+    #[schemars(length(min = 2))]
     person: String,
+    /// Only records written on or after this day (UTC).
+    #[schemars(extend("format" = "date"))]
     from: Option<String>,
+    /// Only records written on or before this day (UTC).
+    #[schemars(extend("format" = "date"))]
     to: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PersonRecords {
+    /// At most 10,000, oldest first.
+    records: Vec<RecordView>,
+    /// Whether records were omitted. If so, request a shorter range.
+    more: bool,
+    /// The offices whose private events this node cannot search.
+    other_offices: Vec<String>,
 }
 
 fn day(text: Option<String>) -> Result<Option<Date>, Problem> {
@@ -53,8 +68,17 @@ pub(super) async fn other_offices(app: &AppState) -> Result<Vec<String>, Command
     Ok(names)
 }
 
-pub(crate) async fn read(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
-    let Asked { person, from, to } = query(&uri)?;
+pub(crate) const READ: Doc = Doc::new("recordsOfPerson", "Export the records about a person")
+    .details(
+        "For subject access requests. Returns the records that mention the person or that the person wrote, with other known \
+         names and email addresses redacted. This scans the whole log.",
+    )
+    .errors(&[422]);
+
+pub(crate) async fn read(
+    State(app): State<AppState>,
+    Query(RecordsQuery { person, from, to }): Query<RecordsQuery>,
+) -> Result<(Extension<Did>, Json<PersonRecords>), Problem> {
     check_person(&person)?;
     let from = day(from)?.map_or(i64::MIN, begin);
     let to = day(to)?.map_or(i64::MAX, |day| begin(day.saturating_add(1.day())) - 1);
@@ -63,6 +87,5 @@ pub(crate) async fn read(State(app): State<AppState>, uri: Uri) -> Result<Respon
     let offices = other_offices(&app).await?;
     // Not of whom: what is erased of them must not stand there.
     let done = audit::did("exported what is held of a person");
-    Ok((done, Json(json!({ "records": records, "more": more, "other_offices": offices })))
-        .into_response())
+    Ok((done, Json(PersonRecords { records, more, other_offices: offices })))
 }

@@ -5,10 +5,9 @@ mod html;
 mod text;
 mod wording;
 
-use axum::Json;
 use axum::extract::State;
-use axum::http::{StatusCode, Uri, header};
-use axum::response::{IntoResponse, Response};
+use axum::http::{StatusCode, header};
+use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
     AsOf, EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, ReportView, Reported,
@@ -16,54 +15,86 @@ use fasti_core::command::{
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 use self::csv::csv;
 use self::html::{CSP, html};
 pub use self::text::text;
-use crate::guard::audit;
-use crate::http::extract::query;
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Binary, Csv, Directive, Html, PlainText, Rendered, responses};
 use crate::state::AppState;
 use crate::v1::backup;
 
 /// Most entries that a report may be as of: as many as an acknowledgement names, several times.
 const ENTRIES_MAX: usize = 1000;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+pub(crate) struct ReportParameters {
+    /// Report only this policy.
     policy: Option<String>,
+    /// The end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is everything that the node holds.
+    #[schemars(example = &"2024-04-01")]
     as_of: Option<String>,
+    /// The default is `json`.
     format: Option<Format>,
 }
 
-#[derive(Clone, Copy, Deserialize)]
+/// The format of a report.
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(rename = "ReportFormat")]
 enum Format {
+    /// For programs.
     Json,
+    /// For spreadsheets.
     Csv,
+    /// For terminals.
     Text,
+    /// For printing.
     Html,
+    /// The report with its signed entries and acknowledgments, which anyone can check with `fasti report verify`. Only one
+    /// bundle is built at a time, and a failure truncates it.
     Bundle,
 }
 
-pub(crate) async fn report(State(app): State<AppState>, uri: Uri) -> Result<Response, Problem> {
-    let asked: Asked = query(&uri)?;
+responses! {
+    pub(crate) enum ReportResponse {
+        Json(Rendered<Json<ReportView>>),
+        Csv(Csv),
+        Text(PlainText),
+        Html((Directive, Html)),
+        Bundle(Binary),
+    }
+}
+
+pub(crate) const REPORT: Doc =
+    Doc::new("report", "Report approved policies, their authors and the offices that held them")
+        .errors(&[404, 422]);
+
+pub(crate) async fn report(
+    State(app): State<AppState>,
+    Query(asked): Query<ReportParameters>,
+) -> Result<(Option<Extension<Did>>, ReportResponse), Problem> {
     let as_of = asked.as_of.map_or(Ok(AsOf::Now), |text| as_of(&text))?;
     let policy = asked.policy;
     if let Some(Format::Bundle) = asked.format {
         let evidence = app.handle.ask(EvidenceQuery { policy, as_of }).await?;
         let bundle = backup::pieces(app.handle.services().reports.bundle(evidence)).await?;
-        return Ok((audit::did("exported a report that proves itself"), bundle).into_response());
+        let done = audit::did("exported a report that proves itself");
+        return Ok((Some(done), ReportResponse::Bundle(bundle)));
     }
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let format = asked.format.unwrap_or(Format::Json);
-    let report = app.handle.aside(move || shown(report, format)).await?;
+    let report = app.handle.aside(move || render(report, format)).await??;
     Ok(match format {
         // The page reads it over and over.
-        Format::Json => report,
-        _ => (audit::did("exported a report"), report).into_response(),
+        Format::Json => (None, report),
+        _ => (Some(audit::did("exported a report")), report),
     })
 }
 
@@ -102,18 +133,17 @@ async fn whole(app: &AppState, mut query: ReportQuery) -> Result<ReportView, Pro
     }
 }
 
-fn shown(report: ReportView, format: Format) -> Response {
-    let typed = |kind, body: String| ([(header::CONTENT_TYPE, kind)], body).into_response();
-    match format {
-        Format::Json => Json(report).into_response(),
-        Format::Csv => typed("text/csv; charset=utf-8; header=present", csv(&report)),
-        Format::Text => typed("text/plain; charset=utf-8", text(&report)),
+fn render(report: ReportView, format: Format) -> Result<ReportResponse, Problem> {
+    Ok(match format {
+        Format::Json => ReportResponse::Json(Rendered::new(Json(report))),
+        Format::Csv => ReportResponse::Csv(Csv(csv(&report).into())),
+        Format::Text => ReportResponse::Text(PlainText(text(&report).into())),
         Format::Html => {
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
-            (policy, typed("text/html; charset=utf-8", html(&report))).into_response()
+            ReportResponse::Html((policy, Html(html(&report).into())))
         }
-        Format::Bundle => Problem::unexpected().into_response(),
-    }
+        Format::Bundle => return Err(Problem::unexpected()),
+    })
 }
 
 /// A moment; a day, whose end is meant, in UTC; or entries.

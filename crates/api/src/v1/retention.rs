@@ -1,46 +1,56 @@
 //! How long calendars are kept, and what must not go. What stands of that is in the status.
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{ErasurePlan, KeepEdit, PlanRetention};
 use fasti_core::retention::Kept;
-use serde::{Deserialize, Deserializer};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
-use crate::guard::audit;
-use crate::http::body;
+use crate::guard::audit::{self, Did};
+use crate::http::json::{JsonBody, nullable};
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{NoContent, responses};
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+/// A change to the retention of a calendar or an event. Absent fields keep their values.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+pub(crate) struct KeepBody {
+    /// The calendar's ID. Give either this or `event`.
     calendar: Option<String>,
+    /// The event's UID. An event can have a hold, but no period.
     event: Option<String>,
-    #[serde(default, deserialize_with = "said")]
+    /// The retention period after the end of each event. Null means unlimited, which is the initial setting.
+    #[serde(default, deserialize_with = "nullable")]
+    #[schemars(range(min = 1, max = 1200))]
     months: Option<Option<u16>>,
-    #[serde(default, deserialize_with = "said")]
+    /// The reason for a legal hold. Null releases the hold.
+    #[serde(default, deserialize_with = "nullable")]
+    #[schemars(length(min = 1, max = 200))]
     hold: Option<Option<String>>,
+    /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
 }
 
-/// Null says something as well.
-fn said<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    from: D,
-) -> Result<Option<Option<T>>, D::Error> {
-    Option::deserialize(from).map(Some)
+responses! {
+    pub(crate) enum KeepResponse {
+        Plan(Json<ErasurePlan>),
+        Applied(NoContent),
+    }
 }
+
+pub(crate) const EDIT: Doc = Doc::new("keep", "Set a retention period or a legal hold")
+    .details("Requires an admin's node. Expired events are erased at every office. The status lists the current rules in `kept`.")
+    .outcomes(&[(200, "The plan of a dry run."), (204, "The change is applied.")]).errors(&[404, 422]);
 
 pub(crate) async fn edit(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Asked = body::asked(&headers, body).await?;
+    JsonBody(asked): JsonBody<KeepBody>,
+) -> Result<(Extension<Did>, KeepResponse), Problem> {
     let what = match (asked.calendar, asked.event) {
         (Some(id), None) => Kept::Calendar(id),
         (None, Some(uid)) => Kept::Event(uid),
@@ -57,11 +67,11 @@ pub(crate) async fn edit(
             plan.merge(page);
             cursor = next;
         }
-        return Ok((audit::did("previewed a retention change"), Json(plan)).into_response());
+        return Ok((audit::did("previewed a retention change"), KeepResponse::Plan(Json(plan))));
     }
     let done = audit::did(describe(&edit));
     app.handle.ask(edit).await?;
-    Ok((StatusCode::NO_CONTENT, done).into_response())
+    Ok((done, KeepResponse::Applied(NoContent)))
 }
 
 fn describe(edit: &KeepEdit) -> String {

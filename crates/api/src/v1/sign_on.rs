@@ -6,18 +6,23 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use quick_xml::escape::escape;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::access::people::Proof;
 use crate::access::sessions::Whose;
 use crate::access::sign_on::{Departure, Provider};
+use crate::guard::audit::{self, Did};
+use crate::guard::auth::Caller;
+use crate::guard::browser;
 use crate::guard::cookie::cookie_name;
-use crate::guard::{audit, browser};
-use crate::http::extract::query;
+use crate::http::extract::Query;
+use crate::http::operation::{Doc, Operation, Output, Success};
 use crate::http::problem::Problem;
+use crate::http::response::{Location, SeeOther, SetCookie};
 use crate::state::AppState;
 use crate::v1::login::begin_session;
 
@@ -27,36 +32,55 @@ const BACK: &str = "/sign-on/done";
 /// How long somebody may take to say who they are, in seconds.
 const AWAY_S: u32 = 600;
 
-/// What the provider says, in the address that it sends a browser back to.
-#[derive(Deserialize)]
-struct Back {
+/// The provider's authorization response (RFC 6749, section 4.1.2).
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct Callback {
     code: Option<String>,
     state: Option<String>,
     error: Option<String>,
     error_description: Option<String>,
 }
 
-/// Sends a browser to the provider.
-pub(crate) async fn leave(State(app): State<AppState>, headers: HeaderMap) -> Response {
-    let left = async {
-        let provider = provider(&app)?;
-        let (to, departure) = provider.leave(back(&app, &headers)?).await.map_err(unreachable)?;
-        let Departure { state, nonce, verifier } = departure;
-        let cookie = cookie(&app, &headers, &format!("{state}.{nonce}.{verifier}"), AWAY_S)?;
-        let to = HeaderValue::try_from(to).map_err(|_| Problem::unexpected())?;
-        Ok((StatusCode::SEE_OTHER, [(header::LOCATION, to), (header::SET_COOKIE, cookie)]))
-    };
-    left.await.map_or_else(told, IntoResponse::into_response)
+pub(crate) const LEAVE: Doc = Doc::new("signOn", "Start single sign-on")
+    .details("Redirects a browser to the identity provider, if the node has one (`fasti run --sign-on`).").errors(&[400, 404, 502]);
+
+pub(crate) async fn leave(
+    State(app): State<AppState>,
+    headers: HeaderMap,
+) -> Result<(Location, SetCookie, SeeOther<()>), ErrorPage> {
+    let provider = provider(&app)?;
+    let (to, departure) = provider.leave(back(&app, &headers)?).await.map_err(unreachable)?;
+    let Departure { state, nonce, verifier } = departure;
+    let cookie = cookie(&app, &headers, &format!("{state}.{nonce}.{verifier}"), AWAY_S)?;
+    let to = HeaderValue::try_from(to).map_err(|_| Problem::unexpected())?;
+    Ok((Location(to), SetCookie(cookie), SeeOther(())))
 }
 
-/// Begins a session for whoever comes back.
-pub(crate) async fn arrive(State(app): State<AppState>, headers: HeaderMap, uri: Uri) -> Response {
-    arrived(&app, &headers, &uri).await.unwrap_or_else(told)
+type SignedOn = (Extension<Did>, Extension<Caller>, SeeOther<(Location, SetCookie, SetCookie, ())>);
+
+pub(crate) const ARRIVE: Doc = Doc::new("signedOn", "Finish single sign-on")
+    .details("The identity provider redirects browsers here. Starts a session and redirects to the web UI.")
+    .outcomes(&[
+        (400, "The sign-on expired, or was started in another browser."),
+        (409, "The user name belongs to another account."),
+    ])
+    .errors(&[403, 404, 409, 422, 502, 507]);
+
+pub(crate) async fn arrive(
+    State(app): State<AppState>,
+    headers: HeaderMap,
+    query: Result<Query<Callback>, Problem>,
+) -> Result<SignedOn, ErrorPage> {
+    Ok(arrived(&app, &headers, query).await?)
 }
 
-async fn arrived(app: &AppState, headers: &HeaderMap, uri: &Uri) -> Result<Response, Problem> {
+async fn arrived(
+    app: &AppState,
+    headers: &HeaderMap,
+    query: Result<Query<Callback>, Problem>,
+) -> Result<SignedOn, Problem> {
     let provider = provider(app)?;
-    let said: Back = query(uri)?;
+    let Query(said) = query?;
     if let Some(error) = said.error {
         let why = said.error_description.unwrap_or(error);
         let detail = format!("the identity provider says: {why}");
@@ -76,15 +100,9 @@ async fn arrived(app: &AppState, headers: &HeaderMap, uri: &Uri) -> Result<Respo
     let (person, _) = app.sign_on.admit(&app.people, who).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };
     let session = begin_session(app, headers, whose, person.role)?;
-    let mut response = (
-        StatusCode::SEE_OTHER,
-        [(header::LOCATION, HeaderValue::from_static("/")), (header::SET_COOKIE, session)],
-        audit::did("signed on to the page"),
-        Extension(Arc::new(person)),
-    )
-        .into_response();
-    response.headers_mut().append(header::SET_COOKIE, cookie(app, headers, "", 0)?);
-    Ok(response)
+    let (home, cleared) = (HeaderValue::from_static("/"), cookie(app, headers, "", 0)?);
+    let redirect = SeeOther((Location(home), SetCookie(session), SetCookie(cleared), ()));
+    Ok((audit::did("signed on to the page"), Extension(Arc::new(person)), redirect))
 }
 
 fn provider(app: &AppState) -> Result<&dyn Provider, Problem> {
@@ -144,8 +162,29 @@ fn departure(app: &AppState, headers: &HeaderMap) -> Option<Departure> {
 
 // ---- What people see ----
 
-/// Somebody looks at this, and no program.
-fn told(problem: Problem) -> Response {
+/// An error that is shown as a web page.
+pub(crate) struct ErrorPage(Problem);
+
+impl From<Problem> for ErrorPage {
+    fn from(problem: Problem) -> Self {
+        Self(problem)
+    }
+}
+
+impl Output for ErrorPage {
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        operation.has_html_errors = true;
+        Vec::new()
+    }
+}
+
+impl IntoResponse for ErrorPage {
+    fn into_response(self) -> Response {
+        error_page(self.0)
+    }
+}
+
+fn error_page(problem: Problem) -> Response {
     let mut said = escape(problem.detail()).into_owned();
     if let Some(first) = said.get_mut(..1) {
         first.make_ascii_uppercase();

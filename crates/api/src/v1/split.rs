@@ -1,43 +1,65 @@
 //! Changing an occurrence of a series and all that follow it.
 
 use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
 use fasti_core::CommandError;
-use fasti_core::command::{Object, Once, Split};
+use fasti_core::command::{EventView, Object, Once, Split};
 use jiff::civil::DateTime;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::http::conditions;
+use crate::http::conditions::Precondition;
 use crate::http::extract::Id;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Created, responses};
 use crate::state::AppState;
 use crate::v1::events::random_uid;
-use crate::v1::idempotency;
+use crate::v1::idempotency::Idempotent;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct SplitRequest {
+pub(crate) struct SplitEventBody {
+    /// The original local start of any occurrence except the first.
+    #[schemars(example = &"2024-04-08T09:00:00")]
     recurrence_id: String,
+    /// The UID of the new series. The default is random.
     uid: Option<String>,
+    /// A JSON Merge Patch for the new series.
     #[serde(default)]
     patch: Object,
+    /// Return both series and change nothing.
     #[serde(default)]
     dry_run: bool,
 }
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SeriesParts {
+    preceding: EventView,
+    following: EventView,
+}
+
+responses! {
+    pub(crate) enum SplitResponse {
+        Preview(Json<SeriesParts>),
+        Written(Created<Json<SeriesParts>>),
+    }
+}
+
+pub(crate) const SPLIT: Doc = Doc::new("splitEvent", "Change an occurrence and all that follow it")
+    .details(
+        "In one transaction: ends the series before the occurrence, creates a new series from it, applies the patch to the \
+         new series, and moves upcoming bookings there.",
+    )
+    .outcomes(&[(200, "The result of a dry run, with empty entity tags."), (201, "Both series are written.")]).errors(&[404]);
+
 pub(crate) async fn split(
     State(app): State<AppState>,
     Id(uid): Id,
-    uri: Uri,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<(StatusCode, Json<Value>), Problem> {
-    let condition = conditions::of_write(&headers)?;
-    let (key, SplitRequest { recurrence_id: text, uid: new_uid, patch, dry_run }) =
-        idempotency::parsed(&headers, uri.path(), body).await?;
+    Precondition(condition): Precondition,
+    Idempotent(key, request): Idempotent<SplitEventBody>,
+) -> Result<SplitResponse, Problem> {
+    let SplitEventBody { recurrence_id: text, uid: new_uid, patch, dry_run } = request;
     // The parser alone would silently drop a UTC offset.
     let parsed = text.parse::<DateTime>().ok().filter(|id| id.to_string() == text);
     let recurrence_id = parsed.ok_or_else(|| CommandError::Invalid {
@@ -48,6 +70,6 @@ pub(crate) async fn split(
     let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run };
     let [preceding, following] =
         app.handle.ask(Once { key: key.filter(|_| !dry_run), request }).await?;
-    let status = if dry_run { StatusCode::OK } else { StatusCode::CREATED };
-    Ok((status, Json(json!({ "preceding": preceding, "following": following }))))
+    let parts = Json(SeriesParts { preceding, following });
+    Ok(if dry_run { SplitResponse::Preview(parts) } else { SplitResponse::Written(Created(parts)) })
 }

@@ -16,14 +16,17 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Extension, State};
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
+use axum::Extension;
+use axum::extract::{FromRequestParts, State};
+use axum::http::HeaderMap;
+use axum::http::request::Parts;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use fasti_core::command::{ConflictView, ConflictsQuery};
 use fasti_core::step::Appended;
 use fasti_core::{CommandError, Reader};
 use futures::StreamExt as _;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::broadcast::{self, error::RecvError};
@@ -33,10 +36,12 @@ use crate::Handle;
 use crate::access::sessions::SessionId;
 use crate::guard::auth::Caller;
 use crate::handle::PERSON;
-use crate::http::extract::query;
+use crate::http::extract::Query;
+use crate::http::operation::{Doc, Input, Operation, Output, Success};
 use crate::http::problem::Problem;
+use crate::http::response::unstructured;
 use crate::state::AppState;
-use crate::v1::changes;
+use crate::v1::changes::Change;
 
 /// Changes that are read from the disk at a time.
 const PAGE: usize = 256;
@@ -53,27 +58,72 @@ const RETRY: Duration = Duration::from_secs(1);
 /// Often enough for the usual proxy, which cuts what is silent for a minute.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct StreamQuery {
+pub(crate) struct StreamQuery {
+    /// The first change number to send, or 0 for all. By default the stream starts with the next change.
     from: Option<u64>,
-    /// Leave out the events themselves, for followers that only want to know that something happened.
+    /// Send only `entry` messages.
     #[serde(default)]
     entries_only: bool,
 }
+
+/// Extracts the `Last-Event-ID` header.
+pub(crate) struct LastEventId(Option<u64>);
+
+impl<S: Sync> FromRequestParts<S> for LastEventId {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        last_event_id(&parts.headers).map(Self)
+    }
+}
+
+impl Input for LastEventId {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.header::<u64>(
+            "Last-Event-ID",
+            "The ID of the last message received. Overrides `from`.",
+        );
+    }
+}
+
+/// A response of server-sent events.
+pub(crate) struct EventStream(Response);
+
+impl IntoResponse for EventStream {
+    fn into_response(self) -> Response {
+        // nginx would hold messages back to fill its buffer.
+        ([("x-accel-buffering", "no")], self.0).into_response()
+    }
+}
+
+impl Output for EventStream {
+    fn describe(_: &mut Operation<'_>) -> Vec<Success> {
+        vec![unstructured("text/event-stream")]
+    }
+}
+
+pub(crate) const STREAM: Doc = Doc::new("followEvents", "Stream every change").details(
+    "Server-sent events. Each change produces an `event` message (`uid`, `etag`, `entry`, `event`) for each affected event, \
+     and then an `entry` message: a `Change`, with its number as the message ID. An event is sent only with its latest change. \
+     A client that reconnects with `Last-Event-ID` misses nothing. Numbers start at 1 and are specific to the node; an unknown \
+     ID restarts the stream from the first change.\n\n\
+     Once the client has caught up, and whenever they change, a `conflicts` message lists the conflicts that the caller may \
+     resolve. `open` has up to 200 IDs, and `changed` has each new or modified `Conflict`.",
+);
 
 pub(crate) async fn stream(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
     Extension(session): Extension<Option<SessionId>>,
-    headers: HeaderMap,
-    uri: Uri,
-) -> Result<Response, Problem> {
+    LastEventId(last_received): LastEventId,
+    Query(asked): Query<StreamQuery>,
+) -> Result<EventStream, Problem> {
     let mut removals = app.people.removals();
-    let asked: StreamQuery = query(&uri)?;
     let live = app.handle.follow()?;
     let end = app.handle.services().storage.last_change();
-    let known = match last_event_id(&headers)? {
+    let known = match last_received {
         Some(number) if number <= end => number,
         // There never was such a number: it is of another node, or of this one before it was set up anew. What the client
         // knows of this one is nothing.
@@ -117,12 +167,8 @@ pub(crate) async fn stream(
     })
     .take_until(end);
     let messages = futures::stream::iter([first]).chain(messages).map(Ok::<_, Infallible>);
-    let mut response =
-        Sse::new(messages).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response();
-    // nginx would hold messages back to fill its buffer.
-    let unbuffered = (HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
-    response.headers_mut().extend([unbuffered]);
-    Ok(response)
+    let events = Sse::new(messages).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
+    Ok(EventStream(events.into_response()))
 }
 
 fn last_event_id(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
@@ -186,7 +232,7 @@ impl Follower {
                     bytes += data.len();
                     messages.push_back(Event::default().event("event").data(data));
                 }
-                messages.push_back(entry_message(&change));
+                messages.push_back(entry_message(change));
             }
             Ok::<_, CommandError>((messages, changes))
         };
@@ -261,7 +307,7 @@ impl Follower {
     }
 }
 
-fn entry_message(change: &Appended) -> Event {
-    let data = changes::told(change);
-    Event::default().event("entry").id(change.number.to_string()).data(data.to_string())
+fn entry_message(change: Appended) -> Event {
+    let id = change.number.to_string();
+    Event::default().event("entry").id(id).data(json!(Change::from(change)).to_string())
 }

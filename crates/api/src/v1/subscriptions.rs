@@ -6,14 +6,12 @@ mod redact;
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode, Uri};
-use axum::response::IntoResponse;
+use axum::http::StatusCode;
+use axum::{Extension, Json};
 use fasti_core::command::{
     self, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription, Once, Replay, Replayed,
-    SubscriptionView, Subscriptions, Unconfirmed, Unsubscribe,
+    SubscriptionView, Subscriptions, Unconfirmed, UnconfirmedView, Unsubscribe,
 };
 use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
@@ -25,50 +23,73 @@ use fasti_webhook::Secret as Key;
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use self::kind::Kind;
-use crate::guard::audit;
-use crate::http::body;
-use crate::http::extract::{Id, query};
+use self::kind::{Direction, Kind};
+use crate::guard::audit::{self, Did};
+use crate::http::extract::{Id, Query};
+use crate::http::json::JsonObject;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::{Accepted, Created, NoContent, responses};
 use crate::listing::text;
 use crate::state::AppState;
-use crate::v1::idempotency;
+use crate::v1::idempotency::Idempotent;
 
 /// After a rotation the secret before is good for so long: until all receivers have the new one.
 const ROTATION: Duration = Duration::from_secs(24 * 3600);
 /// The kind of changes that there are none of.
 const NO_CHANGES: &str = "none";
-const DELIVERIES: usize = 100;
-const DELIVERIES_MAX: usize = 1000;
+const PAGE: usize = 100;
+const PAGE_MAX: usize = 1000;
 
-#[derive(Deserialize)]
+const NAME: &str = "The subscription's name or ID.";
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Wanted {
+#[schemars(rename = "NewSubscription")]
+pub(crate) struct SubscribeBody {
+    #[schemars(length(min = 1, max = 64))]
     name: String,
+    /// A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned.
     callback_url: String,
+    /// If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets one GET, unless the format is
+    /// `plain`, and is refused if it returns iCalendar.
     kind: Option<Kind>,
+    /// Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
+    /// system's) and `headers`.
     #[serde(default)]
     options: Map<String, Value>,
+    /// Only these types of change: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
+    /// `event_cancel`.
     #[serde(default)]
     types: BTreeSet<String>,
+    /// Only events in these calendars.
     #[serde(default)]
     calendars: BTreeSet<String>,
+    /// Only changes by these offices.
     #[serde(default)]
     offices: BTreeSet<OfficeId>,
+    /// Only approved versions of policies.
     #[serde(default)]
     approved: bool,
+    /// The default is `cloudevents`. `plain` sends only policies, unless `types` names other changes.
     format: Option<Format>,
+    /// The name or ID of a resource whose calendar this system is. It receives the resource's bookings, and its own events
+    /// book the resource.
     room: Option<String>,
+    /// The earliest changes to deliver: `now` (the default), `beginning`, a day or an RFC 3339 time.
     start: Option<String>,
+    /// The signing secret: `whsec_` and 24 to 64 bytes in Base64. The default is random.
     secret: Option<String>,
 }
 
-#[derive(Deserialize)]
+/// Changes to a subscription. Absent fields keep their values. See `NewSubscription` for their meanings.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Edit {
+pub(crate) struct EditSubscriptionBody {
     name: Option<String>,
     callback_url: Option<String>,
     kind: Option<Kind>,
@@ -78,52 +99,110 @@ struct Edit {
     offices: Option<BTreeSet<OfficeId>>,
     approved: Option<bool>,
     format: Option<Format>,
+    /// Changes stay queued while delivery is paused.
     paused: Option<bool>,
 }
 
-#[derive(Deserialize)]
+/// A subscription and its delivery status.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Subscription {
+    #[serde(flatten)]
+    view: SubscriptionView,
+    /// The target's options, without secrets.
+    options: Value,
+    format: Format,
+    /// Null for targets other than webhooks and feeds.
+    kind: Option<Kind>,
+    direction: Direction,
+    /// The signing secret. Returned only on creation and rotation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    secret: Option<String>,
+    /// After a rotation: the expiration time of the previous secret (Unix milliseconds).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "i64")]
+    old_secret_until: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SubscriptionList {
+    /// Sorted by name.
+    subscriptions: Vec<Subscription>,
+}
+
+/// Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries.
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Again {
+pub(crate) struct ReplayBody {
+    /// Replay this event.
     uid: Option<String>,
+    /// Replay every event changed since this day or RFC 3339 time, or since the `beginning`.
     since: Option<String>,
+    /// Only dead-lettered deliveries from this day or time on.
     from: Option<String>,
+    /// Only dead-lettered deliveries before this day or time.
     to: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ReplayResult {
+    /// The number of deliveries queued immediately. With `since`, they are queued gradually instead.
+    replayed: u64,
+}
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct ListQuery {
+pub(crate) struct ListQuery {
+    /// An office's name or key. Lists the oldest unconfirmed deliveries of its systems, and ignores all other parameters.
     office: Option<String>,
+    /// Only deliveries to this subscription, by name or ID.
     system: Option<String>,
+    /// Only deliveries of this event.
     uid: Option<String>,
+    /// By default, confirmed deliveries are listed only with `uid`.
     status: Option<DeliveryStatus>,
+    /// The `next` value of the previous page.
     after: Option<String>,
+    /// The page size, which is capped at 1,000.
+    #[schemars(extend("default" = PAGE))]
     limit: Option<usize>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Resolution {
+pub(crate) struct ResolveHeldChangesBody {
     keep: Side,
+    /// List the events and change nothing.
     #[serde(default)]
     dry_run: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+/// The side whose versions are kept.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum Side {
+    /// Write Fasti's versions back to the calendar.
     Fasti,
+    /// Apply the calendar's changes at every office.
     Remote,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HeldChanges {
+    /// The UIDs of the events that were held.
+    uids: Vec<String>,
 }
 
 fn invalid(path: &str, problem: impl Into<String>) -> Problem {
     CommandError::Invalid { path: path.into(), problem: problem.into() }.into()
 }
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<Value>, Problem> {
+pub(crate) const LIST: Doc = Doc::new("listSubscriptions", "List this node's subscriptions");
+
+pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<SubscriptionList>, Problem> {
     let all = app.handle.ask(Subscriptions).await?;
-    let all: Vec<Value> = all.iter().map(|it| shown(&app, it)).collect();
-    Ok(Json(json!({ "subscriptions": all })))
+    let subscriptions = all.into_iter().map(|view| shown(&app, view)).collect();
+    Ok(Json(SubscriptionList { subscriptions }))
 }
 
 async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Problem> {
@@ -133,41 +212,47 @@ async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Proble
 }
 
 /// With how it is reached, which the core doesn't look at.
-fn shown(app: &AppState, view: &SubscriptionView) -> Value {
+fn shown(app: &AppState, mut view: SubscriptionView) -> Subscription {
     let target = Target { url: view.url.clone(), options: view.options.clone() };
-    let mut shown = json!(view);
     let targets = &app.handle.services().targets;
-    shown["options"] = targets.describe(&target);
-    shown["format"] = json!(target.format());
-    if view.problem.is_none() {
-        shown["problem"] = json!(targets.read_problem(view.id));
+    view.problem = view.problem.or_else(|| targets.read_problem(view.id));
+    if redact::applies_to(&view.url) {
+        view.url = redact::url(&view.url);
+        view.problem = view.problem.as_deref().map(redact::problem);
     }
     let kind = Kind::of(app, &target);
-    shown["kind"] = json!(kind);
-    shown["direction"] = json!(kind::direction(kind, &target));
-    if redact::applies_to(&view.url) {
-        shown["url"] = json!(redact::url(&view.url));
-        shown["problem"] = json!(shown["problem"].as_str().map(redact::problem));
+    Subscription {
+        view,
+        options: targets.describe(&target),
+        format: target.format(),
+        kind,
+        direction: kind::direction(kind, &target),
+        secret: None,
+        old_secret_until: None,
     }
-    shown
 }
+
+pub(crate) const READ: Doc =
+    Doc::new("readSubscription", "Get a subscription").path(NAME).errors(&[404]);
 
 pub(crate) async fn read(
     State(app): State<AppState>,
     Id(system): Id,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Subscription>, Problem> {
     let view = find(&app, system).await?;
-    Ok(Json(shown(&app, &view)))
+    Ok(Json(shown(&app, view)))
 }
 
-/// The answer is the only one that has the secret.
+pub(crate) const ADD: Doc = Doc::new("subscribe", "Subscribe an external system").details(
+    "The system receives each changed event's latest state at least once, with retries until it confirms. The signing secret \
+     (Standard Webhooks) is shown only in this response.",
+);
+
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<impl IntoResponse, Problem> {
-    let (key, wanted) = idempotency::parsed(&headers, "/v1/subscriptions", body).await?;
-    let Wanted {
+    Idempotent(key, wanted): Idempotent<SubscribeBody>,
+) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
+    let SubscribeBody {
         name,
         callback_url,
         kind,
@@ -207,9 +292,7 @@ pub(crate) async fn add(
     // On a retry, the stored secret is not the one generated above.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
-    let mut shown = shown(&app, &view);
-    shown["secret"] = json!(text);
-    Ok((StatusCode::CREATED, done, Json(shown)))
+    Ok((done, Created(Json(Subscription { secret: text, ..shown(&app, view) }))))
 }
 
 /// The resource that has this name or id.
@@ -272,13 +355,14 @@ fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     })
 }
 
+pub(crate) const EDIT: Doc =
+    Doc::new("editSubscription", "Edit, pause or resume a subscription").path(NAME).errors(&[404]);
+
 pub(crate) async fn edit(
     State(app): State<AppState>,
     Id(system): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Json<Value>, Problem> {
-    let asked: Edit = body::parsed(&headers, body).await?;
+    JsonObject(asked): JsonObject<EditSubscriptionBody>,
+) -> Result<Json<Subscription>, Problem> {
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
     let old_kind = Kind::of(&app, &before.target);
     let target = match (asked.callback_url, asked.options, asked.format) {
@@ -326,22 +410,29 @@ pub(crate) async fn edit(
         secret: None,
     };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
-    Ok(Json(shown(&app, &view)))
+    Ok(Json(shown(&app, view)))
 }
+
+pub(crate) const REMOVE: Doc =
+    Doc::new("unsubscribe", "Remove a subscription and its delivery records")
+        .path(NAME)
+        .errors(&[404]);
 
 pub(crate) async fn remove(
     State(app): State<AppState>,
     Id(system): Id,
-) -> Result<StatusCode, Problem> {
+) -> Result<NoContent, Problem> {
     app.handle.ask(Unsubscribe { system }).await?;
-    Ok(StatusCode::NO_CONTENT)
+    Ok(NoContent)
 }
 
-/// As for [`add`]: the answer has the new secret.
+pub(crate) const ROTATE: Doc = Doc::new("rotateSecret", "Rotate a subscription's signing secret")
+    .details("The new secret is shown only in this response. For one day, deliveries are signed with both secrets.").path(NAME).errors(&[404]);
+
 pub(crate) async fn rotate(
     State(app): State<AppState>,
     Id(system): Id,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Subscription>, Problem> {
     let secret = new_secret()?;
     let text = secret.to_text();
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -349,46 +440,82 @@ pub(crate) async fn rotate(
     let secret = Some((Secret(secret.into_bytes()), until));
     let edit = SubscriptionEdit { secret, ..SubscriptionEdit::default() };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
-    let mut shown = shown(&app, &view);
-    shown["secret"] = json!(text);
-    shown["old_secret_until"] = json!(until);
-    Ok(Json(shown))
-}
-
-/// Sends a message that is no delivery, and says what was answered.
-pub(crate) async fn test(
-    State(app): State<AppState>,
-    Id(system): Id,
-) -> Result<Json<Value>, Problem> {
-    let subscription = app.handle.ask(command::Target { system }).await?;
-    let answer = app.handle.services().targets.test(subscription).await;
-    Ok(Json(match answer {
-        Ok(said) => json!({ "delivered": true, "answer": said }),
-        Err(problem) => json!({ "delivered": false, "problem": problem.to_string() }),
+    Ok(Json(Subscription {
+        secret: Some(text),
+        old_secret_until: Some(until),
+        ..shown(&app, view)
     }))
 }
 
-/// Tries all that is asked of a system, and says what came of each step.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TestResult {
+    delivered: bool,
+    /// The system's response, if it accepted the message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    answer: Option<String>,
+    /// The error, if it did not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    problem: Option<String>,
+}
+
+pub(crate) const TEST: Doc = Doc::new("testSubscription", "Send a test message")
+    .details("The message has the type `fasti_test`.")
+    .path(NAME)
+    .errors(&[404]);
+
+pub(crate) async fn test(
+    State(app): State<AppState>,
+    Id(system): Id,
+) -> Result<Json<TestResult>, Problem> {
+    let subscription = app.handle.ask(command::Target { system }).await?;
+    let result = app.handle.services().targets.test(subscription).await;
+    let problem = result.as_ref().err().map(ToString::to_string);
+    Ok(Json(TestResult { delivered: result.is_ok(), answer: result.ok(), problem }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CheckResult {
+    /// Whether every step succeeded.
+    passed: bool,
+    steps: Vec<CheckStep>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CheckStep {
+    step: String,
+    /// The error. Null if the step succeeded.
+    problem: Option<String>,
+}
+
+pub(crate) const CHECK: Doc =
+    Doc::new("checkSubscription", "Check every operation that a subscription needs")
+        .details("For a synced calendar, this creates test events there and deletes them again.")
+        .path(NAME)
+        .errors(&[404]);
+
 pub(crate) async fn check(
     State(app): State<AppState>,
     Id(system): Id,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<CheckResult>, Problem> {
     let subscription = app.handle.ask(command::Target { system }).await?;
     let steps = app.handle.services().targets.check(subscription).await;
-    let passed = steps.iter().all(|it| it.1.is_ok());
-    let steps = steps.into_iter().map(
-        |(step, it)| json!({ "step": step, "problem": it.err().map(|error| error.to_string()) }),
-    );
-    Ok(Json(json!({ "passed": passed, "steps": steps.collect::<Vec<_>>() })))
+    let passed = steps.iter().all(|(_, result)| result.is_ok());
+    let steps = steps.into_iter().map(|(step, result)| CheckStep {
+        step,
+        problem: result.err().map(|error| error.to_string()),
+    });
+    Ok(Json(CheckResult { passed, steps: steps.collect() }))
 }
+
+pub(crate) const REPLAY: Doc = Doc::new("replay", "Deliver events again").path(NAME).errors(&[404]);
 
 pub(crate) async fn replay(
     State(app): State<AppState>,
     Id(system): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<(StatusCode, Json<Value>), Problem> {
-    let Again { uid, since, from, to } = body::parsed(&headers, body).await?;
+    JsonObject(ReplayBody { uid, since, from, to }): JsonObject<ReplayBody>,
+) -> Result<Accepted<Json<ReplayResult>>, Problem> {
     let time = |name: &str, text: Option<String>, other: i64| {
         text.map_or(Ok(other), |text| moment(name, &text))
     };
@@ -404,17 +531,19 @@ pub(crate) async fn replay(
         (Some(_), Some(_)) => return Err(invalid("since", "leave it out to replay one event")),
     };
     let count = app.handle.ask(Replay { system, what }).await?;
-    Ok((StatusCode::ACCEPTED, Json(json!({ "replayed": count }))))
+    Ok(Accepted(Json(ReplayResult { replayed: count })))
 }
 
-/// Decides the held changes of a synced calendar.
+pub(crate) const RESOLVE: Doc =
+    Doc::new("resolveHeldChanges", "Accept or reject the held changes of a synced calendar")
+        .path(NAME)
+        .errors(&[404]);
+
 pub(crate) async fn resolve(
     State(app): State<AppState>,
     Id(system): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<impl IntoResponse, Problem> {
-    let Resolution { keep, dry_run } = body::parsed(&headers, body).await?;
+    JsonObject(ResolveHeldChangesBody { keep, dry_run }): JsonObject<ResolveHeldChangesBody>,
+) -> Result<(Extension<Did>, Json<HeldChanges>), Problem> {
     let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
     let held =
         app.handle.services().targets.resolve_held(subscription, keep == Side::Remote && !dry_run);
@@ -435,19 +564,56 @@ pub(crate) async fn resolve(
         Side::Remote => "accepted",
     };
     let done = audit::did(format!("{verb} {} held changes from system {system:?}", uids.len()));
-    Ok((done, Json(json!({ "uids": uids }))))
+    Ok((done, Json(HeldChanges { uids })))
 }
 
-/// What is not confirmed; of one event also what is.
+/// The delivery of an event to an external system.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Delivery {
+    #[serde(flatten)]
+    delivery: DeliveryView,
+    /// The event's title, or its UID if it has none.
+    title: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DeliveryPage {
+    /// Sorted by subscription and event.
+    deliveries: Vec<Delivery>,
+    /// The `after` value for the next page. Null on the last page.
+    next: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UnconfirmedList {
+    deliveries: Vec<UnconfirmedView>,
+    /// The number of further unconfirmed deliveries.
+    more: u64,
+}
+
+responses! {
+    pub(crate) enum DeliveriesResponse {
+        Local(Json<DeliveryPage>),
+        OfOffice(Json<UnconfirmedList>),
+    }
+}
+
+pub(crate) const DELIVERIES: Doc =
+    Doc::new("listDeliveries", "List deliveries to external systems")
+        .outcomes(&[(
+            200,
+            "This node's deliveries, or with `office` the unconfirmed deliveries that it reports.",
+        )])
+        .errors(&[404, 422]);
+
 pub(crate) async fn deliveries(
     State(app): State<AppState>,
-    uri: Uri,
-) -> Result<Json<Value>, Problem> {
-    let asked: ListQuery = query(&uri)?;
+    Query(asked): Query<ListQuery>,
+) -> Result<DeliveriesResponse, Problem> {
     if let Some(office) = asked.office {
         return unconfirmed(&app, office).await;
     }
-    let limit = asked.limit.unwrap_or(DELIVERIES).clamp(1, DELIVERIES_MAX);
+    let limit = asked.limit.unwrap_or(PAGE).clamp(1, PAGE_MAX);
     let after = asked.after.as_deref().map(place).transpose()?;
     if asked.status == Some(DeliveryStatus::Confirmed) {
         return all_confirmed(&app, &asked, after, limit).await;
@@ -471,17 +637,29 @@ pub(crate) async fn deliveries(
 }
 
 /// What systems of any office have not confirmed.
-async fn unconfirmed(app: &AppState, office: String) -> Result<Json<Value>, Problem> {
+async fn unconfirmed(app: &AppState, office: String) -> Result<DeliveriesResponse, Problem> {
     let (deliveries, more) = app.handle.ask(Unconfirmed { office }).await?;
-    Ok(Json(json!({ "deliveries": deliveries, "more": more })))
+    Ok(DeliveriesResponse::OfOffice(Json(UnconfirmedList { deliveries, more })))
 }
 
-/// What is owed of an event, as it would be sent now.
+/// A delivery and the message that its next attempt would send.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DeliveryPreview {
+    #[serde(flatten)]
+    delivery: Delivery,
+    content_type: &'static str,
+    /// The message, such as a CloudEvent or an iCalendar object.
+    body: String,
+}
+
+pub(crate) const DELIVERY_OF: Doc =
+    Doc::new("readDelivery", "Preview an unconfirmed delivery").path(NAME).errors(&[404]);
+
 pub(crate) async fn delivery_of(
     State(app): State<AppState>,
     Id((system, uid)): Id<(String, String)>,
-) -> Result<Json<Value>, Problem> {
-    let asked = command::Delivery { system, uid };
+) -> Result<Json<DeliveryPreview>, Problem> {
+    let asked = command::Delivery { system: system.clone(), uid: uid.clone() };
     let (subscription, delivery) = app.handle.ask(asked).await?;
     let query = DeliveriesQuery {
         system: Some(subscription.id.to_string()),
@@ -490,11 +668,10 @@ pub(crate) async fn delivery_of(
         ..DeliveriesQuery::default()
     };
     let view = titled(&app, app.handle.ask(query).await?.0).await?.pop();
+    // The system may have confirmed it between the two requests.
+    let view = view.ok_or(CommandError::NotOwed { system, uid })?;
     let (kind, body) = app.handle.services().targets.preview(&subscription.target, &delivery);
-    let mut shown = json!(view);
-    shown["content_type"] = json!(kind);
-    shown["body"] = json!(body);
-    Ok(Json(shown))
+    Ok(Json(DeliveryPreview { delivery: view, content_type: kind, body }))
 }
 
 async fn all_confirmed(
@@ -502,32 +679,28 @@ async fn all_confirmed(
     asked: &ListQuery,
     after: Option<(SubscriptionId, String)>,
     limit: usize,
-) -> Result<Json<Value>, Problem> {
+) -> Result<DeliveriesResponse, Problem> {
     let mut deliveries = rows(app, asked, after, limit + 1).await?;
     let more = deliveries.len() > limit;
     deliveries.truncate(limit);
     page(app, deliveries, more).await
 }
 
-/// A delivery with its event as people know it.
-#[derive(Serialize)]
-struct Titled {
-    #[serde(flatten)]
-    delivery: DeliveryView,
-    title: String,
-}
-
 async fn page(
     app: &AppState,
     deliveries: Vec<DeliveryView>,
     more: bool,
-) -> Result<Json<Value>, Problem> {
+) -> Result<DeliveriesResponse, Problem> {
     let last = deliveries.last().filter(|_| more);
     let next = last.map(|it| format!("{}/{}", it.subscription, it.uid));
-    Ok(Json(json!({ "deliveries": titled(app, deliveries).await?, "next": next })))
+    let deliveries = titled(app, deliveries).await?;
+    Ok(DeliveriesResponse::Local(Json(DeliveryPage { deliveries, next })))
 }
 
-async fn titled(app: &AppState, mut deliveries: Vec<DeliveryView>) -> Result<Vec<Titled>, Problem> {
+async fn titled(
+    app: &AppState,
+    mut deliveries: Vec<DeliveryView>,
+) -> Result<Vec<Delivery>, Problem> {
     let mut visible = app.handle.ask(Subscriptions).await?;
     visible.retain(|subscription| !redact::applies_to(&subscription.url));
     for delivery in &mut deliveries {
@@ -539,7 +712,7 @@ async fn titled(app: &AppState, mut deliveries: Vec<DeliveryView>) -> Result<Vec
         let titled = deliveries.into_iter().map(|delivery| {
             let event = reader.event(&delivery.uid)?.map(|it| it.event).unwrap_or_default();
             let title = text(&event, "title").unwrap_or(&delivery.uid).to_owned();
-            Ok(Titled { delivery, title })
+            Ok(Delivery { delivery, title })
         });
         titled.collect()
     };

@@ -1,30 +1,39 @@
 //! Taking back what somebody did.
 
-use axum::Json;
-use axum::body::Body;
-use axum::extract::{Extension, State};
-use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Response};
+use axum::extract::State;
+use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::Undo;
+use fasti_core::command::{Undo, UndoneView};
 use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::guard::audit;
+use crate::guard::audit::{self, Did};
 use crate::guard::auth::Caller;
-use crate::http::body;
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
+pub(crate) struct UndoBody {
+    /// The user whose edits to undo. The default is the caller. An empty string means the node's token and this office's
+    /// external systems.
     person: Option<String>,
+    /// The start of the period, as an RFC 3339 time by this office's clock.
+    #[schemars(example = &"2024-04-01T09:00:00Z")]
     since: String,
+    /// The end of the period. The default is now.
     until: Option<String>,
+    /// Return the result and change nothing.
     #[serde(default)]
     preview: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UndoResult {
+    events: Vec<UndoneView>,
 }
 
 /// Milliseconds since 1970.
@@ -35,13 +44,19 @@ fn moment(path: &str, text: &str) -> Result<i64, CommandError> {
     })
 }
 
+pub(crate) const UNDO: Doc = Doc::new("undo", "Undo a user's edits at this office")
+    .details(
+        "Reverts the edits by writing new ones, and keeps other users' later edits. Events that the user created are canceled \
+         unless others edited them, and the user's proposals and approvals are withdrawn. Withdrawals, released bookings and \
+         calendar names are not restored. Only operators can undo another user's edits.",
+    )
+    .errors(&[422]);
+
 pub(crate) async fn undo(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Asked = body::asked(&headers, body).await?;
+    JsonBody(asked): JsonBody<UndoBody>,
+) -> Result<(Option<Extension<Did>>, Json<UndoResult>), Problem> {
     let mut undo = Undo {
         person: asked.person.unwrap_or_else(|| caller.name.clone()),
         since: moment("since", &asked.since)?,
@@ -62,16 +77,16 @@ pub(crate) async fn undo(
             break;
         }
     }
-    let answer = Json(json!({ "events": events })).into_response();
+    let answer = Json(UndoResult { events });
     Ok(match undo.preview {
-        true => answer,
+        true => (None, answer),
         false => {
             let whose = match undo.person.is_empty() {
                 true => "was done with the node's token".to_owned(),
                 false => format!("{:?} did", undo.person),
             };
             let what = format!("undid what {whose} since {}", asked.since);
-            (audit::did(what), answer).into_response()
+            (Some(audit::did(what)), answer)
         }
     })
 }

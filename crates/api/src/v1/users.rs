@@ -1,84 +1,134 @@
 //! People's app passwords, as the operator manages them.
 
-use axum::Json;
-use axum::body::Body;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use fasti_core::command::PersonRole;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use zeroize::Zeroizing;
 
 use crate::access::people::User;
-use crate::guard::audit;
-use crate::http::body;
+use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::http::response::Created;
 use crate::state::AppState;
 
-#[derive(Deserialize)]
+/// A user of this node.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "User")]
+pub(crate) struct UserSummary {
+    name: String,
+    role: PersonRole,
+    /// The creation time (Unix milliseconds).
+    added: i64,
+    /// The number of app passwords.
+    passwords: usize,
+    /// The time of the last single sign-on, to the hour (Unix milliseconds). Null for users that an operator added.
+    signed_on: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UserList {
+    /// Sorted by name.
+    users: Vec<UserSummary>,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listUsers", "List this node's users");
+
+pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<UserList>, Problem> {
+    let summary = |(name, user): (String, User)| UserSummary {
+        name,
+        role: user.role,
+        added: user.added,
+        passwords: user.passwords.len(),
+        signed_on: user.signs_on.map(|sign_on| sign_on.last),
+    };
+    let people = app.people.change(|people| Ok(people.list())).await?;
+    Ok(Json(UserList { users: people.into_iter().map(summary).collect() }))
+}
+
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Newcomer {
+pub(crate) struct AddUserBody {
+    #[schemars(length(min = 1, max = 64))]
     name: String,
     #[serde(default)]
     role: PersonRole,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Edit {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AddedUser {
+    name: String,
     role: PersonRole,
+    #[schemars(with = "String")]
+    password: Zeroizing<String>,
 }
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<Value>, Problem> {
-    let shown = |(name, it): (String, User)| {
-        json!({
-            "name": name,
-            "role": it.role,
-            "added": it.added,
-            "passwords": it.passwords.len(),
-            "signed_on": it.signs_on.map(|it| it.last),
-        })
-    };
-    let people = app.people.change(|people| Ok(people.list())).await?;
-    let users = people.into_iter().map(shown);
-    Ok(Json(json!({ "users": users.collect::<Vec<_>>() })))
-}
+pub(crate) const ADD: Doc = Doc::new("addUser", "Add a user with an app password")
+    .details("The password is shown only in this response, and is valid only at this node.");
 
 pub(crate) async fn add(
     State(app): State<AppState>,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let asked: Newcomer = body::asked(&headers, body).await?;
-    let done = audit::did(format!("added user {:?}", asked.name));
-    let answer = app.people.change(move |people| {
-        let password = people.add(&asked.name, asked.role)?;
-        Ok(json!({ "name": asked.name, "role": asked.role, "password": *password }))
+    JsonBody(AddUserBody { name, role }): JsonBody<AddUserBody>,
+) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
+    let done = audit::did(format!("added user {name:?}"));
+    let added = app.people.change(move |people| {
+        let password = people.add(&name, role)?;
+        Ok(AddedUser { name, role, password })
     });
-    Ok((StatusCode::CREATED, done, Json(answer.await?)).into_response())
+    Ok((done, Created(Json(added.await?))))
 }
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EditUserBody {
+    role: PersonRole,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct EditedUser {
+    name: String,
+    role: PersonRole,
+}
+
+pub(crate) const EDIT: Doc = Doc::new("editUser", "Change a user's role")
+    .details("The role applies immediately. The password stays valid.")
+    .errors(&[404]);
 
 pub(crate) async fn edit(
     State(app): State<AppState>,
     Id(name): Id,
-    headers: HeaderMap,
-    body: Body,
-) -> Result<Response, Problem> {
-    let Edit { role } = body::asked(&headers, body).await?;
+    JsonBody(EditUserBody { role }): JsonBody<EditUserBody>,
+) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
     let done = audit::did(format!("gave user {name:?} the role {}", json!(role)));
-    let answer = app.people.change(move |people| {
+    let edited = app.people.change(move |people| {
         people.edit(&name, role)?;
-        Ok(json!({ "name": name, "role": role }))
+        Ok(EditedUser { name, role })
     });
-    Ok((done, Json(answer.await?)).into_response())
+    Ok((done, Json(edited.await?)))
 }
 
-pub(crate) async fn remove(State(app): State<AppState>, Id(name): Id) -> Result<Response, Problem> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RemovedUser {
+    name: String,
+}
+
+pub(crate) const REMOVE: Doc = Doc::new("removeUser", "Remove a user")
+    .details("The user's passwords stop working immediately.")
+    .errors(&[404]);
+
+pub(crate) async fn remove(
+    State(app): State<AppState>,
+    Id(name): Id,
+) -> Result<(Extension<Did>, Json<RemovedUser>), Problem> {
     let done = audit::did(format!("removed user {name:?}"));
-    let answer = app.people.change(move |people| {
+    let removed = app.people.change(move |people| {
         people.remove(&name)?;
-        Ok(json!({ "name": name }))
+        Ok(RemovedUser { name })
     });
-    Ok((done, Json(answer.await?)).into_response())
+    Ok((done, Json(removed.await?)))
 }

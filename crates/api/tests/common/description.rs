@@ -11,7 +11,7 @@ use super::Got;
 /// versions; here one would be forgotten.
 static DESCRIPTION: LazyLock<Value> = LazyLock::new(|| {
     let mut description =
-        serde_json::from_str(include_str!("../../src/openapi.json")).expect("it is JSON");
+        serde_json::from_str(fasti_api::openapi_description()).expect("it is JSON");
     close(&mut description, false);
     description
 });

@@ -1,6 +1,7 @@
 //! Tells webhooks from feeds: both have HTTP URLs, but events flow in opposite directions.
 
 use fasti_core::outbox::{Format, Target};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -8,11 +9,24 @@ use super::invalid;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The purpose of an HTTP URL.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(rename = "SubscriptionKind")]
 pub(super) enum Kind {
+    /// It receives this office's events.
     Webhook,
+    /// It serves a calendar to import.
     Feed,
+}
+
+/// The direction in which events flow, seen from this node.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Direction {
+    Send,
+    Receive,
+    Both,
 }
 
 impl Kind {
@@ -46,12 +60,11 @@ pub(super) fn is_http(url: &str) -> bool {
     url.starts_with("http:") || url.starts_with("https:")
 }
 
-/// Which way events flow, seen from this node.
-pub(super) fn direction(kind: Option<Kind>, target: &Target) -> &'static str {
+pub(super) fn direction(kind: Option<Kind>, target: &Target) -> Direction {
     match target.scheme() {
-        _ if kind == Some(Kind::Feed) => "receive",
-        "caldav" | "caldavs" | "google" | "microsoft" => "both",
-        _ => "send",
+        _ if kind == Some(Kind::Feed) => Direction::Receive,
+        "caldav" | "caldavs" | "google" | "microsoft" => Direction::Both,
+        _ => Direction::Send,
     }
 }
 

@@ -1,0 +1,209 @@
+//! Responses whose status, headers and media type follow from their Rust type.
+
+use std::convert::Infallible;
+use std::marker::PhantomData;
+
+use axum::body::Body;
+use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+pub(crate) use axum::response::NoContent;
+use axum::response::{IntoResponse, IntoResponseParts, Response, ResponseParts};
+use axum::{Extension, Json};
+use schemars::{JsonSchema, json_schema};
+
+use crate::http::operation::{Header, Operation, Output, Success};
+
+/// Declares an enum with a variant for each response that a handler can return.
+macro_rules! responses {
+    ($(#[$meta:meta])* $visibility:vis enum $name:ident { $($variant:ident($type:ty),)+ }) => {
+        $(#[$meta])*
+        #[allow(clippy::large_enum_variant, reason = "converted to a response at once")]
+        $visibility enum $name {
+            $($variant($type),)+
+        }
+
+        impl axum::response::IntoResponse for $name {
+            fn into_response(self) -> axum::response::Response {
+                match self {
+                    $(Self::$variant(response) => axum::response::IntoResponse::into_response(response),)+
+                }
+            }
+        }
+
+        impl $crate::http::operation::Output for $name {
+            fn describe(
+                operation: &mut $crate::http::operation::Operation<'_>,
+            ) -> Vec<$crate::http::operation::Success> {
+                let variants = [$(<$type as $crate::http::operation::Output>::describe(operation)),+];
+                variants.into_iter().flatten().collect()
+            }
+        }
+    };
+}
+pub(crate) use responses;
+
+impl<T: JsonSchema> Output for Json<T> {
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        vec![Success::ok("application/json", operation.schemas.responses.subschema_for::<T>())]
+    }
+}
+
+impl Output for NoContent {
+    fn describe(_: &mut Operation<'_>) -> Vec<Success> {
+        vec![Success::empty(StatusCode::NO_CONTENT)]
+    }
+}
+
+impl Output for () {
+    fn describe(_: &mut Operation<'_>) -> Vec<Success> {
+        vec![Success::empty(StatusCode::OK)]
+    }
+}
+
+macro_rules! statuses {
+    ($($name:ident = $status:ident;)+) => {$(
+        pub(crate) struct $name<R>(pub(crate) R);
+
+        impl<R: IntoResponse> IntoResponse for $name<R> {
+            fn into_response(self) -> Response {
+                (StatusCode::$status, self.0).into_response()
+            }
+        }
+
+        impl<R: Output> Output for $name<R> {
+            fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+                let successes = R::describe(operation).into_iter();
+                successes.map(|success| Success { status: StatusCode::$status, ..success }).collect()
+            }
+        }
+    )+};
+}
+
+statuses! {
+    Created = CREATED;
+    Accepted = ACCEPTED;
+    MultiStatus = MULTI_STATUS;
+    SeeOther = SEE_OTHER;
+    NotModified = NOT_MODIFIED;
+}
+
+macro_rules! media_types {
+    ($($name:ident = $content_type:literal;)+) => {$(
+        pub(crate) struct $name(pub(crate) Body);
+
+        impl IntoResponse for $name {
+            fn into_response(self) -> Response {
+                ([(header::CONTENT_TYPE, $content_type)], self.0).into_response()
+            }
+        }
+
+        impl Output for $name {
+            fn describe(_: &mut Operation<'_>) -> Vec<Success> {
+                vec![unstructured($content_type)]
+            }
+        }
+    )+};
+}
+
+media_types! {
+    PlainText = "text/plain; charset=utf-8";
+    Prometheus = "text/plain; version=0.0.4; charset=utf-8";
+    Csv = "text/csv; charset=utf-8; header=present";
+    Html = "text/html; charset=utf-8";
+    ICalendar = "text/calendar; charset=utf-8";
+    Binary = "application/octet-stream";
+}
+
+/// Describes a body that is not JSON.
+pub(crate) fn unstructured(content_type: &'static str) -> Success {
+    let media_type = content_type.split(';').next().unwrap_or_default();
+    let mut schema = json_schema!({ "type": "string" });
+    if !media_type.starts_with("text/") {
+        schema.insert("format".into(), "binary".into());
+    }
+    Success::ok(media_type, schema)
+}
+
+/// An `R` that is already serialized, so that large responses can be built off the async runtime.
+pub(crate) struct Rendered<R>(Response, PhantomData<fn() -> R>);
+
+impl<R: IntoResponse> Rendered<R> {
+    pub(crate) fn new(response: R) -> Self {
+        Self(response.into_response(), PhantomData)
+    }
+
+    pub(crate) fn response_mut(&mut self) -> &mut Response {
+        &mut self.0
+    }
+}
+
+impl<R> IntoResponse for Rendered<R> {
+    fn into_response(self) -> Response {
+        self.0
+    }
+}
+
+impl<R: Output> Output for Rendered<R> {
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        R::describe(operation)
+    }
+}
+
+/// A header or an extension, which precedes the body in a response tuple.
+pub(crate) trait Part {
+    const HEADER: Option<Header> = None;
+}
+
+impl<T> Part for Extension<T> {}
+
+impl<P: Part> Part for Option<P> {
+    const HEADER: Option<Header> = P::HEADER;
+}
+
+/// Declares a response header. Values are appended, so a header may occur several times.
+macro_rules! headers {
+    ($($type:ident = $name:literal, $description:literal;)+) => {$(
+        pub(crate) struct $type(pub(crate) HeaderValue);
+
+        impl IntoResponseParts for $type {
+            type Error = Infallible;
+
+            fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
+                parts.headers_mut().append($name, self.0);
+                Ok(parts)
+            }
+        }
+
+        impl Part for $type {
+            const HEADER: Option<Header> = Some(Header { name: $name, description: $description });
+        }
+    )+};
+}
+
+headers! {
+    ETag = "ETag", "The entity tag, in double quotes.";
+    Location = "Location", "The URL of the new resource, or the redirect target.";
+    SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
+}
+
+/// Headers that instruct browsers and caches, and are not described.
+pub(crate) type Directive = [(HeaderName, &'static str); 1];
+
+impl Part for Directive {}
+
+macro_rules! tuples {
+    ($($part:ident)+) => {
+        impl<$($part: Part,)+ R: Output> Output for ($($part,)+ R) {
+            fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+                let mut successes = R::describe(operation);
+                for success in &mut successes {
+                    $(success.headers.extend($part::HEADER);)+
+                }
+                successes
+            }
+        }
+    };
+}
+
+tuples!(A);
+tuples!(A B);
+tuples!(A B C);
