@@ -18,9 +18,9 @@ use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
-    backup, bookings, calendars, changes, conflicts, erasures, events, faults, feeds, idempotency,
-    level, login, members, passwords, person_erasures, policies, probes, publish, records, report,
-    retention, sign_on, split, stream, subscriptions, undo, users,
+    backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
+    idempotency, level, login, members, passwords, person_erasures, policies, probes, publish,
+    records, report, retention, sign_on, split, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -146,8 +146,8 @@ fn routes() -> Vec<Route> {
         OPERATOR post   "/v1/subscriptions/{name}/check"   subscriptions::{check, CHECK};
         OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::{replay, REPLAY};
         OPERATOR post   "/v1/subscriptions/{name}/resolve" subscriptions::{resolve, RESOLVE};
-        READER   get    "/v1/deliveries"                   subscriptions::{deliveries, DELIVERIES};
-        READER   get    "/v1/deliveries/{system}/{uid}"    subscriptions::{delivery_of, DELIVERY_OF};
+        READER   get    "/v1/deliveries"                   deliveries::{deliveries, DELIVERIES};
+        READER   get    "/v1/deliveries/{system}/{uid}"    deliveries::{delivery_of, DELIVERY_OF};
 
         READER   get    "/v1/erasures"                     erasures::{list, LIST};
         OPERATOR post   "/v1/erasures"                     erasures::{add, ADD};

@@ -5,21 +5,21 @@ use fasti_core::command::PersonRole;
 use crate::handle::PERSON;
 
 /// Whether the caller may see only the origin of this URL.
-pub(super) fn applies_to(url: &str) -> bool {
+pub(crate) fn applies_to(url: &str) -> bool {
     let is_operator = PERSON.try_with(|person| person.role == PersonRole::Operator);
     matches!(url.split_once(':'), Some(("http" | "https" | "webcal" | "webcals", _)))
         && !is_operator.unwrap_or(false)
 }
 
 /// The scheme, host and port.
-pub(super) fn url(url: &str) -> String {
+pub(crate) fn url(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
     format!("{scheme}://{}/…", authority.rsplit('@').next().unwrap_or_default())
 }
 
 /// Keeps only the HTTP status: error pages and redirects can quote the URL in any encoding.
-pub(super) fn problem(text: &str) -> String {
+pub(crate) fn problem(text: &str) -> String {
     let status = text.get(..3).and_then(|code| code.parse::<axum::http::StatusCode>().ok());
     let status = status.map(|status| status.to_string()).filter(|status| text.starts_with(status));
     format!("{} (operators can see the details)", status.as_deref().unwrap_or("error"))
