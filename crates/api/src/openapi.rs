@@ -77,6 +77,9 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     }
     described["security"] = match role {
         Some(role) => json!([{ "token": [] }, { "password": [role] }, { "session": [role] }]),
+        None if operation.reads_credentials => {
+            json!([{}, { "token": [] }, { "password": [] }, { "session": [] }])
+        }
         None => json!([]),
     };
     described["parameters"] = parameters(endpoint, &operation).into();

@@ -4,6 +4,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use fasti_core::command::Condition;
+use schemars::json_schema;
 
 use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
@@ -22,13 +23,15 @@ impl<S: Sync> FromRequestParts<S> for Precondition {
 
 impl Input for Precondition {
     fn describe(operation: &mut Operation<'_>) {
-        operation.header::<String>(
+        operation.header(
             "If-Match",
+            json_schema!({ "type": "string" }),
             "Write only if the event has one of these entity tags. `*` matches any existing event.",
         );
-        operation.header::<String>(
+        operation.header(
             "If-None-Match",
-            "`*` writes only if the event does not exist. No other value is allowed.",
+            json_schema!({ "type": "string", "enum": ["*"] }),
+            "Write only if the event does not exist.",
         );
         operation.errors.insert(412);
     }
@@ -57,8 +60,9 @@ impl<S: Sync> FromRequestParts<S> for IfNoneMatch {
 
 impl Input for IfNoneMatch {
     fn describe(operation: &mut Operation<'_>) {
-        operation.header::<String>(
+        operation.header(
             "If-None-Match",
+            json_schema!({ "type": "string" }),
             "Return 304 if one of these entity tags is current.",
         );
     }

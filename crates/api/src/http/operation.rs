@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use axum::Extension;
 use axum::extract::State;
-use axum::http::{HeaderMap, Method, StatusCode};
+use axum::http::{HeaderMap, StatusCode};
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
@@ -98,6 +98,8 @@ pub(crate) struct Operation<'a> {
     pub(crate) errors: BTreeSet<u16>,
     /// Whether errors are HTML pages instead of problem documents.
     pub(crate) has_html_errors: bool,
+    /// Whether the handler uses credentials, even if the route requires none.
+    pub(crate) reads_credentials: bool,
 }
 
 impl<'a> Operation<'a> {
@@ -110,12 +112,12 @@ impl<'a> Operation<'a> {
             successes: Vec::new(),
             errors: BTreeSet::new(),
             has_html_errors: false,
+            reads_credentials: false,
         }
     }
 
     /// Adds an optional request header.
-    pub(crate) fn header<T: JsonSchema>(&mut self, name: &'static str, description: &'static str) {
-        let schema = self.schemas.requests.subschema_for::<T>();
+    pub(crate) fn header(&mut self, name: &'static str, schema: Schema, description: &'static str) {
         self.headers.push((Header { name, description }, schema));
         self.errors.insert(400);
     }
@@ -162,8 +164,6 @@ impl Success {
         Self { status, headers: Vec::new(), content: None }
     }
 }
-
-impl Input for Method {}
 
 impl<T> Input for State<T> {}
 

@@ -16,7 +16,7 @@ use serde_json::json;
 use crate::guard::auth::Caller;
 use crate::http::body;
 use crate::http::extract::Id;
-use crate::http::json::{JsonBody, MERGE_PATCH, nullable};
+use crate::http::json::{JSON, JsonBody, MERGE_PATCH, nullable};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::listing::{text, title};
@@ -110,7 +110,8 @@ impl<S: Sync> FromRequest<S> for CalendarPatch {
 
 impl Input for CalendarPatch {
     fn describe(operation: &mut Operation<'_>) {
-        operation.body::<Self>(MERGE_PATCH);
+        // With a second schema, openapi-python-client emits a module that lacks an import.
+        operation.body::<Self>(&[JSON]).content.push((MERGE_PATCH[0], None));
         operation.errors.insert(422);
     }
 }

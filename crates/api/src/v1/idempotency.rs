@@ -6,7 +6,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use fasti_core::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, ReleaseKey};
-use schemars::JsonSchema;
+use schemars::{JsonSchema, json_schema};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -60,9 +60,10 @@ impl<S: Sync> FromRequestParts<S> for KeyHeader {
 
 impl Input for KeyHeader {
     fn describe(operation: &mut Operation<'_>) {
-        operation.header::<String>(
+        operation.header(
             "Idempotency-Key",
-            "A unique value of 1 to 255 ASCII characters, such as a UUID. For 7 days, this node does not repeat a request \
+            json_schema!({ "type": "string", "minLength": 1, "maxLength": KEY_BYTES_MAX }),
+            "A unique ASCII value, such as a UUID. For 7 days, this node does not repeat a request \
              that succeeded with this key. The same key with a different request gets 422.",
         );
         operation.errors.extend([409, 422]);

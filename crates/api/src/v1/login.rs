@@ -7,7 +7,7 @@ use std::time::Instant;
 use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Request, State};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::{Extension, Json};
 use fasti_core::OfficeId;
 use fasti_core::command::PersonRole;
@@ -19,7 +19,7 @@ use crate::access::attempts::Source;
 use crate::access::people::{Hash, Proof};
 use crate::access::sessions::{LINK_TTL, Whose};
 use crate::guard::audit::{self, Did};
-use crate::guard::auth::{self, By, Caller};
+use crate::guard::auth::{self, By, Caller, Known};
 use crate::guard::browser;
 use crate::guard::cookie::cookie_name;
 use crate::http::body;
@@ -43,6 +43,24 @@ impl FromRequestParts<AppState> for ClientAddress {
 }
 
 impl Input for ClientAddress {}
+
+/// Checks the credentials of a request whose route requires none.
+pub(crate) struct Identified(Result<Known, Problem>);
+
+impl FromRequestParts<AppState> for Identified {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, app: &AppState) -> Result<Self, Infallible> {
+        let ClientAddress(source) = ClientAddress::from_request_parts(parts, app).await?;
+        Ok(Self(auth::identify(app, &parts.method, &parts.headers, source).await))
+    }
+}
+
+impl Input for Identified {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.reads_credentials = true;
+    }
+}
 
 /// A user's name and app password, the node's token, or the code from a `fasti login` link.
 #[derive(Deserialize, JsonSchema)]
@@ -127,11 +145,9 @@ pub(crate) const WHO: Doc = Doc::new("session", "Identify the caller")
 
 pub(crate) async fn who(
     State(app): State<AppState>,
-    ClientAddress(source): ClientAddress,
-    method: Method,
-    headers: HeaderMap,
+    Identified(known): Identified,
 ) -> (Directive, Result<Rendered<(Option<Extension<Caller>>, Json<Session>)>, Problem>) {
-    let response = match auth::identify(&app, &method, &headers, source).await {
+    let response = match known {
         Ok(known) => session(&app, &known.caller, known.by).await.map(|session| {
             let caller = Some(Extension(Arc::clone(&known.caller)));
             let mut response = Rendered::new((caller, Json(session)));
@@ -222,11 +238,8 @@ pub(crate) const END: Doc =
 
 pub(crate) async fn end(
     State(app): State<AppState>,
-    ClientAddress(source): ClientAddress,
-    method: Method,
-    headers: HeaderMap,
+    Identified(known): Identified,
 ) -> (Directive, Option<SetCookie>, Option<SetCookie>, NoContent) {
-    let known = auth::identify(&app, &method, &headers, source).await;
     if let Some(id) = known.ok().and_then(|it| it.session) {
         app.sessions.end(id);
     }

@@ -22,12 +22,12 @@ use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{ConflictView, ConflictsQuery};
+use fasti_core::command::{ConflictView, ConflictsQuery, EventText, Object};
 use fasti_core::step::Appended;
-use fasti_core::{CommandError, Reader};
+use fasti_core::{CommandError, EntryHash, Reader};
 use futures::StreamExt as _;
-use schemars::JsonSchema;
-use serde::Deserialize;
+use schemars::{JsonSchema, json_schema};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::broadcast::{self, error::RecvError};
 use tokio::time::Instant;
@@ -81,11 +81,32 @@ impl<S: Sync> FromRequestParts<S> for LastEventId {
 
 impl Input for LastEventId {
     fn describe(operation: &mut Operation<'_>) {
-        operation.header::<u64>(
+        operation.header(
             "Last-Event-ID",
+            json_schema!({ "type": "integer", "minimum": 0 }),
             "The ID of the last message received. Overrides `from`.",
         );
     }
+}
+
+/// The data of an `event` message in `/v1/stream`.
+#[derive(Serialize, JsonSchema)]
+struct EventMessage {
+    uid: String,
+    etag: String,
+    /// The entry that changed the event.
+    entry: EntryHash,
+    #[schemars(with = "EventText")]
+    event: Object,
+}
+
+/// The data of a `conflicts` message in `/v1/stream`.
+#[derive(Serialize, JsonSchema)]
+struct ConflictsMessage<'a> {
+    /// The IDs of up to 200 conflicts that the caller may resolve.
+    open: Vec<&'a str>,
+    /// Those that are new or modified since the previous message.
+    changed: Vec<&'a ConflictView>,
 }
 
 /// A response of server-sent events.
@@ -99,18 +120,20 @@ impl IntoResponse for EventStream {
 }
 
 impl Output for EventStream {
-    fn describe(_: &mut Operation<'_>) -> Vec<Success> {
+    fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
+        // OpenAPI 3.1 cannot attach schemas to messages, so these are only listed as components.
+        operation.schemas.responses.subschema_for::<EventMessage>();
+        operation.schemas.responses.subschema_for::<ConflictsMessage<'_>>();
         vec![unstructured("text/event-stream")]
     }
 }
 
 pub(crate) const STREAM: Doc = Doc::new("followEvents", "Stream every change").details(
-    "Server-sent events. Each change produces an `event` message (`uid`, `etag`, `entry`, `event`) for each affected event, \
-     and then an `entry` message: a `Change`, with its number as the message ID. An event is sent only with its latest change. \
-     A client that reconnects with `Last-Event-ID` misses nothing. Numbers start at 1 and are specific to the node; an unknown \
-     ID restarts the stream from the first change.\n\n\
-     Once the client has caught up, and whenever they change, a `conflicts` message lists the conflicts that the caller may \
-     resolve. `open` has up to 200 IDs, and `changed` has each new or modified `Conflict`.",
+    "Server-sent events. Each change produces an `event` message (`EventMessage`) for each affected event, and then an `entry` \
+     message (`Change`) with the change's number as its ID. An event is sent only with its latest change. A client that \
+     reconnects with `Last-Event-ID` misses nothing. Numbers start at 1 and are specific to the node; an unknown ID restarts \
+     the stream from the first change. A `conflicts` message (`ConflictsMessage`) follows once the client has caught up, and \
+     whenever the open conflicts change.",
 );
 
 pub(crate) async fn stream(
@@ -226,9 +249,9 @@ impl Follower {
                 let events =
                     if entries_only { Vec::new() } else { reader.last_changed_by(&change)? };
                 for view in events {
-                    let entry = change.hash.to_string();
-                    let data = json!({ "uid": view.uid, "etag": view.etag, "entry": entry, "event": view.event });
-                    let data = data.to_string();
+                    let (uid, etag, event) = (view.uid, view.etag, view.event);
+                    let data =
+                        json!(EventMessage { uid, etag, entry: change.hash, event }).to_string();
                     bytes += data.len();
                     messages.push_back(Event::default().event("event").data(data));
                 }
@@ -289,7 +312,7 @@ impl Follower {
         let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
         let changed: Vec<&ConflictView> = conflicts.iter().filter(is_new).collect();
         if !self.conflicts_told || !changed.is_empty() || open.len() != self.conflicts.len() {
-            let data = json!({ "open": open, "changed": changed });
+            let data = json!(ConflictsMessage { open, changed });
             self.messages.push_back(Event::default().event("conflicts").data(data.to_string()));
             self.conflicts = conflicts.into_iter().map(|it| (it.id.clone(), it)).collect();
             self.conflicts_told = true;

@@ -36,6 +36,15 @@ enum Payload {}
 enum PlainEnvelope {}
 enum CloudEnvelope {}
 
+/// Release 0.1 described two optional fields of a conflict value that it never sent. Clients generated from it have them.
+pub(super) fn unused_conflict_fields(schema: &mut Schema) {
+    for (name, kind) in [("not_before", "integer"), ("impossible", "boolean")] {
+        schema.ensure_object()["properties"][name] =
+            json_schema!({ "type": kind, "deprecated": true, "description": "Never present." })
+                .into();
+    }
+}
+
 fn id(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "pattern": "^[0-9a-f]{64}$" })
 }
