@@ -142,7 +142,11 @@ fn the_sources_are_sound_and_make_what_is_in_the_binary() {
     run(&mut npx(&["svelte-check", "--tsconfig", "./tsconfig.json", "--fail-on-warnings"]));
     let folder = tempfile::tempdir().unwrap();
     let answers = folder.path().join("answers.ts");
-    run(Command::new("node").arg("types.js").arg(&answers).current_dir(page()));
+    run(Command::new("node")
+        .arg("types.js")
+        .arg(&answers)
+        .env("FASTI_BIN", env!("CARGO_BIN_EXE_fasti"))
+        .current_dir(page()));
     assert!(
         fs::read(answers).unwrap() == fs::read(page().join("src/lib/answers.ts")).unwrap(),
         "answers.ts is not what the API's description makes: npm run types in crates/api/page, and commit it"

@@ -1,30 +1,773 @@
-// Made from ../../../src/openapi.json: npm run types.
+// Generated from the OpenAPI description by `npm run types`.
 
 export type paths = Record<string, never>;
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        Id: string;
-        /** @description 1 to 200 bytes without control characters. */
-        Name: string;
-        /** @enum {string} */
-        Role: "admin" | "approver" | "office" | "auditor";
-        /** @description RFC 9457. */
-        Problem: {
-            /** @example urn:fasti:problem:unknown-event */
-            type: string;
-            title: string;
-            status: number;
-            /** @description What went wrong. */
-            detail: string;
-            /** @description What to do, if `detail` doesn't say it. */
-            hint?: string;
-            /** @description Of `invalid`: where, as a JSON Pointer without the leading slash. */
-            path?: string;
-            /** @description Of `precondition-failed`: the event's tag now. */
-            etag?: string;
+        /**
+         * @description An action that the caller may take.
+         *
+         *     - `propose`: Request approval.
+         *     - `approve`: Approve the current version.
+         *     - `withdraw`: Withdraw a proposal or an approval.
+         *     - `edit`: Change its properties.
+         *     - `assign`: Change its owner.
+         *     - `book`: Book it.
+         *     - `cancel`: Cancel it.
+         *     - `remove`: Remove it from the network.
+         * @enum {string}
+         */
+        Action: "propose" | "approve" | "withdraw" | "edit" | "assign" | "book" | "cancel" | "remove";
+        ActivateLevelBody: {
+            level: components["schemas"]["Level"];
+            /**
+             * @description Proceed without outdated offices. They see no later work, including removals of members, until they upgrade.
+             * @default false
+             */
+            force: boolean;
         };
-        /** @description An event or a task in JSCalendar (RFC 8984), of whose properties some are named here. Others' properties are kept, if their names have a prefix, such as `example.org:budget`. */
+        AddFeedBody: {
+            /** @description The calendar's ID, such as `default` or `policies`. */
+            calendar: string;
+        };
+        AddPasswordBody: {
+            /** @description The app or device that will use it. */
+            label: string;
+        };
+        /** @description A new resource. By default it is a room with capacity 1 and no buffers, owned by this office. */
+        AddResourceBody: {
+            /** @description 1 to 200 bytes without control characters. */
+            name: string;
+            kind?: components["schemas"]["ResourceKind"] | null;
+            /**
+             * Format: int64
+             * @description The maximum number of simultaneous bookings.
+             */
+            capacity?: number | null;
+            /**
+             * Format: int64
+             * @description The buffer before each booking, in seconds.
+             */
+            before_s?: number | null;
+            /**
+             * Format: int64
+             * @description The buffer after each booking, in seconds.
+             */
+            after_s?: number | null;
+            /** @description The office that grants its bookings. */
+            owner?: components["schemas"]["Id"] | null;
+        };
+        AddUserBody: {
+            name: string;
+            /** @default editor */
+            role: components["schemas"]["PersonRole"];
+        };
+        AddedFeed: {
+            id: string;
+            calendar: string;
+            /** @description The path and query, including the secret: `/feeds/policies.ics?token=...`. */
+            path: string;
+        };
+        /** @description Credentials for HTTP Basic authentication. */
+        AddedPassword: {
+            name: string;
+            password: string;
+        };
+        AddedUser: {
+            name: string;
+            role: components["schemas"]["PersonRole"];
+            password: string;
+        };
+        /** @description The events in a time range, and their occurrences. */
+        Agenda: {
+            /** @description Each event once, sorted by UID. */
+            events: components["schemas"]["EventView"][];
+            /** @description Sorted by start. */
+            occurrences: components["schemas"]["Occurrence"][];
+            /** @description Whether occurrences may have been omitted. If so, each event gets a fair share. */
+            more: boolean;
+        };
+        /** @description A version of a policy, and its signatures. */
+        Approval: {
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The signed content, without derived properties. */
+            content: components["schemas"]["Event"];
+            /** @description The signatures, oldest first. */
+            by: components["schemas"]["Signature"][];
+        };
+        ApprovePolicyBody: {
+            /** @description The policies that this one replaces. */
+            supersedes?: string[] | null;
+        };
+        /** @description The point in history that a report covers. */
+        AsOf: "now" | {
+            /** Format: int64 */
+            time: number;
+        } | {
+            entries: components["schemas"]["Id"][];
+        };
+        /** @description The status of scheduled backups. */
+        BackupStatus: {
+            /**
+             * Format: int64
+             * @description The time of the last successful backup (Unix milliseconds).
+             */
+            last: number | null;
+            /**
+             * Format: int64
+             * @description The interval in seconds.
+             */
+            every_s: number;
+            /**
+             * Format: int64
+             * @description The number of failed attempts since startup.
+             */
+            failures: number;
+            /** @description The error, if the last attempt failed. */
+            problem: string | null;
+        };
+        /** @description The result that the item would have had in a request of its own. */
+        BatchItem: components["schemas"]["BatchWritten"] | components["schemas"]["Problem"];
+        /** @description The result of a successful batch item. */
+        BatchWritten: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The entry that holds the change, or the event's latest entry if nothing changed. */
+            entry: components["schemas"]["Id"];
+            /** @description The event's new entity tag, without quotes. */
+            etag: string;
+            /** @description Probable mistakes in the request, which was applied regardless. */
+            warnings?: string[];
+            /** @description Whether this is the result of an earlier request with the same idempotency key. */
+            replayed?: boolean;
+            /**
+             * Format: int64
+             * @description Always 201.
+             */
+            status: number;
+        };
+        BookBody: {
+            /** @description The resource's name or ID. */
+            resource: string;
+            /** @description The event's UID. Without `event`, the event must exist. */
+            uid?: string | null;
+            /** @description An event to write before booking. */
+            event?: components["schemas"]["Event"] | null;
+            /** @description The time zone for an event without one. The default is UTC. */
+            zone?: string | null;
+        };
+        /** @description A booking of a resource for one occurrence. */
+        Booking: {
+            /** @description The booking's ID, which is the same on every node. */
+            id: string;
+            /** @description The resource's ID. */
+            resource: components["schemas"]["Id"];
+            /** @description The resource's name. */
+            resource_name: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The event's title. */
+            title: string;
+            /** @description The occurrence's recurrence ID. Empty if the event does not recur. */
+            occurrence: string;
+            /**
+             * Format: date-time
+             * @description The start in UTC.
+             */
+            start: string;
+            /**
+             * Format: date-time
+             * @description The end in UTC.
+             */
+            end: string;
+            /** @description The office that made the booking. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The entry that made the booking. */
+            entry: components["schemas"]["Id"];
+            /** @description The current state. */
+            state: components["schemas"]["BookingState"];
+            /** @description The resource's owner, until it grants the booking. */
+            waits_for: components["schemas"]["Owner"] | null;
+            /** @description If displaced, the bookings that hold the time. */
+            displaced_by: components["schemas"]["DisplacingBooking"][];
+            /** @description If displaced, the explanation. Otherwise empty. */
+            reason: string;
+            /** @description If displaced, the next times at which it would fit. */
+            next_free: components["schemas"]["Free"][];
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+        };
+        /** @description An event's bookings after a change. */
+        BookingList: {
+            bookings: components["schemas"]["Booking"][];
+        };
+        BookingPage: {
+            /** @description Sorted by resource and time. */
+            bookings: components["schemas"]["Booking"][];
+            /** @description Whether the limit cut off further bookings. */
+            more: boolean;
+        };
+        /**
+         * @description The state of a booking at this node.
+         *
+         *     - `tentative`: Waiting for the resource's owner to grant it.
+         *     - `settled`: Granted.
+         *     - `displaced`: Another booking holds the time, or a former owner granted it.
+         *     - `cancelled`: Released.
+         * @enum {string}
+         */
+        BookingState: "tentative" | "settled" | "displaced" | "cancelled";
+        /** @description A calendar's shared properties. */
+        Calendar: {
+            /** @description The value of `fasti:calendar` in its events. */
+            id: string;
+            /** @description The display name. It defaults to the ID. */
+            title: string;
+            color: string | null;
+            description: string | null;
+            privacy: components["schemas"]["Privacy"];
+            /** @description Whether the caller has hidden it from their calendar apps. */
+            hidden: boolean;
+        };
+        CalendarList: {
+            /** @description Sorted by ID. Events without a calendar are in `default`. */
+            calendars: components["schemas"]["Calendar"][];
+        };
+        /** @description A JSON Merge Patch (RFC 7396) for a calendar. Null removes a property. */
+        CalendarPatch: {
+            title?: string | null;
+            /** @description A CSS color, such as `#1a73e8`. */
+            color?: string | null;
+            description?: string | null;
+            privacy?: components["schemas"]["Privacy"] | null;
+        };
+        CalendarVisibility: {
+            id: string;
+            hidden: boolean;
+        };
+        CatchUpSkipped: {
+            /** @description False if the node was not waiting. */
+            skipped: boolean;
+        };
+        /** @description A log entry and the events that it changed. */
+        Change: {
+            /**
+             * Format: int64
+             * @description The sequence number at this node.
+             */
+            number: number;
+            entry: components["schemas"]["Id"];
+            office: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The UIDs of the changed events. */
+            uids: string[];
+            /** @description The user, if the office recorded one. */
+            person?: string;
+        };
+        ChangeList: {
+            /** @description At most the last 200, oldest first. */
+            changes: components["schemas"]["Change"][];
+            /**
+             * Format: int64
+             * @description The number of this node's latest change.
+             */
+            last: number;
+        };
+        CheckResult: {
+            /** @description Whether every step succeeded. */
+            passed: boolean;
+            steps: components["schemas"]["CheckStep"][];
+        };
+        CheckStep: {
+            step: string;
+            /** @description The error. Null if the step succeeded. */
+            problem: string | null;
+        };
+        /** @description A possible resolution of a conflict. */
+        Choice: {
+            /** @description The value to send as `keep` when resolving the conflict. */
+            keep: unknown;
+            /** @description A one-sentence explanation of the effect. */
+            does: string;
+            /** @description Whether the caller may choose it. */
+            may: boolean;
+        };
+        /** @description A node's clock compared with its peers' clocks. */
+        Clock: {
+            /**
+             * Format: int64
+             * @description The offset from the peers' median in milliseconds. Negative if this clock is behind.
+             */
+            ahead: number;
+            /**
+             * Format: int64
+             * @description The number of peers compared.
+             */
+            offices: number;
+            /** @description Whether the offset exceeds five minutes. */
+            off: boolean;
+            /** @description Whether writes are refused until the clock is corrected. This takes at least three peers. */
+            stops: boolean;
+        };
+        /** @description A CloudEvent 1.0. Additional attributes are ignored. */
+        CloudEvent: {
+            /** @constant */
+            specversion: "1.0";
+            id: string;
+            source: string;
+            type: components["schemas"]["PolicyType"];
+            data: components["schemas"]["PolicyPayload"];
+        };
+        /** @description A conflict, which stays open at every office until one of them resolves it. */
+        Conflict: {
+            /** @description The conflict's ID, which is the same on every node while it is open. */
+            id: string;
+            /** @description The cause. */
+            kind: components["schemas"]["ConflictKind"];
+            /** @description A one-sentence explanation. */
+            problem: string;
+            /** @description The event's UID. Omitted for a fork. */
+            uid?: string;
+            /** @description The event's title, or the office's name for a fork. */
+            title: string;
+            /** @description The affected field, as a JSON Pointer without the leading slash (`locations/1/name`). */
+            path?: string;
+            /** @description The resource's name, for a booking conflict. */
+            resource?: string;
+            /** @description The competing values. The first applies everywhere until the conflict is resolved. */
+            values: components["schemas"]["ConflictValue"][];
+            /** @description The possible resolutions. A field conflict also accepts any other value. */
+            choices: components["schemas"]["Choice"][];
+        };
+        /**
+         * @description The cause of a conflict.
+         *
+         *     - `field`: A field was edited concurrently.
+         *     - `time`: An event was moved and resized concurrently.
+         *     - `cancelled`: An event was canceled and edited concurrently.
+         *     - `occurrence`: An occurrence was edited while a concurrent move of the series removed it.
+         *     - `booking`: A booking is displaced.
+         *     - `moved`: An event was moved by an office that cannot move its bookings.
+         *     - `approval`: A policy was edited after its approval.
+         *     - `dispute`: Approvers made conflicting concurrent decisions.
+         *     - `fork`: An office signed two histories.
+         * @enum {string}
+         */
+        ConflictKind: "field" | "time" | "cancelled" | "occurrence" | "booking" | "moved" | "approval" | "dispute" | "fork";
+        ConflictPage: {
+            /** @description At most 200, grouped by kind. */
+            conflicts: components["schemas"]["Conflict"][];
+            /** @description The `after` value for the next page. Absent on the last page. */
+            next?: string;
+        };
+        /** @description One side of a conflict. */
+        ConflictValue: {
+            /** @description The field's value, or an object if several fields are involved. Null if the field is unset. */
+            value: unknown;
+            /** @description A short label. */
+            what: string;
+            /** @description The office that wrote it. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+        };
+        /** @description A user's name and app password, the node's token, or the code from a `fasti login` link. */
+        Credentials: {
+            name: string;
+            password: string;
+        } | {
+            token: string;
+        } | {
+            code: string;
+        };
+        /**
+         * @description A decision about a policy.
+         *
+         *     - `proposed`: Approval was requested.
+         *     - `approved`: The version at that time was approved.
+         *     - `withdrawn`: The proposal or approval was withdrawn.
+         *     - `replaced`: Another policy superseded it.
+         * @enum {string}
+         */
+        Decision: "proposed" | "approved" | "withdrawn" | "replaced";
+        /** @description The delivery of an event to an external system. */
+        Delivery: {
+            /** @description The subscription's ID. */
+            subscription: string;
+            /** @description The subscription's name. */
+            system: string;
+            /** @description The event's UID. */
+            uid: string;
+            /**
+             * Format: int64
+             * @description A number that increases with every state of the event.
+             */
+            version: number;
+            /** @description The type of change, such as `policy_start`. */
+            type: string;
+            /** @description The delivery's status. */
+            status: components["schemas"]["DeliveryStatus"];
+            /** @description The finality of the delivered state. */
+            state: components["schemas"]["DeliveryState"];
+            /**
+             * Format: int64
+             * @description The number of attempts.
+             */
+            attempts: number;
+            /**
+             * Format: int64
+             * @description The time at which it was queued (Unix milliseconds). Null once it is confirmed.
+             */
+            since: number | null;
+            /**
+             * Format: int64
+             * @description The time of the next attempt (Unix milliseconds).
+             */
+            next: number | null;
+            /**
+             * Format: int64
+             * @description The time of confirmation (Unix milliseconds).
+             */
+            confirmed_at: number | null;
+            /** @description The version that the system reports as applied. */
+            applied: string | null;
+            /** @description Why the last attempt failed. */
+            problem: string | null;
+            /** @description The event's title, or its UID if it has none. */
+            title: string;
+        };
+        /** @description The numbers of unconfirmed deliveries. */
+        DeliveryCounts: {
+            /**
+             * Format: int64
+             * @description Queued or being retried.
+             */
+            pending: number;
+            /**
+             * Format: int64
+             * @description Dead-lettered, and waiting for a replay.
+             */
+            dead: number;
+        };
+        /**
+         * @description The body format of a webhook.
+         *
+         *     - `cloudevents`: A CloudEvent, sent for each change and again when the change settles.
+         *     - `plain`: `{"type", "payload"}`, sent once for each change.
+         * @enum {string}
+         */
+        DeliveryFormat: "cloudevents" | "plain";
+        DeliveryPage: {
+            /** @description Sorted by subscription and event. */
+            deliveries: components["schemas"]["Delivery"][];
+            /** @description The `after` value for the next page. Null on the last page. */
+            next: string | null;
+        };
+        /** @description A delivery and the message that its next attempt would send. */
+        DeliveryPreview: {
+            /** @description The subscription's ID. */
+            subscription: string;
+            /** @description The subscription's name. */
+            system: string;
+            /** @description The event's UID. */
+            uid: string;
+            /**
+             * Format: int64
+             * @description A number that increases with every state of the event.
+             */
+            version: number;
+            /** @description The type of change, such as `policy_start`. */
+            type: string;
+            /** @description The delivery's status. */
+            status: components["schemas"]["DeliveryStatus"];
+            /** @description The finality of the delivered state. */
+            state: components["schemas"]["DeliveryState"];
+            /**
+             * Format: int64
+             * @description The number of attempts.
+             */
+            attempts: number;
+            /**
+             * Format: int64
+             * @description The time at which it was queued (Unix milliseconds). Null once it is confirmed.
+             */
+            since: number | null;
+            /**
+             * Format: int64
+             * @description The time of the next attempt (Unix milliseconds).
+             */
+            next: number | null;
+            /**
+             * Format: int64
+             * @description The time of confirmation (Unix milliseconds).
+             */
+            confirmed_at: number | null;
+            /** @description The version that the system reports as applied. */
+            applied: string | null;
+            /** @description Why the last attempt failed. */
+            problem: string | null;
+            /** @description The event's title, or its UID if it has none. */
+            title: string;
+            content_type: string;
+            /** @description The message, such as a CloudEvent or an iCalendar object. */
+            body: string;
+        };
+        /**
+         * @description The finality of an event's state.
+         *
+         *     - `tentative`: Some offices may not hold it yet, or some of its bookings are not settled.
+         *     - `settled`: All offices hold it, and all its bookings are settled.
+         *     - `displaced`: One of its bookings is displaced.
+         *     - `cancelled`: The event is canceled.
+         * @enum {string}
+         */
+        DeliveryState: "tentative" | "settled" | "displaced" | "cancelled";
+        /**
+         * @description The status of a delivery.
+         *
+         *     - `pending`: Queued or being retried.
+         *     - `confirmed`: The system confirmed it.
+         *     - `dead`: Dead-lettered, and waiting for a replay.
+         *     - `behind`: Still being retried, because the system reported that it holds an older version.
+         * @enum {string}
+         */
+        DeliveryStatus: "pending" | "confirmed" | "dead" | "behind";
+        /**
+         * @description The direction in which events flow, seen from this node.
+         * @enum {string}
+         */
+        Direction: "send" | "receive" | "both";
+        /** @description A booking that displaces another. */
+        DisplacingBooking: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The office that made the booking. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The entry that made the booking. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: date-time
+             * @description The start in UTC, including the resource's buffer.
+             */
+            start: string;
+            /**
+             * Format: date-time
+             * @description The end in UTC, including the resource's buffer.
+             */
+            end: string;
+        };
+        /** @description A log entry and the fields that it wrote. */
+        Edit: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /** @description The fields that it set, as JSON Pointers without the leading slash. Removed fields are not listed. */
+            fields: string[];
+            /** @description The policy decision, if the entry is one. */
+            decision?: components["schemas"]["Decision"];
+        };
+        /** @description Changes to a resource. Absent fields keep their values. */
+        EditResourceBody: {
+            /** @description 1 to 200 bytes without control characters. */
+            name?: string | null;
+            kind?: components["schemas"]["ResourceKind"] | null;
+            /**
+             * Format: int64
+             * @description The maximum number of simultaneous bookings.
+             */
+            capacity?: number | null;
+            /**
+             * Format: int64
+             * @description The buffer before each booking, in seconds.
+             */
+            before_s?: number | null;
+            /**
+             * Format: int64
+             * @description The buffer after each booking, in seconds.
+             */
+            after_s?: number | null;
+            /** @description The office that grants its bookings. */
+            owner?: components["schemas"]["Id"] | null;
+        };
+        /** @description Changes to a subscription. Absent fields keep their values. See `NewSubscription` for their meanings. */
+        EditSubscriptionBody: {
+            name?: string | null;
+            callback_url?: string | null;
+            kind?: components["schemas"]["SubscriptionKind"] | null;
+            options?: {
+                [key: string]: unknown;
+            } | null;
+            types?: string[] | null;
+            calendars?: string[] | null;
+            offices?: components["schemas"]["Id"][] | null;
+            approved?: boolean | null;
+            format?: components["schemas"]["DeliveryFormat"] | null;
+            /** @description Changes stay queued while delivery is paused. */
+            paused?: boolean | null;
+        };
+        EditUserBody: {
+            role: components["schemas"]["PersonRole"];
+        };
+        EditedUser: {
+            name: string;
+            role: components["schemas"]["PersonRole"];
+        };
+        EraseEventsBody: {
+            /** @description The UIDs of 1 to 256 events. */
+            events: string[];
+            /**
+             * @description Erase only the history and the approvals, and keep the current state.
+             * @default false
+             */
+            keep_present: boolean;
+            /**
+             * @description Return the plan and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        ErasePersonBody: {
+            /** @description A full name or an email address. */
+            person: string;
+            /** @description The UIDs of events that may lose their approvals. Other events with approvals are kept. */
+            void_approvals?: string[];
+            /**
+             * @description Return the plan and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        /** @description An erasure in a report. */
+        Erased: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /**
+             * Format: int64
+             * @description The number of events.
+             */
+            events: number;
+        };
+        /** @description An erasure and its progress. */
+        Erasure: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /**
+             * Format: int64
+             * @description The number of events.
+             */
+            events: number;
+            /** @description The progress. */
+            state: components["schemas"]["ErasureState"];
+            /** @description The offices that have not acknowledged the erasure. Until they do, the data is hidden but not destroyed. */
+            waits_for: string[];
+            /**
+             * Format: int64
+             * @description The number of its events that this node does not destroy because of a legal hold.
+             * @default 0
+             */
+            held: number;
+        };
+        ErasureList: {
+            /** @description Erasures of events, oldest first. */
+            erasures: components["schemas"]["Erasure"][];
+            /** @description Erasures of people. */
+            people: components["schemas"]["PersonErasure"][];
+        };
+        /** @description The events that an operation affects, and those that it spares. */
+        ErasurePlan: {
+            /** @description Events that lose data. */
+            erased: components["schemas"]["EventSample"];
+            /** @description The UID of every such event that has a proposal or an approval, which is erased too. */
+            approvals: string[];
+            /**
+             * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
+             *     `expires_soon`, `approved`, `text` or `unavailable`.
+             */
+            kept: {
+                [key: string]: components["schemas"]["EventSample"];
+            };
+        };
+        /**
+         * @description The progress of an erasure.
+         *
+         *     - `pending`: The data is hidden, and is destroyed once all offices have acknowledged the erasure.
+         *     - `done`: The data is destroyed.
+         *     - `void`: The requesting office was removed concurrently, so the data remains.
+         * @enum {string}
+         */
+        ErasureState: "pending" | "done" | "void";
+        /** @description An event or task in JSCalendar (RFC 8984). Only common properties are listed. Custom properties need a prefix, as in `example.org:budget`. */
         Event: {
             /** @enum {string} */
             "@type"?: "Event" | "Task" | "fasti:Journal";
@@ -32,21 +775,20 @@ export interface components {
             title?: string;
             description?: string;
             /**
-             * @description A local date-time. Tasks may have none.
+             * @description A local date-time. Optional for tasks.
              * @example 2024-04-01T09:00:00
              */
             start?: string;
             /** @example PT1H */
             duration?: string;
-            /** @description Of a task: a local date-time. */
+            /** @description A task's local due date-time. */
             due?: string;
             /** @example America/Denver */
             timeZone?: string | null;
-            /** @description Whether it is a matter of days. */
+            /** @description Whether it is an all-day event. */
             showWithoutTime?: boolean;
             /** @enum {string} */
             status?: "confirmed" | "cancelled" | "tentative";
-            /** @description By id. */
             locations?: {
                 [key: string]: {
                     name?: string;
@@ -57,15 +799,15 @@ export interface components {
             recurrenceRules?: {
                 [key: string]: unknown;
             }[];
-            /** @description By recurrence id: what is different about that occurrence. */
+            /** @description Patches by recurrence ID. */
             recurrenceOverrides?: {
                 [key: string]: {
                     [key: string]: unknown;
                 };
             };
-            /** @description The calendar's id; `default` without it. */
+            /** @description The calendar's ID, or `default` if absent. */
             "fasti:calendar"?: string;
-            /** @description Of a policy: what its publisher says. */
+            /** @description The published fields of a policy. */
             "fasti:policy"?: {
                 id?: string;
                 type?: components["schemas"]["PolicyType"];
@@ -82,255 +824,433 @@ export interface components {
         } & {
             [key: string]: unknown;
         };
-        EventView: {
-            uid: string;
-            /** @description Without quotes. */
-            etag: string;
-            /** @description Who made it; missing while this office is new, and another one's word is all that says that it is there. */
-            office?: components["schemas"]["Id"];
-            event: components["schemas"]["Event"];
-        };
-        EventPage: {
-            events: components["schemas"]["EventView"][];
-            /** @description `after` for the next page; null on the last. */
-            next: string | null;
-        };
-        Occurrence: {
-            /** @description Its event. */
-            uid: string;
-            /** @description Which occurrence it is, by the event's rules; null if there is only one. */
-            recurrence_id: string | null;
-            /** @description In the reader's zone; of whole days, as the event has it. */
-            start: string;
-            end: string;
-            /** Format: date-time */
-            starts_at: string;
-            /** Format: date-time */
-            ends_at: string;
-            /** @description The event as this occurrence has it; only where that is different. */
-            event?: components["schemas"]["Event"];
-        };
-        Agenda: {
-            /** @description Each event that takes place in the range, once; by uid. */
-            events: components["schemas"]["EventView"][];
-            /** @description By their starts. */
-            occurrences: components["schemas"]["Occurrence"][];
-            /** @description There are, or may be, more than an answer holds. */
+        EventHistory: {
+            /** @description The accepted edits, ordered by their authors' clocks. */
+            edits: components["schemas"]["Edit"][];
+            /** @description Whether there are earlier edits. */
             more: boolean;
         };
-        SeriesParts: {
-            preceding: components["schemas"]["EventView"];
-            following: components["schemas"]["EventView"];
+        EventPage: {
+            /** @description Sorted by UID. */
+            events: components["schemas"]["EventView"][];
+            /** @description The `after` value for the next page. Null on the last page. */
+            next: string | null;
         };
-        Written: {
-            uid: string;
-            entry: components["schemas"]["Id"];
-            /** @description Without quotes. */
-            etag: string;
-            /** @description Probable mistakes in the request. */
-            warnings?: string[];
-            /** @description True if the request was a retry and nothing was written. */
-            replayed?: boolean;
+        /** @description A JSON Merge Patch (RFC 7396) for an event. Null removes a property. */
+        EventPatch: {
+            [key: string]: unknown;
         };
-        /** @description What it would have got by itself. */
-        BatchItem: (components["schemas"]["Written"] & {
-            /** @constant */
-            status: 201;
-        }) | components["schemas"]["Problem"];
-        Change: {
-            /** @description This node's own. */
-            number: number;
-            entry: components["schemas"]["Id"];
-            office: components["schemas"]["Id"];
-            /** @description Who of the office's people, if it says so. */
-            person?: string;
-            /** @description Milliseconds since 1970, by the office's clock. */
-            time: number;
-            /** @description The events that it changed. */
-            uids: string[];
-        };
-        Calendar: {
-            /** @description As events name it in fasti:calendar. */
-            id: string;
-            /** @description What people call it; its id if nobody said. */
-            title: string;
-            color: string | null;
-            description: string | null;
-            /**
-             * @description Whether other offices are told all of its events, when they take place, or nothing.
-             * @enum {unknown}
-             */
-            privacy: "public" | "private" | "secret";
-            /** @description Whether your own calendar apps don't show it. */
-            hidden: boolean;
-        };
-        /** @description Who said something, and in which entry. */
-        Signature: {
-            office: components["schemas"]["Id"];
-            /** @description The office's. */
-            name: string;
-            /** @description Who of the office's people, if it says so. */
-            person?: string;
-            /** @description Milliseconds since 1970, by the office's clock. */
-            time: number;
-            entry: components["schemas"]["Id"];
-            /** @description In reports: it was not there before, by the dates of other offices' entries that it builds upon (milliseconds since 1970). */
-            not_before?: number;
-            /** @description In reports: true where other offices' entries say that it can't have been written at that time. */
-            impossible?: boolean;
-        };
-        /** @description Who wrote which fields. */
-        Edit: components["schemas"]["Signature"] & {
-            /** @description JSON Pointers of what it wrote, without the leading slash; what it took away is not named. */
-            fields: string[];
-            /**
-             * @description What was said of a policy, if it wrote nothing.
-             * @enum {string}
-             */
-            decision?: "proposed" | "approved" | "withdrawn" | "replaced";
-        };
-        /**
-         * @example {
-         *       "type": "policy_start",
-         *       "payload": {
-         *         "policy_id": "YSP-2024",
-         *         "start_date": "2024-04-01"
-         *       }
-         *     }
-         */
-        Publication: {
-            type: components["schemas"]["PolicyType"];
-            payload: components["schemas"]["PolicyPayload"];
-        };
-        /** @description CloudEvents 1.0; other attributes are allowed and ignored. */
-        CloudEvent: {
-            /** @constant */
-            specversion: "1.0";
-            id: string;
-            source: string;
-            type: components["schemas"]["PolicyType"];
-            data: components["schemas"]["PolicyPayload"];
-        };
-        /** @enum {string} */
-        PolicyType: "policy_start" | "policy_update" | "policy_end" | "policy_cancel";
-        /** @description Further fields are kept as they are. */
-        PolicyPayload: {
-            /** @description At most 200 bytes, without control characters or surrounding spaces. */
-            policy_id: string;
-            /**
-             * Format: date
-             * @description The first day; needed for policy_start.
-             */
-            start_date?: string | null;
-            /** @description The last day; required for policy_end. An empty string or 9999-12-31 means no end. */
-            end_date?: string | null;
-            title?: string | null;
-        };
-        Policy: {
-            /** @description The publisher's number, or the uid of its event. */
-            policy: string;
-            uid: string;
-            /** @description As it stands now. */
-            title: string;
-            /** @description Of its event as it stands now. */
-            etag: string;
-            /** @description What would be approved now, without what is derived from the log. */
-            content: components["schemas"]["Event"];
-            /** @description Names that: equal exactly where the same is said. */
-            version: string;
-            /** @enum {unknown} */
-            state: "draft" | "proposed" | "approved" | "superseded" | "withdrawn";
-            /** @description Edited since it was approved. */
-            changed: boolean;
-            /** @description Approvers who did not know of each other decided differently. */
-            disputed: boolean;
-            approved: components["schemas"]["Approval"][];
-            proposed: components["schemas"]["Approval"][];
-            /** @description The policy that took its place. */
-            superseded_by: string | null;
-            /** @description What the caller may do with it now. */
-            may?: ("propose" | "approve" | "withdraw")[];
-        };
-        Approval: {
-            version: string;
-            /** @description Without what is derived from the log. */
-            content: components["schemas"]["Event"];
-            by: components["schemas"]["Signature"][];
-        };
-        Report: {
-            network: components["schemas"]["Id"];
-            office: components["schemas"]["Id"];
-            name: string;
-            /** @description Milliseconds since 1970, by the node's clock. */
-            made: number;
-            /** @description As was asked. */
-            as_of: "now" | {
-                /** @description Milliseconds since 1970. */
-                time: number;
-            } | {
-                entries: components["schemas"]["Id"][];
-            };
-            /** @description The entries that all of it lies under: as_of them anybody who holds them finds the same. */
-            heads: components["schemas"]["Id"][];
-            policies: components["schemas"]["PolicyReport"][];
-            /** @description Who erased something until then, and when. What it was nobody can say. */
-            erased: components["schemas"]["Erased"][];
-        };
-        Erased: components["schemas"]["Signature"] & {
-            /** @description How many events. */
-            events: number;
-        };
-        PersonRecord: {
-            /** @description Milliseconds since 1970, by the office's clock. */
-            time: number;
-            office: components["schemas"]["Id"];
-            /** @description Who of the office's people asked for it; empty for none. */
-            person: string;
-            /** @description The uid of the event that it is about. */
-            event: string | null;
-            /** @description What was set, removed, proposed, approved or booked. */
-            said: Record<string, never>;
-        };
-        Kept: {
-            /** @description The calendar's id; or */
-            calendar: string | null;
-            /** @description the event's uid. */
-            event: string | null;
-            /** @description For how long after the end of each event; null for ever. */
-            months: number | null;
-            /** @description Why nothing of it may go. */
-            holds: string[];
-            /** @description Events of the calendar that go within a month. */
-            going: number;
-            /** @description When the next one does: milliseconds since 1970. */
-            next: number | null;
-        };
+        /** @description A number of events, with the first few as examples. */
         EventSample: {
+            /**
+             * Format: int64
+             * @description The total.
+             */
             count: number;
             /** @description Up to 20 titles, by UID. */
             examples: {
                 [key: string]: string;
             };
         };
-        ErasurePlan: {
-            erased: components["schemas"]["EventSample"];
-            /** @description The UID of every erased event that has a proposal or an approval. */
-            approvals: string[];
-            /** @description By reason: held, in_effect, moved, conflict, supersedes, private, expires_soon, approved, text or unavailable. */
-            kept: {
-                [key: string]: components["schemas"]["EventSample"];
-            };
+        /** @description The current state of an event at this node. */
+        EventView: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The entity tag, without quotes. It is equal on all nodes that show the same event. */
+            etag: string;
+            /** @description The office that created the event. Absent until a new node has verified the event. */
+            office?: components["schemas"]["Id"];
+            /** @description The event in JSCalendar format. */
+            event: components["schemas"]["Event"];
         };
-        PersonErasure: {
-            office: string;
+        /** @description The upgrade state of a network, as one node knows it. */
+        FeatureLevel: {
+            /** @description The network's level. */
+            active: components["schemas"]["Level"];
+            /** @description The highest level that this node supports. */
+            supported: components["schemas"]["Level"];
+            /** @description Members that are not known to support that level, sorted by name. */
+            waiting_for: components["schemas"]["OfficeLevel"][];
+        };
+        /** @description A read-only feed, without its secret. */
+        Feed: {
+            id: string;
+            /** @description The calendar's ID. */
+            calendar: string;
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
+            added: number;
+        };
+        FeedList: {
+            feeds: components["schemas"]["Feed"][];
+        };
+        /** @description An office that left or was removed. */
+        FormerMember: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
             name: string;
-            /** @description The operator who made the request. */
+            /** @description The roles that it had. */
+            roles: components["schemas"]["Role"][];
+            /** @description The office that removed it, or its own key if it left. */
+            removed_by: components["schemas"]["Id"];
+            /** @description That office's name. */
+            removed_by_name: string;
+            /**
+             * Format: int64
+             * @description The time of removal, by that office's clock (Unix milliseconds).
+             */
+            removed: number;
+            /**
+             * Format: int64
+             * @description The number of its entries that are rejected because the removing office had not received them.
+             */
+            cut: number;
+        };
+        FormerMemberList: {
+            members: components["schemas"]["FormerMember"][];
+        };
+        /**
+         * @description The four-eyes rule, which bars users from approving policies that they wrote or proposed. A new setting replaces the
+         *     previous one.
+         */
+        FourEyes: {
+            /** @description Whether the rule applies. */
+            on: boolean;
+        };
+        /** @description An interval in which a resource can take another booking. */
+        Free: {
+            /**
+             * Format: date-time
+             * @description The start in UTC.
+             */
+            start: string;
+            /**
+             * Format: date-time
+             * @description The end in UTC.
+             */
+            end: string;
+        };
+        FreeTimes: {
+            resource: components["schemas"]["Id"];
+            free: components["schemas"]["Free"][];
+        };
+        HeldChanges: {
+            /** @description The UIDs of the events that were held. */
+            uids: string[];
+        };
+        HideCalendarBody: {
+            hidden: boolean;
+        };
+        /** @description Evidence that an office held a version of a policy. */
+        Holder: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /**
+             * Format: int64
+             * @description The latest time at which it can have received the version, by its own clock (Unix milliseconds). Null without
+             *     evidence.
+             */
+            since: number | null;
+            /** @description The office's first descendant entry, which is the proof. Null if the proof is a signed acknowledgment. */
+            entry: components["schemas"]["Id"] | null;
+        };
+        Id: string;
+        Invitation: {
+            /** @description The argument for `fasti join`. */
+            ticket: string;
+            /**
+             * Format: int64
+             * @description The expiration time (Unix milliseconds).
+             */
+            expires: number;
+        };
+        InviteBody: {
+            /** @description The new office's name: 1 to 200 bytes without control characters. */
+            name: string;
+            /** @description The default is `office`. */
+            roles?: components["schemas"]["Role"][];
+            /**
+             * Format: int64
+             * @description The number of seconds until the ticket expires.
+             * @default 86400
+             */
+            ttl_s: number;
+        };
+        /** @description A change to the retention of a calendar or an event. Absent fields keep their values. */
+        KeepBody: {
+            /** @description The calendar's ID. Give either this or `event`. */
+            calendar?: string | null;
+            /** @description The event's UID. An event can have a hold, but no period. */
+            event?: string | null;
+            /**
+             * Format: int64
+             * @description The retention period after the end of each event. Null means unlimited, which is the initial setting.
+             */
+            months?: number | null;
+            /** @description The reason for a legal hold. Null releases the hold. */
+            hold?: string | null;
+            /**
+             * @description Return the plan and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        /** @description The retention rule for a calendar or an event. */
+        Kept: {
+            /** @description The calendar's ID. Null if the rule is for an event. */
+            calendar: string | null;
+            /** @description The event's UID. Null if the rule is for a calendar. */
+            event: string | null;
+            /**
+             * Format: int64
+             * @description The retention period after the end of each event. Null means unlimited.
+             */
+            months: number | null;
+            /** @description The reasons of the active legal holds. */
+            holds: string[];
+            /**
+             * Format: int64
+             * @description The number of events that expire within a month.
+             */
+            going: number;
+            /**
+             * Format: int64
+             * @description The next expiration time (Unix milliseconds).
+             */
+            next: number | null;
+        };
+        /** @description A field and its last author. */
+        KeptField: {
+            /** @description A JSON Pointer without the leading slash. */
+            field: string;
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
             person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
             time: number;
-            entry: string;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+        };
+        /**
+         * Format: int64
+         * @description A numbered set of features. Each level includes the lower ones. A released level never changes.
+         */
+        Level: number;
+        LoginLink: {
+            /** @description Append this to the node's URL. */
+            path: string;
+            /**
+             * Format: int64
+             * @description The number of seconds until the link expires.
+             */
+            ttl_s: number;
+        };
+        /**
+         * @description How the caller was authenticated.
+         *
+         *     - `token`: The node's token.
+         *     - `password`: An app password.
+         *     - `sign-on`: An identity provider.
+         *     - `proxy`: A trusted reverse proxy.
+         * @enum {string}
+         */
+        LoginMethod: "token" | "password" | "sign-on" | "proxy";
+        /** @description A member office, as seen from this node. */
+        Member: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The office's roles. */
+            roles: components["schemas"]["Role"][];
+            /** @description Whether it is this node. */
+            self: boolean;
+            /** @description Whether it is reachable, directly or through a peer. True for this node. */
+            connected: boolean;
+            /** @description Whether it has acknowledged every entry that this node holds. */
+            acknowledged: boolean;
+            /**
+             * Format: int64
+             * @description The number of entries that it has not acknowledged.
+             */
+            behind: number;
+            /**
+             * Format: int64
+             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
+             */
+            last_seen: number | null;
+            /** @description Its advertised addresses. */
+            addresses: string[];
+            /** @description Its advertised program version. */
+            version: string | null;
+            /** @description Whether another office joined with the same ticket during a partition. An admin should check both. */
+            shared_ticket: boolean;
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+        };
+        MemberList: {
+            members: components["schemas"]["Member"][];
+        };
+        NewSubscription: {
+            name: string;
+            /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
+            callback_url: string;
+            /**
+             * @description If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets one GET, unless the format is
+             *     `plain`, and is refused if it returns iCalendar.
+             */
+            kind?: components["schemas"]["SubscriptionKind"] | null;
+            /**
+             * @description Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
+             *     system's) and `headers`.
+             */
+            options?: {
+                [key: string]: unknown;
+            };
+            /**
+             * @description Only these types of change: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
+             *     `event_cancel`.
+             */
+            types?: string[];
+            /** @description Only events in these calendars. */
+            calendars?: string[];
+            /** @description Only changes by these offices. */
+            offices?: components["schemas"]["Id"][];
+            /**
+             * @description Only approved versions of policies.
+             * @default false
+             */
+            approved: boolean;
+            /** @description The default is `cloudevents`. `plain` sends only policies, unless `types` names other changes. */
+            format?: components["schemas"]["DeliveryFormat"] | null;
+            /**
+             * @description The name or ID of a resource whose calendar this system is. It receives the resource's bookings, and its own events
+             *     book the resource.
+             */
+            room?: string | null;
+            /** @description The earliest changes to deliver: `now` (the default), `beginning`, a day or an RFC 3339 time. */
+            start?: string | null;
+            /** @description The signing secret: `whsec_` and 24 to 64 bytes in Base64. The default is random. */
+            secret?: string | null;
+        };
+        /** @description One occurrence of an event. */
+        Occurrence: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The occurrence's original local start. Null if the event does not recur. */
+            recurrence_id: string | null;
+            /** @description The local start in the requested time zone. All-day events are not converted. */
+            start: string;
+            /** @description The local end. */
+            end: string;
+            /**
+             * Format: date-time
+             * @description The start in UTC.
+             */
+            starts_at: string;
+            /**
+             * Format: date-time
+             * @description The end in UTC.
+             */
+            ends_at: string;
+            /** @description The event with this occurrence's overrides applied. Absent if there are none. */
+            event?: components["schemas"]["Event"];
+        };
+        /** @description The level that a member is known to support. */
+        OfficeLevel: {
+            /** @description The member's key. */
+            office: components["schemas"]["Id"];
+            /** @description The member's name. */
+            name: string;
+            /** @description The highest level that it is known to support. */
+            supported: components["schemas"]["Level"];
+            /** @description Its program version, if it has advertised one. */
+            version: string | null;
+        };
+        /** @description The status of a policy at one office. */
+        OfficeReach: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description Whether the office is read-only. */
+            auditor: boolean;
+            /** @description Whether the office is known to hold the policy. */
+            holds: boolean;
+            /** @description The office's external systems that subscribe to the policy. */
+            systems: components["schemas"]["SystemReach"][];
+            /**
+             * Format: int64
+             * @description The number of further systems, for which the office reports no details.
+             */
+            more_systems: number;
+        };
+        /** @description The office that owns a resource. */
+        Owner: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description Whether it is a member. If not, requests wait until an admin takes the resource over. */
+            member: boolean;
+        };
+        /** @description An app password, without its secret. */
+        Password: {
+            id: string;
+            label: string;
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
+            added: number;
+        };
+        PasswordList: {
+            /** @description Oldest first. */
+            passwords: components["schemas"]["Password"][];
+        };
+        /** @description The progress of removing a person from every office's private events. */
+        PersonErasure: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
             /** @description The offices that have not reported a result. */
             pending: string[];
-            /** @description The number of private events that still name the person, by office. */
+            /** @description The number of private events that still mention the person, for each office that has any. */
             remaining: {
                 [key: string]: number;
             };
@@ -339,461 +1259,798 @@ export interface components {
             /** @description The name and addresses that were searched for. */
             names: string[];
             plan: components["schemas"]["ErasurePlan"];
-            /** @description The number of records that cannot be erased, such as bookings. */
+            /**
+             * Format: int64
+             * @description The number of records that cannot be erased, such as bookings.
+             */
             other_records: number;
             /** @description The offices whose private events this node cannot search. */
             other_offices: string[];
             /** @description Why the other offices cannot be asked. */
             not_requested?: string;
+            /** @description The request to the other offices. */
             request?: components["schemas"]["PersonErasure"];
+            /** @description The last erasure of event history that this request started. */
             erasure?: components["schemas"]["Erasure"];
         };
-        Erasure: components["schemas"]["Erased"] & {
+        /** @description A log record that mentions a person or was written by that person. */
+        PersonRecord: {
             /**
-             * @description Pending: it is shown nowhere any more, and destroyed once all offices have heard of it. Void: whoever asked for it was removed by an office that had not heard of it.
-             * @enum {unknown}
+             * Format: int64
+             * @description The time by the author's clock (Unix milliseconds).
              */
-            state: "pending" | "done" | "void";
-            /** @description The number of its events that this node does not destroy because of a legal hold. */
-            held?: number;
-            /** @description The names of offices that have yet to hear of it. */
-            waits_for: string[];
-        };
-        PolicyReport: components["schemas"]["Policy"] & {
-            /** @description Who wrote which fields of the approved version. */
-            written: components["schemas"]["Edit"][];
-            holders: {
-                office: components["schemas"]["Id"];
-                name: string;
-                /** @description Milliseconds since 1970, by the office's clock, at the latest; null if nothing says that it held the approval. */
-                since: number | null;
-                /** @description The office's first entry upon it, which proves it; null where its signed word does. */
-                entry: components["schemas"]["Id"] | null;
-            }[];
-        };
-        /** @description Something that stays on the list, at all offices, until somebody decides it at one of them. */
-        Conflict: {
-            id: string;
-            /**
-             * @description A field edited two ways; an event that one moved while another changed its length (the values are what each meant, and the last choice is what shows); an event that was cancelled and edited at once; an occurrence that was changed while somebody moved its series, so that there is none any more; a displaced booking; a policy edited since it was approved; approvers who decided differently at once; an office that signed two histories.
-             * @enum {string}
-             */
-            kind: "field" | "time" | "cancelled" | "occurrence" | "booking" | "moved" | "approval" | "dispute" | "fork";
-            /** @description What is the matter, in a sentence. */
-            problem: string;
-            /** @description The event; a fork has none. */
-            uid?: string;
-            /** @description The event's title; of a fork the office's name. */
-            title: string;
-            /** @description Of `field`: a JSON Pointer without the leading slash. */
-            path?: string;
-            /** @description Of a booking: the name of the room, person or vehicle. */
-            resource?: string;
-            /** @description What was said. The first is what shows, or holds, everywhere until someone decides. */
-            values: (components["schemas"]["Signature"] & {
-                /** @description The field's value; of several fields, an object with the value of each. Null where there would be none. */
-                value: unknown;
-                /** @description What it is, in a few words. */
-                what: string;
-            })[];
-            /** @description What can be decided; a field takes any other value as well. */
-            choices: {
-                /** @description What to answer. */
-                keep: unknown;
-                /** @description What that does, in a sentence. */
-                does: string;
-                /** @description Whether the caller may decide so. */
-                may: boolean;
-            }[];
-        };
-        Resource: {
-            /** @description What the caller may do with it now. */
-            may?: ("edit" | "assign" | "book")[];
-            id: components["schemas"]["Id"];
-            name: string;
-            kind: components["schemas"]["ResourceKind"];
-            terms: {
-                /** @description How many bookings there may be at a time. */
-                capacity: number;
-                /** @description Seconds that it needs before a booking. */
-                before: number;
-                /** @description Seconds that it needs after one. */
-                after: number;
+            time: number;
+            /** @description The office that wrote it. */
+            office: components["schemas"]["Id"];
+            /** @description The user who made the request. Empty if none was recorded. */
+            person: string;
+            /** @description The UID of the affected event. */
+            event: string | null;
+            /** @description The record's content, with other people's names redacted. */
+            said: {
+                [key: string]: unknown;
             };
-            /** @description By what calendar apps invite it, such as `room-1@fasti.invalid`. */
-            address: string;
-            /** @description Where a range was asked for: the times in it at which it takes another booking. */
-            free?: components["schemas"]["Free"][];
-            owner: components["schemas"]["Owner"];
         };
-        /** @enum {string} */
-        ResourceKind: "room" | "person" | "vehicle";
-        Owner: {
-            office: components["schemas"]["Id"];
-            name: string;
-            /** @description If not, requests wait until an admin takes the resource over. */
-            member: boolean;
-        };
-        Booking: {
-            /** @description What the caller may do with it now. */
-            may?: "cancel"[];
-            id: string;
-            resource: components["schemas"]["Id"];
-            resource_name: string;
-            uid: string;
-            title: string;
-            /** @description Its recurrence id; empty if the event doesn't recur. */
-            occurrence: string;
-            /** Format: date-time */
-            start: string;
-            /** Format: date-time */
-            end: string;
-            office: components["schemas"]["Id"];
-            name: string;
-            entry: components["schemas"]["Id"];
-            state: components["schemas"]["BookingState"];
-            /** @description The owner of the resource, if it has not granted this yet. */
-            waits_for: components["schemas"]["Owner"] | null;
-            /** @description Of a displaced one: who holds its time, with what the resource needs before and after. */
-            displaced_by: {
-                uid: string;
-                office: components["schemas"]["Id"];
-                name: string;
-                entry: components["schemas"]["Id"];
-                /** Format: date-time */
-                start: string;
-                /** Format: date-time */
-                end: string;
-            }[];
-            /** @description Of a displaced one: why, in a sentence; else empty. */
-            reason: string;
-            /** @description Of a displaced one: where it would fit next. */
-            next_free: components["schemas"]["Free"][];
-        };
-        /** @enum {string} */
-        BookingState: "tentative" | "settled" | "displaced" | "cancelled";
-        /** @description A time that is free. */
-        Free: {
-            /** Format: date-time */
-            start: string;
-            /** Format: date-time */
-            end: string;
-        };
-        NewSubscription: {
-            name: string;
-            format?: components["schemas"]["DeliveryFormat"];
-            kind?: components["schemas"]["SubscriptionKind"];
-            /** @description A webhook's URL; or of another kind of system, see the documentation. A name and a password in it are not shown again. */
-            callback_url: string;
-            /** @description How it is reached. Webhooks: `timeout_s` (15), `ca` (certificates in PEM to trust instead of the system's), `headers`. */
-            options?: Record<string, never>;
-            /** @description Only these kinds of changes: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update`, `event_cancel`. */
-            types?: string[];
-            calendars?: string[];
-            /** @description Only what these offices changed, by their ids. */
-            offices?: string[];
-            /** @description Only policies, as they were approved. */
-            approved?: boolean;
-            /** @description It is the calendar of this resource, by name or id: it has the events that book it, and what is made there books it. */
-            room?: string | null;
-            /**
-             * @description `now`, `beginning`, a day or a moment.
-             * @default now
-             */
-            start: string | null;
-            /** @description `whsec_` and 24 to 64 bytes in base64; one is made without it. */
-            secret?: string | null;
+        PersonRecords: {
+            /** @description At most 10,000, oldest first. */
+            records: components["schemas"]["PersonRecord"][];
+            /** @description Whether records were omitted. If so, request a shorter range. */
+            more: boolean;
+            /** @description The offices whose private events this node cannot search. */
+            other_offices: string[];
         };
         /**
-         * @description Whether an HTTP URL receives events or serves a calendar; null for other targets. If omitted, a path ending in `.ics` is a feed. Any other URL gets one GET, unless the format is plain, and is refused if it returns iCalendar.
-         * @enum {string|null}
+         * @description A user's role. Each role includes the lower ones, within the limits of the office's roles.
+         *
+         *     - `reader`: Reads everything.
+         *     - `editor`: Edits events, books resources and proposes policies.
+         *     - `approver`: Approves policies.
+         *     - `operator`: Manages users, members and subscriptions.
+         * @enum {string}
          */
-        SubscriptionKind: "webhook" | "feed" | null;
-        Subscription: {
-            id: string;
-            name: string;
-            /** @description Without what is secret in it. */
-            url: string;
-            /** @description How it is reached, without what is secret in that. */
-            options: unknown;
-            types: string[];
-            calendars: string[];
-            offices: components["schemas"]["Id"][];
-            approved: boolean;
-            /** @description The id of the resource whose calendar it is. */
-            room?: string | null;
-            state: components["schemas"]["SystemState"];
-            /** @description What went wrong last. */
-            problem: string | null;
-            pending: number;
-            dead: number;
-            /** @description Milliseconds since 1970. */
-            unconfirmed_since: number | null;
-            format?: components["schemas"]["DeliveryFormat"];
-            kind?: components["schemas"]["SubscriptionKind"];
+        PersonRole: "reader" | "editor" | "approver" | "operator";
+        /** @description A policy and its approval. */
+        Policy: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The current title. */
+            title: string;
+            /** @description The event's current entity tag. */
+            etag: string;
+            /** @description The content that an approval would sign now, without derived properties. */
+            content: components["schemas"]["Event"];
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The approval state. */
+            state: components["schemas"]["PolicyState"];
+            /** @description Whether the policy was edited after its approval. */
+            changed: boolean;
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            disputed: boolean;
+            /** @description The approved version. There are several only in a dispute. */
+            approved: components["schemas"]["Approval"][];
+            /** @description The versions that await a decision. */
+            proposed: components["schemas"]["Approval"][];
+            /** @description The policy that replaced this one. */
+            superseded_by: string | null;
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+        };
+        PolicyEvent: components["schemas"]["Publication"] | components["schemas"]["CloudEvent"];
+        PolicyList: {
+            /** @description Sorted by event UID. */
+            policies: components["schemas"]["Policy"][];
+            /** @description Only with a range: whether policies may have been omitted because the range has too many occurrences. */
+            more?: boolean;
+        };
+        /** @description A policy's fields. Additional fields are stored unchanged. */
+        PolicyPayload: {
             /**
-             * @description Which way events flow, seen from this node.
-             * @enum {string}
+             * @description At most 200 bytes, without control characters or surrounding spaces.
+             * @example YSP-2024
              */
-            direction?: "send" | "receive" | "both";
-            /** @description Whether events that were there before are still to be looked at. */
+            policy_id: string;
+            /**
+             * Format: date
+             * @description The first day. Required for `policy_start`.
+             * @example 2024-04-01
+             */
+            start_date?: string | null;
+            /** @description The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end. */
+            end_date?: string | null;
+            title?: string | null;
+        };
+        /** @description A policy as of a report. */
+        PolicyReport: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The current title. */
+            title: string;
+            /** @description The event's current entity tag. */
+            etag: string;
+            /** @description The content that an approval would sign now, without derived properties. */
+            content: components["schemas"]["Event"];
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The approval state. */
+            state: components["schemas"]["PolicyState"];
+            /** @description Whether the policy was edited after its approval. */
+            changed: boolean;
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            disputed: boolean;
+            /** @description The approved version. There are several only in a dispute. */
+            approved: components["schemas"]["Approval"][];
+            /** @description The versions that await a decision. */
+            proposed: components["schemas"]["Approval"][];
+            /** @description The policy that replaced this one. */
+            superseded_by: string | null;
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+            /** @description The edits that produced the approved version, or the latest version if none is approved. */
+            written: components["schemas"]["Edit"][];
+            /** @description The member offices, and since when each has held that version. */
+            holders: components["schemas"]["Holder"][];
+        };
+        /**
+         * @description A policy's approval state.
+         *
+         *     - `draft`: Never proposed or approved.
+         *     - `proposed`: Waiting for approval.
+         *     - `approved`: Signed by an approver.
+         *     - `superseded`: Another policy was approved in its place.
+         *     - `withdrawn`: The proposal or approval was withdrawn.
+         * @enum {string}
+         */
+        PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn";
+        /** @enum {string} */
+        PolicyType: "policy_start" | "policy_update" | "policy_end" | "policy_cancel";
+        /**
+         * @description How much other offices see of a calendar's events.
+         *
+         *     - `public`: Everything.
+         *     - `private`: Only their times.
+         *     - `secret`: Nothing.
+         * @enum {string}
+         */
+        Privacy: "public" | "private" | "secret";
+        /** @description A problem document (RFC 9457). */
+        Problem: {
+            /** @description A stable identifier, such as `urn:fasti:problem:unknown-event`. */
+            type: string;
+            title: string;
+            /**
+             * Format: int64
+             * @description The HTTP status.
+             */
+            status: number;
+            /** @description The problem. */
+            detail: string;
+            /** @description The remedy, if `detail` does not include it. */
+            hint?: string;
+            /** @description For `invalid`: the field, as a JSON Pointer without the leading slash. */
+            path?: string;
+            /** @description For `precondition-failed`: the event's current entity tag. */
+            etag?: string;
+        };
+        Publication: {
+            type: components["schemas"]["PolicyType"];
+            payload: components["schemas"]["PolicyPayload"];
+        };
+        /** @description The offices and external systems that have the current version of a policy. */
+        Reach: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The event's title. */
+            title: string;
+            /** @description The latest edit or decision. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The number of offices known to hold that entry.
+             */
+            held_by: number;
+            /**
+             * Format: int64
+             * @description The number of external systems known to have confirmed it.
+             */
+            confirmed_by: number;
+            /**
+             * Format: int64
+             * @description The number of external systems that subscribe to it.
+             */
+            systems: number;
+            /** @description All members. */
+            offices: components["schemas"]["OfficeReach"][];
+        };
+        RemovedFeed: {
+            id: string;
+            calendar: string;
+        };
+        RemovedPassword: {
+            id: string;
+        };
+        RemovedUser: {
+            name: string;
+        };
+        /** @description Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries. */
+        ReplayBody: {
+            /** @description Replay this event. */
+            uid?: string | null;
+            /** @description Replay every event changed since this day or RFC 3339 time, or since the `beginning`. */
+            since?: string | null;
+            /** @description Only dead-lettered deliveries from this day or time on. */
+            from?: string | null;
+            /** @description Only dead-lettered deliveries before this day or time. */
+            to?: string | null;
+        };
+        ReplayResult: {
+            /**
+             * Format: int64
+             * @description The number of deliveries queued immediately. With `since`, they are queued gradually instead.
+             */
+            replayed: number;
+        };
+        /** @description The approved versions of policies, and the offices that held them. */
+        Report: {
+            /** @description The network's ID. */
+            network: components["schemas"]["Id"];
+            /** @description The office that generated the report. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /**
+             * Format: int64
+             * @description The generation time (Unix milliseconds).
+             */
+            made: number;
+            /** @description The requested point in history. */
+            as_of: components["schemas"]["AsOf"];
+            /** @description The newest entries covered. Pass them as `as_of` to reproduce the report at any node. */
+            heads: components["schemas"]["Id"][];
+            /** @description Sorted by event UID. */
+            policies: components["schemas"]["PolicyReport"][];
+            /** @description The erasures up to that point. */
+            erased: components["schemas"]["Erased"][];
+        };
+        /**
+         * @description The format of a report.
+         *
+         *     - `json`: For programs.
+         *     - `csv`: For spreadsheets.
+         *     - `text`: For terminals.
+         *     - `html`: For printing.
+         *     - `bundle`: The report with its signed entries and acknowledgments, which anyone can check with `fasti report verify`. Only one
+         *     bundle is built at a time, and a failure truncates it.
+         * @enum {string}
+         */
+        ReportFormat: "json" | "csv" | "text" | "html" | "bundle";
+        ResolveConflictBody: {
+            /** @description The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field. */
+            keep: unknown;
+        };
+        ResolveHeldChangesBody: {
+            keep: components["schemas"]["Side"];
+            /**
+             * @description List the events and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        /** @description A room, person or vehicle that can be booked. */
+        Resource: {
+            /** @description The resource's ID. */
+            id: components["schemas"]["Id"];
+            /** @description The resource's name. */
+            name: string;
+            /** @description The resource's kind. */
+            kind: components["schemas"]["ResourceKind"];
+            /** @description The booking limits. Changes apply only to later bookings. */
+            terms: components["schemas"]["Terms"];
+            /** @description The address that calendar apps invite, such as `room-1@fasti.invalid`. */
+            address: string;
+            /** @description The office that grants its bookings. */
+            owner: components["schemas"]["Owner"];
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+            /** @description Its free times, if a range was requested. */
+            free?: components["schemas"]["Free"][];
+        };
+        /**
+         * @description The kind of a resource.
+         *
+         *     - `room`: A place.
+         *     - `person`: A person's time.
+         *     - `vehicle`: A vehicle.
+         * @enum {string}
+         */
+        ResourceKind: "room" | "person" | "vehicle";
+        ResourceList: {
+            resources: components["schemas"]["Resource"][];
+        };
+        RestoreEventBody: {
+            /**
+             * @description The entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+             * @example 2024-04-01T09:00:00Z
+             */
+            as_of: string;
+            /**
+             * @description The fields to restore, as JSON Pointers without the leading slash, such as
+             *     `recurrenceOverrides/2024-04-08T09:00:00`. The default is all fields.
+             */
+            fields?: string[];
+        };
+        /**
+         * @description A role of a member office.
+         *
+         *     - `admin`: Invites and removes offices.
+         *     - `approver`: Approves policies.
+         *     - `office`: Publishes and edits.
+         *     - `auditor`: Has read-only access.
+         * @enum {string}
+         */
+        Role: "admin" | "approver" | "office" | "auditor";
+        SearchResults: {
+            /** @description At most 50. Title matches come first, and among them upcoming events. */
+            events: components["schemas"]["EventView"][];
+        };
+        SeriesParts: {
+            preceding: components["schemas"]["EventView"];
+            following: components["schemas"]["EventView"];
+        };
+        /** @description The caller's identity. An anonymous caller gets only `role` and `sign_on`. */
+        Session: {
+            /** @description Null for an anonymous caller. */
+            role: components["schemas"]["PersonRole"] | null;
+            /** @description The user's name. Null for the node's token. */
+            name?: string | null;
+            /** @description This node's office. */
+            office?: components["schemas"]["Id"];
+            /** @description Whether the office may write. An auditor's node is read-only for every user. */
+            writes?: boolean;
+            by?: components["schemas"]["LoginMethod"];
+            /** @description Whether an anonymous caller can use single sign-on at `/sign-on`. */
+            sign_on?: boolean;
+        };
+        SetFaultsBody: {
+            /** @description The offices to disconnect from. Replaces the previous list. */
+            cut: components["schemas"]["Id"][];
+            /**
+             * @description Make the engine's next step panic.
+             * @default false
+             */
+            panic: boolean;
+        };
+        /**
+         * @description The side whose versions are kept.
+         *
+         *     - `fasti`: Write Fasti's versions back to the calendar.
+         *     - `remote`: Apply the calendar's changes at every office.
+         * @enum {string}
+         */
+        Side: "fasti" | "remote";
+        /** @description The author of a log entry. */
+        Signature: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+        };
+        SplitEventBody: {
+            /**
+             * @description The original local start of any occurrence except the first.
+             * @example 2024-04-08T09:00:00
+             */
+            recurrence_id: string;
+            /** @description The UID of the new series. The default is random. */
+            uid?: string | null;
+            /** @description A JSON Merge Patch for the new series. */
+            patch?: {
+                [key: string]: unknown;
+            };
+            /**
+             * @description Return both series and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        /** @description A summary of a node's state. */
+        Status: {
+            /** @description This office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The network's ID. */
+            network: components["schemas"]["Id"];
+            /** @description A digest that is equal on two nodes if and only if they hold the same entries. */
+            frontier: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The number of events.
+             */
+            events: number;
+            /**
+             * Format: int64
+             * @description The number of log entries.
+             */
+            entries: number;
+            /**
+             * Format: int64
+             * @description The number of entries that are being fetched from peers.
+             */
+            awaited: number;
+            /**
+             * Format: int64
+             * @description The number of events with stored entries that are not merged yet. Until it is 0, reads may lag the frontier.
+             */
+            merging: number;
+            /**
+             * Format: int64
+             * @description The number of entries whose bodies are missing. They are fetched unless they were erased.
+             */
+            missing: number;
+            /**
+             * Format: int64
+             * @description The number of read-only events that a new node shows before it has the entries that prove them.
+             */
+            unverified: number;
+            /** @description Retention periods and legal holds. */
+            kept: components["schemas"]["Kept"][];
+            /** @description Whether users are barred from approving policies that they wrote or proposed. */
+            four_eyes: boolean;
+            /** @description The network's feature level, and the members that hold back an upgrade. */
+            level: components["schemas"]["FeatureLevel"];
+            /** @description This node's clock compared with its peers' clocks. Null without peers. */
+            clock: components["schemas"]["Clock"] | null;
+            /** @description The directly connected offices. */
+            peers: components["schemas"]["Id"][];
+            /** @description All members. */
+            members: components["schemas"]["Member"][];
+            /**
+             * Format: int64
+             * @description The number of open conflicts.
+             */
+            conflicts: number;
+            /**
+             * Format: int64
+             * @description The number of open conflicts that the caller may resolve.
+             */
+            to_decide: number;
+            /**
+             * Format: int64
+             * @description The number of entries from a newer version. If it is not 0, upgrade this node.
+             */
+            deferred: number;
+            /**
+             * Format: int64
+             * @description The number of rejected entries.
+             */
+            rejected: number;
+            /**
+             * Format: int64
+             * @description The number of logs whose authors signed two histories.
+             */
+            forks: number;
+            /**
+             * Format: int64
+             * @description The number of entries that another node signed with this office's key since startup. If it is not 0, stop one of
+             *     the two nodes permanently.
+             */
+            elsewhere: number;
+            /** @description This node's deliveries to external systems. */
+            deliveries: components["schemas"]["DeliveryCounts"];
+            /** @description The external systems of all offices, as those offices report them. */
+            systems: components["schemas"]["System"][];
+            /** @description Why the members no longer admit this office, in which case writes are refused. Null while it is a member. */
+            not_admitted: string | null;
+            /** @description The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer. */
+            catching_up: boolean;
+            /** @description Null if no backups are scheduled. */
+            backups: components["schemas"]["BackupStatus"] | null;
+            /** @description Present if the request names a policy. */
+            policy?: components["schemas"]["Reach"];
+        };
+        /** @description A subscription and its delivery status. */
+        Subscription: {
+            /** @description The subscription's ID. */
+            id: string;
+            /** @description The subscription's name. */
+            name: string;
+            /** @description The target URL, without credentials. */
+            url: string;
+            /** @description Change types, such as `policy_start`. */
+            types: string[];
+            /** @description Calendar IDs. */
+            calendars: string[];
+            /** @description The offices that made the change. */
+            offices: components["schemas"]["Id"][];
+            /**
+             * @description Whether to deliver only approved versions of policies.
+             * @default false
+             */
+            approved: boolean;
+            /**
+             * @description The resource whose calendar this system is. It receives the resource's bookings, and its own events book the
+             *     resource.
+             */
+            room: components["schemas"]["Id"] | null;
+            /** @description The target's health. */
+            state: components["schemas"]["SystemState"];
+            /** @description The last error. A success clears it. */
+            problem: string | null;
+            /**
+             * Format: int64
+             * @description The number of deliveries that are queued or being retried.
+             */
+            pending: number;
+            /**
+             * Format: int64
+             * @description The number of dead-lettered deliveries.
+             */
+            dead: number;
+            /**
+             * Format: int64
+             * @description The time of the oldest unconfirmed delivery (Unix milliseconds).
+             */
+            unconfirmed_since: number | null;
+            /** @description Whether events from before the subscription are still being queued. */
             backlog: boolean;
-            /** @description Milliseconds since 1970. */
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
             created: number;
-            /** @description Attempts since the node started that were confirmed. */
+            /**
+             * Format: int64
+             * @description The number of confirmed attempts since startup.
+             */
             confirmed: number;
-            /** @description Attempts since the node started that failed. */
+            /**
+             * Format: int64
+             * @description The number of failed attempts since startup.
+             */
             failed: number;
-            /** @description Only where it was made. */
+            /** @description The target's options, without secrets. */
+            options: unknown;
+            format: components["schemas"]["DeliveryFormat"];
+            /** @description Null for targets other than webhooks and feeds. */
+            kind: components["schemas"]["SubscriptionKind"] | null;
+            direction: components["schemas"]["Direction"];
+            /** @description The signing secret. Returned only on creation and rotation. */
             secret?: string;
-            /** @description Only of a rotation: until when the secret before is good; milliseconds since 1970. */
+            /**
+             * Format: int64
+             * @description After a rotation: the expiration time of the previous secret (Unix milliseconds).
+             */
             old_secret_until?: number;
         };
         /**
-         * @description Whether what is due is tried; the system fails at everything; somebody paused it; or it said that it is gone.
+         * @description The purpose of an HTTP URL.
+         *
+         *     - `webhook`: It receives this office's events.
+         *     - `feed`: It serves a calendar to import.
+         * @enum {string}
+         */
+        SubscriptionKind: "webhook" | "feed";
+        SubscriptionList: {
+            /** @description Sorted by name. */
+            subscriptions: components["schemas"]["Subscription"][];
+        };
+        SucceedBody: {
+            /** @description The new public key. */
+            office: components["schemas"]["Id"];
+            /** @description The new key's signature over the network ID and the old key, as specified in docs/protocol.md. */
+            proof: string;
+        };
+        /** @description An external system, as the delivering office reports it. */
+        System: {
+            /** @description The delivering office. */
+            office: components["schemas"]["Id"];
+            /** @description That office's name. */
+            office_name: string;
+            /** @description The system's name. */
+            name: string;
+            /** @description The scheme of its URL. */
+            kind: string;
+            /** @description The system's health. */
+            state: components["schemas"]["SystemState"];
+            /**
+             * Format: int64
+             * @description The number of deliveries that are queued or being retried.
+             */
+            pending: number;
+            /**
+             * Format: int64
+             * @description The number of dead-lettered deliveries.
+             */
+            dead: number;
+            /**
+             * Format: int64
+             * @description The time of the oldest unconfirmed delivery, by that office's clock (Unix milliseconds).
+             */
+            unconfirmed_since: number | null;
+        };
+        /** @description The status of a policy at one external system. */
+        SystemReach: {
+            /** @description The system's name. */
+            name: string;
+            /** @description The scheme of its URL. */
+            kind: string;
+            /** @description The system's health. */
+            state: components["schemas"]["SystemState"];
+            /** @description Whether it confirmed the event. */
+            status: components["schemas"]["SystemStatus"];
+            /**
+             * Format: int64
+             * @description The time since which it is unconfirmed, by its office's clock (Unix milliseconds).
+             */
+            since: number | null;
+        };
+        /**
+         * @description The health of an external system.
+         *
+         *     - `active`: Deliveries are being sent.
+         *     - `failing`: Every attempt fails.
+         *     - `paused`: An operator paused delivery.
+         *     - `gone`: The system reported that it no longer exists.
          * @enum {string}
          */
         SystemState: "active" | "failing" | "paused" | "gone";
-        Delivery: {
-            subscription: string;
-            system: string;
-            uid: string;
-            /** @description The event's title; its uid where it has none. */
-            title: string;
-            /** @description Rises with every state of the event. */
-            version: number;
-            type: string;
-            status: components["schemas"]["DeliveryStatus"];
-            /**
-             * @description How final the state is that was told, or is to be.
-             * @enum {string}
-             */
-            state: "tentative" | "settled" | "displaced" | "cancelled";
-            attempts: number;
-            /** @description Since when the system owes an answer; milliseconds since 1970. */
-            since: number | null;
-            /** @description When it is tried next. */
-            next: number | null;
-            confirmed_at: number | null;
-            /** @description The version that the system says it applied. */
-            applied: string | null;
-            problem: string | null;
-        };
-        /** @enum {string} */
-        DeliveryStatus: "pending" | "confirmed" | "dead" | "behind";
         /**
-         * @description The body of a webhook; cloudevents by default. plain sends `{type, payload}` once per publication, and only policies unless `types` names others.
+         * @description Whether a system confirmed an event.
+         *
+         *     - `confirmed`: Its office reports a confirmation.
+         *     - `pending`: Its office reports a pending delivery.
+         *     - `unknown`: Its office has not reported on this event yet.
          * @enum {string}
          */
-        DeliveryFormat: "cloudevents" | "plain";
+        SystemStatus: "confirmed" | "pending" | "unknown";
+        /** @description The limits on a resource's bookings. */
+        Terms: {
+            /**
+             * Format: int64
+             * @description The maximum number of simultaneous bookings.
+             */
+            capacity: number;
+            /**
+             * Format: int64
+             * @description The buffer before each booking, in seconds.
+             */
+            before: number;
+            /**
+             * Format: int64
+             * @description The buffer after each booking, in seconds.
+             */
+            after: number;
+        };
+        TestResult: {
+            delivered: boolean;
+            /** @description The system's response, if it accepted the message. */
+            answer?: string;
+            /** @description The error, if it did not. */
+            problem?: string;
+        };
+        /** @description An unconfirmed delivery, as the delivering office reports it. */
         Unconfirmed: {
+            /** @description The delivering office. */
             office: components["schemas"]["Id"];
+            /** @description That office's name. */
             office_name: string;
+            /** @description The system's name. */
             system: string;
-            /** @description How the system fares. */
+            /** @description The system's health. */
             state: components["schemas"]["SystemState"];
-            /** @description Null for an event that is not held here. */
+            /** @description The event's UID. Null if this node does not hold the event. */
             uid: string | null;
-            /** @description Milliseconds since 1970, by that office's clock. */
+            /**
+             * Format: int64
+             * @description The time at which it was queued, by that office's clock (Unix milliseconds).
+             */
             since: number;
         };
-        FeatureLevel: {
-            /** @description The network's feature level. Level 1 is Fasti 0.1. */
-            active: number;
-            /** @description The highest level that this node supports. */
-            supported: number;
-            /** @description Members that are not known to support this node's highest level. Those below the active level see no new work. */
-            waiting_for: {
-                office: components["schemas"]["Id"];
-                name: string;
-                /** @description The highest level that the member is known to support. */
-                supported: number;
-                /** @description Null if the member has not advertised a version. */
-                version: string | null;
-            }[];
+        UnconfirmedList: {
+            deliveries: components["schemas"]["Unconfirmed"][];
+            /**
+             * Format: int64
+             * @description The number of further unconfirmed deliveries.
+             */
+            more: number;
         };
-        Status: {
-            office: components["schemas"]["Id"];
-            name: string;
-            network: components["schemas"]["Id"];
-            /** @description Equal on two nodes exactly if they hold the same entries. */
-            frontier: components["schemas"]["Id"];
-            events: number;
-            entries: number;
-            /** @description Entries that another office offers and that are on their way: many of them where this one is new, or was away. */
-            awaited: number;
-            /** @description Events that have yet to be merged with entries that are here: for moments, or longer after many have come. Until it is 0, this office may show less than others at the same frontier. */
-            merging: number;
-            /** @description What is kept for some time only, or must not go. */
-            kept: components["schemas"]["Kept"][];
-            level: components["schemas"]["FeatureLevel"];
-            /** @description Whether nobody may approve a policy that they wrote or proposed. */
-            four_eyes: boolean;
-            /** @description Entries that came without what they say. It is asked for, unless it turns out to be erased. */
-            missing: number;
-            /** @description Events that a new office shows as another one has them, until the entries have come that prove them. They can't be edited yet. */
-            unverified: number;
-            /** @description This machine's clock beside those of linked offices; null if there are none. */
-            clock: {
-                /** @description How far it is ahead of their median, in milliseconds; below 0 if it is behind. */
-                ahead: number;
-                /** @description How many there are. */
-                offices: number;
-                /** @description Whether it is more than 5 minutes: then one of them is wrong. */
-                off: boolean;
-                /** @description Whether nothing is written here until it is set: there are three others or more. */
-                stops: boolean;
-            } | null;
-            peers: components["schemas"]["Id"][];
-            members: components["schemas"]["Member"][];
-            /** @description Open conflicts. */
-            conflicts: number;
-            /** @description Those of them that the caller may decide. */
-            to_decide: number;
-            /** @description Entries of a later version: if not 0, upgrade this node. */
-            deferred: number;
-            /** @description Entries that were rejected: they count for nothing. */
-            rejected: number;
-            /** @description Logs whose authors signed two histories. */
-            forks: number;
-            /** @description Entries of this office that were written since this node started, and not by it: if not 0, two nodes have its key, and one of them has to be stopped for good. */
-            elsewhere: number;
-            /** @description Why no member admits this office any more, so that what is written here reaches nobody and is refused; null as far as it is a member. */
-            not_admitted: string | null;
-            /** @description The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer. */
-            catching_up?: boolean;
-            /** @description The backups that the node takes by itself; null if it takes none. */
-            backups: {
-                /** @description When the last good one was taken, in milliseconds since 1970; null if there is none. */
-                last: number | null;
-                /** @description How often one is taken, in seconds. */
-                every_s: number;
-                /** @description How many attempts failed since the node started. */
-                failures: number;
-                /** @description Why the last attempt failed, if it did. */
-                problem: string | null;
-            } | null;
-            deliveries: {
-                pending: number;
-                dead: number;
-            };
-            /** @description The external systems of all offices, as those say. */
-            systems: {
-                office: components["schemas"]["Id"];
-                office_name: string;
-                name: string;
-                /** @description The scheme of its URL. */
-                kind: string;
-                state: components["schemas"]["SystemState"];
-                pending: number;
-                dead: number;
-                /** @description Milliseconds since 1970. */
-                unconfirmed_since: number | null;
-            }[];
-            /** @description Only where it was asked for. */
-            policy?: components["schemas"]["Reach"];
+        UndoBody: {
+            /**
+             * @description The user whose edits to undo. The default is the caller. An empty string means the node's token and this office's
+             *     external systems.
+             */
+            person?: string | null;
+            /**
+             * @description The start of the period, as an RFC 3339 time by this office's clock.
+             * @example 2024-04-01T09:00:00Z
+             */
+            since: string;
+            /** @description The end of the period. The default is now. */
+            until?: string | null;
+            /**
+             * @description Return the result and change nothing.
+             * @default false
+             */
+            preview: boolean;
         };
-        Member: {
-            /** @description What the caller may do with it now. */
-            may?: "remove"[];
-            office: components["schemas"]["Id"];
-            name: string;
-            roles: components["schemas"]["Role"][];
-            self: boolean;
-            /** @description This node is linked with it, or with an office that is; `peers` of the status are those linked with this node. */
-            connected: boolean;
-            /** @description It holds all that this node holds. */
-            acknowledged: boolean;
-            /** @description Entries that it has not acknowledged. */
-            behind: number;
-            /** @description Milliseconds since 1970. */
-            last_seen: number | null;
-            addresses: string[];
-            version: string | null;
-            /** @description Another office came with the same ticket: an admin should look. */
-            shared_ticket: boolean;
+        UndoResult: {
+            events: components["schemas"]["Undone"][];
         };
-        FormerMember: {
-            office: components["schemas"]["Id"];
-            name: string;
-            roles: components["schemas"]["Role"][];
-            removed_by: components["schemas"]["Id"];
-            removed_by_name: string;
-            /** @description Milliseconds since 1970, by the clock of the office that removed it. */
-            removed: number;
-            /** @description Entries of its that count for nothing, as who removed it had not heard of them. */
-            cut: number;
-        };
-        /** @description How far a policy has come. */
-        Reach: {
-            uid: string;
-            title: string;
-            /** @description The last one that changed it, or decided on it. */
-            entry: components["schemas"]["Id"];
-            /** @description How many offices are known to hold that. */
-            held_by: number;
-            /** @description How many external systems are known to have confirmed it. */
-            confirmed_by: number;
-            /** @description How many it concerns. */
-            systems: number;
-            offices: {
-                office: components["schemas"]["Id"];
-                name: string;
-                /** @description Whether it only reads. */
-                auditor: boolean;
-                holds: boolean;
-                systems: {
-                    name: string;
-                    /** @description The scheme of its URL. */
-                    kind: string;
-                    state: components["schemas"]["SystemState"];
-                    /** @enum {string} */
-                    status: "confirmed" | "pending" | "unknown";
-                    /** @description Since when it has not confirmed it; milliseconds since 1970, by its office's clock. */
-                    since: number | null;
-                }[];
-                /** @description How many it has besides, of which it says nothing more. */
-                more_systems: number;
-            }[];
-        };
+        /** @description The result of an undo for one event. */
         Undone: {
+            /** @description The event's UID. */
             uid: string;
-            /** @description Before. */
+            /** @description The title before the undo. */
             title: string;
-            /** @description What is as it was: JSON Pointers without the leading slash. */
+            /** @description The reverted fields, as JSON Pointers without the leading slash. */
             fields: string[];
-            /** @description Whether they made it, so that it is cancelled. */
+            /** @description Whether the user created the event, in which case it is canceled. */
             made: boolean;
-            /** @description Whether they approved or proposed it, and that is withdrawn. */
+            /** @description Whether the user's proposal or approval is withdrawn. */
             withdrawn: boolean;
-            /** @description What others have written since, which stays. */
-            kept: (components["schemas"]["Signature"] & {
-                field: string;
-            })[];
-            /** @description Why it could not be taken back, if so. */
+            /** @description Fields that are kept because other users edited them later. */
+            kept: components["schemas"]["KeptField"][];
+            /** @description The error, if the undo failed for this event. */
             problem: string | null;
         };
-        Session: {
-            /** @description Null for nobody, of whom nothing else is said. */
-            role: components["schemas"]["PersonRole"] | null;
-            /** @description The person's; null for whoever has the node's token. */
-            name?: string | null;
-            office?: components["schemas"]["Id"];
-            /** @description Whether the office does: an auditor reads, whoever asks. */
-            writes?: boolean;
+        /** @description A user of this node. */
+        User: {
+            name: string;
+            role: components["schemas"]["PersonRole"];
             /**
-             * @description By what they are known: the node's token, an app password, an identity provider, or the proxy that they come through.
-             * @enum {unknown}
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
              */
-            by?: "token" | "password" | "sign-on" | "proxy";
-            /** @description For nobody: whether they can sign on with an identity provider, at `/sign-on`. */
-            sign_on?: boolean;
+            added: number;
+            /**
+             * Format: int64
+             * @description The number of app passwords.
+             */
+            passwords: number;
+            /**
+             * Format: int64
+             * @description The time of the last single sign-on, to the hour (Unix milliseconds). Null for users that an operator added.
+             */
+            signed_on: number | null;
         };
-        /**
-         * @description Each may all that those before it may, as far as the office may: a reader sees everything, an editor edits and books, an approver approves policies, and an operator says who else may do what, and where the node sends what it knows.
-         * @enum {unknown}
-         */
-        PersonRole: "reader" | "editor" | "approver" | "operator";
+        UserList: {
+            /** @description Sorted by name. */
+            users: components["schemas"]["User"][];
+        };
+        /** @description The result of a write. */
+        Written: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The entry that holds the change, or the event's latest entry if nothing changed. */
+            entry: components["schemas"]["Id"];
+            /** @description The event's new entity tag, without quotes. */
+            etag: string;
+            /** @description Probable mistakes in the request, which was applied regardless. */
+            warnings?: string[];
+            /** @description Whether this is the result of an earlier request with the same idempotency key. */
+            replayed?: boolean;
+        };
     };
     responses: never;
     parameters: never;
@@ -801,60 +2058,156 @@ export interface components {
     headers: never;
     pathItems: never;
 }
-export type Id = components['schemas']['Id'];
-export type Name = components['schemas']['Name'];
-export type Role = components['schemas']['Role'];
-export type Problem = components['schemas']['Problem'];
-export type Event = components['schemas']['Event'];
-export type EventView = components['schemas']['EventView'];
-export type EventPage = components['schemas']['EventPage'];
-export type Occurrence = components['schemas']['Occurrence'];
+export type Action = components['schemas']['Action'];
+export type ActivateLevelBody = components['schemas']['ActivateLevelBody'];
+export type AddFeedBody = components['schemas']['AddFeedBody'];
+export type AddPasswordBody = components['schemas']['AddPasswordBody'];
+export type AddResourceBody = components['schemas']['AddResourceBody'];
+export type AddUserBody = components['schemas']['AddUserBody'];
+export type AddedFeed = components['schemas']['AddedFeed'];
+export type AddedPassword = components['schemas']['AddedPassword'];
+export type AddedUser = components['schemas']['AddedUser'];
 export type Agenda = components['schemas']['Agenda'];
-export type SeriesParts = components['schemas']['SeriesParts'];
-export type Written = components['schemas']['Written'];
-export type BatchItem = components['schemas']['BatchItem'];
-export type Change = components['schemas']['Change'];
-export type Calendar = components['schemas']['Calendar'];
-export type Signature = components['schemas']['Signature'];
-export type Edit = components['schemas']['Edit'];
-export type Publication = components['schemas']['Publication'];
-export type CloudEvent = components['schemas']['CloudEvent'];
-export type PolicyType = components['schemas']['PolicyType'];
-export type PolicyPayload = components['schemas']['PolicyPayload'];
-export type Policy = components['schemas']['Policy'];
 export type Approval = components['schemas']['Approval'];
-export type Report = components['schemas']['Report'];
+export type ApprovePolicyBody = components['schemas']['ApprovePolicyBody'];
+export type AsOf = components['schemas']['AsOf'];
+export type BackupStatus = components['schemas']['BackupStatus'];
+export type BatchItem = components['schemas']['BatchItem'];
+export type BatchWritten = components['schemas']['BatchWritten'];
+export type BookBody = components['schemas']['BookBody'];
+export type Booking = components['schemas']['Booking'];
+export type BookingList = components['schemas']['BookingList'];
+export type BookingPage = components['schemas']['BookingPage'];
+export type BookingState = components['schemas']['BookingState'];
+export type Calendar = components['schemas']['Calendar'];
+export type CalendarList = components['schemas']['CalendarList'];
+export type CalendarPatch = components['schemas']['CalendarPatch'];
+export type CalendarVisibility = components['schemas']['CalendarVisibility'];
+export type CatchUpSkipped = components['schemas']['CatchUpSkipped'];
+export type Change = components['schemas']['Change'];
+export type ChangeList = components['schemas']['ChangeList'];
+export type CheckResult = components['schemas']['CheckResult'];
+export type CheckStep = components['schemas']['CheckStep'];
+export type Choice = components['schemas']['Choice'];
+export type Clock = components['schemas']['Clock'];
+export type CloudEvent = components['schemas']['CloudEvent'];
+export type Conflict = components['schemas']['Conflict'];
+export type ConflictKind = components['schemas']['ConflictKind'];
+export type ConflictPage = components['schemas']['ConflictPage'];
+export type ConflictValue = components['schemas']['ConflictValue'];
+export type Credentials = components['schemas']['Credentials'];
+export type Decision = components['schemas']['Decision'];
+export type Delivery = components['schemas']['Delivery'];
+export type DeliveryCounts = components['schemas']['DeliveryCounts'];
+export type DeliveryFormat = components['schemas']['DeliveryFormat'];
+export type DeliveryPage = components['schemas']['DeliveryPage'];
+export type DeliveryPreview = components['schemas']['DeliveryPreview'];
+export type DeliveryState = components['schemas']['DeliveryState'];
+export type DeliveryStatus = components['schemas']['DeliveryStatus'];
+export type Direction = components['schemas']['Direction'];
+export type DisplacingBooking = components['schemas']['DisplacingBooking'];
+export type Edit = components['schemas']['Edit'];
+export type EditResourceBody = components['schemas']['EditResourceBody'];
+export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody'];
+export type EditUserBody = components['schemas']['EditUserBody'];
+export type EditedUser = components['schemas']['EditedUser'];
+export type EraseEventsBody = components['schemas']['EraseEventsBody'];
+export type ErasePersonBody = components['schemas']['ErasePersonBody'];
 export type Erased = components['schemas']['Erased'];
-export type PersonRecord = components['schemas']['PersonRecord'];
-export type Kept = components['schemas']['Kept'];
-export type EventSample = components['schemas']['EventSample'];
+export type Erasure = components['schemas']['Erasure'];
+export type ErasureList = components['schemas']['ErasureList'];
 export type ErasurePlan = components['schemas']['ErasurePlan'];
+export type ErasureState = components['schemas']['ErasureState'];
+export type Event = components['schemas']['Event'];
+export type EventHistory = components['schemas']['EventHistory'];
+export type EventPage = components['schemas']['EventPage'];
+export type EventPatch = components['schemas']['EventPatch'];
+export type EventSample = components['schemas']['EventSample'];
+export type EventView = components['schemas']['EventView'];
+export type FeatureLevel = components['schemas']['FeatureLevel'];
+export type Feed = components['schemas']['Feed'];
+export type FeedList = components['schemas']['FeedList'];
+export type FormerMember = components['schemas']['FormerMember'];
+export type FormerMemberList = components['schemas']['FormerMemberList'];
+export type FourEyes = components['schemas']['FourEyes'];
+export type Free = components['schemas']['Free'];
+export type FreeTimes = components['schemas']['FreeTimes'];
+export type HeldChanges = components['schemas']['HeldChanges'];
+export type HideCalendarBody = components['schemas']['HideCalendarBody'];
+export type Holder = components['schemas']['Holder'];
+export type Id = components['schemas']['Id'];
+export type Invitation = components['schemas']['Invitation'];
+export type InviteBody = components['schemas']['InviteBody'];
+export type KeepBody = components['schemas']['KeepBody'];
+export type Kept = components['schemas']['Kept'];
+export type KeptField = components['schemas']['KeptField'];
+export type Level = components['schemas']['Level'];
+export type LoginLink = components['schemas']['LoginLink'];
+export type LoginMethod = components['schemas']['LoginMethod'];
+export type Member = components['schemas']['Member'];
+export type MemberList = components['schemas']['MemberList'];
+export type NewSubscription = components['schemas']['NewSubscription'];
+export type Occurrence = components['schemas']['Occurrence'];
+export type OfficeLevel = components['schemas']['OfficeLevel'];
+export type OfficeReach = components['schemas']['OfficeReach'];
+export type Owner = components['schemas']['Owner'];
+export type Password = components['schemas']['Password'];
+export type PasswordList = components['schemas']['PasswordList'];
 export type PersonErasure = components['schemas']['PersonErasure'];
 export type PersonOutcome = components['schemas']['PersonOutcome'];
-export type Erasure = components['schemas']['Erasure'];
+export type PersonRecord = components['schemas']['PersonRecord'];
+export type PersonRecords = components['schemas']['PersonRecords'];
+export type PersonRole = components['schemas']['PersonRole'];
+export type Policy = components['schemas']['Policy'];
+export type PolicyEvent = components['schemas']['PolicyEvent'];
+export type PolicyList = components['schemas']['PolicyList'];
+export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
-export type Conflict = components['schemas']['Conflict'];
+export type PolicyState = components['schemas']['PolicyState'];
+export type PolicyType = components['schemas']['PolicyType'];
+export type Privacy = components['schemas']['Privacy'];
+export type Problem = components['schemas']['Problem'];
+export type Publication = components['schemas']['Publication'];
+export type Reach = components['schemas']['Reach'];
+export type RemovedFeed = components['schemas']['RemovedFeed'];
+export type RemovedPassword = components['schemas']['RemovedPassword'];
+export type RemovedUser = components['schemas']['RemovedUser'];
+export type ReplayBody = components['schemas']['ReplayBody'];
+export type ReplayResult = components['schemas']['ReplayResult'];
+export type Report = components['schemas']['Report'];
+export type ReportFormat = components['schemas']['ReportFormat'];
+export type ResolveConflictBody = components['schemas']['ResolveConflictBody'];
+export type ResolveHeldChangesBody = components['schemas']['ResolveHeldChangesBody'];
 export type Resource = components['schemas']['Resource'];
 export type ResourceKind = components['schemas']['ResourceKind'];
-export type Owner = components['schemas']['Owner'];
-export type Booking = components['schemas']['Booking'];
-export type BookingState = components['schemas']['BookingState'];
-export type Free = components['schemas']['Free'];
-export type NewSubscription = components['schemas']['NewSubscription'];
-export type SubscriptionKind = components['schemas']['SubscriptionKind'];
-export type Subscription = components['schemas']['Subscription'];
-export type SystemState = components['schemas']['SystemState'];
-export type Delivery = components['schemas']['Delivery'];
-export type DeliveryStatus = components['schemas']['DeliveryStatus'];
-export type DeliveryFormat = components['schemas']['DeliveryFormat'];
-export type Unconfirmed = components['schemas']['Unconfirmed'];
-export type FeatureLevel = components['schemas']['FeatureLevel'];
-export type Status = components['schemas']['Status'];
-export type Member = components['schemas']['Member'];
-export type FormerMember = components['schemas']['FormerMember'];
-export type Reach = components['schemas']['Reach'];
-export type Undone = components['schemas']['Undone'];
+export type ResourceList = components['schemas']['ResourceList'];
+export type RestoreEventBody = components['schemas']['RestoreEventBody'];
+export type Role = components['schemas']['Role'];
+export type SearchResults = components['schemas']['SearchResults'];
+export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
-export type PersonRole = components['schemas']['PersonRole'];
+export type SetFaultsBody = components['schemas']['SetFaultsBody'];
+export type Side = components['schemas']['Side'];
+export type Signature = components['schemas']['Signature'];
+export type SplitEventBody = components['schemas']['SplitEventBody'];
+export type Status = components['schemas']['Status'];
+export type Subscription = components['schemas']['Subscription'];
+export type SubscriptionKind = components['schemas']['SubscriptionKind'];
+export type SubscriptionList = components['schemas']['SubscriptionList'];
+export type SucceedBody = components['schemas']['SucceedBody'];
+export type System = components['schemas']['System'];
+export type SystemReach = components['schemas']['SystemReach'];
+export type SystemState = components['schemas']['SystemState'];
+export type SystemStatus = components['schemas']['SystemStatus'];
+export type Terms = components['schemas']['Terms'];
+export type TestResult = components['schemas']['TestResult'];
+export type Unconfirmed = components['schemas']['Unconfirmed'];
+export type UnconfirmedList = components['schemas']['UnconfirmedList'];
+export type UndoBody = components['schemas']['UndoBody'];
+export type UndoResult = components['schemas']['UndoResult'];
+export type Undone = components['schemas']['Undone'];
+export type User = components['schemas']['User'];
+export type UserList = components['schemas']['UserList'];
+export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;
