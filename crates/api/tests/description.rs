@@ -98,13 +98,22 @@ fn references_resolve_and_every_response_has_a_body_or_needs_none() {
 }
 
 #[test]
-fn invalid_queries_get_described_errors() {
+fn invalid_requests_get_described_errors() {
     let node = TestNode::start();
     json(&node, "GET /v1/conflicts?to_decide=maybe", "").assert_problem(400, "malformed", "");
     json(&node, "GET /v1/resources?from=noon", "").assert_problem(400, "malformed", "together");
     json(&node, "POST /v1/resources", r#"{"name":"Room 1"}"#);
     let backward = "GET /v1/resources?from=2124-04-02T00:00:00Z&to=2124-04-01T00:00:00Z";
     json(&node, backward, "").assert_problem(422, "invalid", "");
+    json(&node, "GET /v1/records?person=x", "").assert_problem(422, "invalid", "person");
+    json(&node, "PUT /v1/retention", "{}").assert_problem(422, "invalid", "calendar");
+
+    let policy = r#"{"type":"policy_start","payload":{"policy_id":"A","start_date":"2024-04-01"}}"#;
+    json(&node, "POST /v1/publish", policy);
+    json(&node, "PUT /v1/events/A", r#"{"start":"2024-04-01T09:00:00"}"#);
+    for ambiguous in ["GET /v1/policies/A", "GET /v1/status?policy=A"] {
+        json(&node, ambiguous, "").assert_problem(403, "not-allowed", "a policy and an event");
+    }
 }
 
 fn events(tour: &mut Tour) {

@@ -120,7 +120,7 @@ impl Problem {
 impl Output for Problem {
     /// Any request that reaches the engine or the disk can fail in these ways.
     fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
-        operation.errors.extend([503, 507]);
+        operation.errors.extend([403, 503, 507]);
         Vec::new()
     }
 }

@@ -158,7 +158,7 @@ pub(crate) struct CalendarVisibility {
 
 pub(crate) const HIDE: Doc = Doc::new("hideCalendar", "Hide or show a calendar in your own apps")
     .details("Deleting a nonempty calendar in a calendar app has the same effect.")
-    .errors(&[403, 404]);
+    .errors(&[404]);
 
 pub(crate) async fn hide(
     State(app): State<AppState>,

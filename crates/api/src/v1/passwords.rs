@@ -14,7 +14,7 @@ use crate::guard::audit::{self, Did};
 use crate::guard::auth::{By, Caller};
 use crate::http::extract::Id;
 use crate::http::json::JsonBody;
-use crate::http::operation::{Doc, Input, Operation};
+use crate::http::operation::{Doc, Input};
 use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
@@ -37,11 +37,7 @@ impl<S: Sync> FromRequestParts<S> for Owner {
     }
 }
 
-impl Input for Owner {
-    fn describe(operation: &mut Operation<'_>) {
-        operation.errors.insert(403);
-    }
-}
+impl Input for Owner {}
 
 /// An app password, without its secret.
 #[derive(Serialize, JsonSchema)]
