@@ -386,6 +386,23 @@ export interface components {
             time: number;
             /** @description The entry's hash. */
             entry: components["schemas"]["Id"];
+            /**
+             * @deprecated
+             * @description Never present.
+             */
+            not_before?: number;
+            /**
+             * @deprecated
+             * @description Never present.
+             */
+            impossible?: boolean;
+        };
+        /** @description The data of a `conflicts` message in `/v1/stream`. */
+        ConflictsMessage: {
+            /** @description The IDs of up to 200 conflicts that the caller may resolve. */
+            open: string[];
+            /** @description Those that are new or modified since the previous message. */
+            changed: components["schemas"]["Conflict"][];
         };
         /** @description A user's name and app password, the node's token, or the code from a `fasti login` link. */
         Credentials: {
@@ -829,6 +846,14 @@ export interface components {
             edits: components["schemas"]["Edit"][];
             /** @description Whether there are earlier edits. */
             more: boolean;
+        };
+        /** @description The data of an `event` message in `/v1/stream`. */
+        EventMessage: {
+            uid: string;
+            etag: string;
+            /** @description The entry that changed the event. */
+            entry: components["schemas"]["Id"];
+            event: components["schemas"]["Event"];
         };
         EventPage: {
             /** @description Sorted by UID. */
@@ -2095,6 +2120,7 @@ export type Conflict = components['schemas']['Conflict'];
 export type ConflictKind = components['schemas']['ConflictKind'];
 export type ConflictPage = components['schemas']['ConflictPage'];
 export type ConflictValue = components['schemas']['ConflictValue'];
+export type ConflictsMessage = components['schemas']['ConflictsMessage'];
 export type Credentials = components['schemas']['Credentials'];
 export type Decision = components['schemas']['Decision'];
 export type Delivery = components['schemas']['Delivery'];
@@ -2120,6 +2146,7 @@ export type ErasurePlan = components['schemas']['ErasurePlan'];
 export type ErasureState = components['schemas']['ErasureState'];
 export type Event = components['schemas']['Event'];
 export type EventHistory = components['schemas']['EventHistory'];
+export type EventMessage = components['schemas']['EventMessage'];
 export type EventPage = components['schemas']['EventPage'];
 export type EventPatch = components['schemas']['EventPatch'];
 export type EventSample = components['schemas']['EventSample'];
