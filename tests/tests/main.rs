@@ -30,6 +30,7 @@ mod memory;
 mod monitoring;
 mod nat;
 mod network;
+mod openapi;
 mod page;
 mod private;
 mod publish_subscribe;
