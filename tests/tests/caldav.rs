@@ -333,9 +333,13 @@ impl World {
     fn wait_until_delivered(&self) {
         self.cluster.wait_until_equal().unwrap();
         self.wait_for("settled deliveries", || {
-            let confirmed = self.denver().api().text("/v1/deliveries?status=confirmed").unwrap();
-            let system = self.system();
-            system["pending"] == 0 && system["backlog"] == false && !confirmed.contains("tentative")
+            let is_idle = || {
+                let system = self.system();
+                system["pending"] == 0 && system["backlog"] == false
+            };
+            let confirmed = || self.denver().api().text("/v1/deliveries?status=confirmed").unwrap();
+            // The queue is also empty between a tentative delivery and the settled one.
+            is_idle() && !confirmed().contains("tentative") && is_idle()
         });
     }
 
