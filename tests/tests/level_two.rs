@@ -71,7 +71,9 @@ fn previous_release_keeps_private_events_until_it_upgrades() {
 
     core.call(&["member", "activate-level", "2", "--force", "--yes"]).unwrap();
     assert!(core.call(&ERASE_PERSON).unwrap().contains("Pending offices: Denver"));
-    wait_for("the request", || Ok(denver.api().get("/v1/status")?["deferred"] == 2)).unwrap();
+    // The activation and the request. Core's own result becomes a third entry at any moment.
+    let has_request = || Ok(denver.api().get("/v1/status")?["deferred"].as_u64() >= Some(2));
+    wait_for("the request", has_request).unwrap();
     assert!(denver.api().event("old").unwrap().is_some());
     upgrade(&mut cluster.nodes[1]);
     assert_cleaned_up(&cluster.nodes[1]);
