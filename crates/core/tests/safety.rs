@@ -141,7 +141,9 @@ fn run(seed: u64) -> (usize, usize) {
                 };
                 let before: Vec<_> =
                     subjects.iter().map(|subject| place(&mut world, &subject.uid)).collect();
-                world.restore(id, backups[office].clone());
+                // Operators restore either a backup or a copy of the data directory.
+                let disk = &backups[office];
+                world.restore(id, if step % 2 == 0 { disk.restored() } else { disk.clone() });
                 for (subject, before) in subjects.iter_mut().zip(before) {
                     if subject.office == id && place(&mut world, &subject.uid) != before {
                         subject.held.clear();

@@ -26,7 +26,7 @@ use fasti_core::row::Row;
 use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::{
     Command, CommandError, Config, Core, Disk as _, DiskError, Effect, Input, Instant, Memory,
-    NetworkId, Now, OfficeId, Reply, Table, TicketId, Write,
+    NetworkId, Now, OfficeId, Reply, Table, TicketId, Write, backup,
 };
 use serde_json::{Value, json};
 
@@ -55,6 +55,22 @@ impl Disk {
         };
         self.0.range(Table::Notices, &[], &mut each).unwrap();
         notices
+    }
+
+    /// The disk that restoring a backup of this one produces. Unlike a clone, it must catch up first.
+    pub fn restored(&self) -> Self {
+        let mut writes = vec![backup::require_catch_up()];
+        for table in Table::ALL {
+            let mut each = |key: &[u8], row: &[u8]| {
+                let row = backup::row(table, key, row).unwrap();
+                writes.extend(row.map(|row| Write { table, key: key.to_vec(), value: Some(row) }));
+                true
+            };
+            self.0.range(table, &[], &mut each).unwrap();
+        }
+        let disk = Self::default();
+        disk.0.commit(&writes);
+        disk
     }
 
     /// Every event is to be folded anew from its entries.
