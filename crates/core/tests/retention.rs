@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepReason, PlanRetention,
+    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepReason, PlanRetention, Split,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
@@ -89,6 +89,33 @@ fn an_event_moved_into_the_past_is_kept_for_30_days() {
         [false; 3]
     );
     world.restart(boston);
+    pass_days(&mut world, 29);
+    assert_eq!(all.map(|uid| world.event(boston, uid).is_some()), [true; 3]);
+    pass_days(&mut world, 3);
+    assert_eq!(all.map(|uid| world.event(boston, uid).is_some()), [false; 3]);
+}
+
+#[test]
+fn occurrences_that_a_split_moves_into_the_past_are_kept_for_30_days() {
+    let (mut world, [admin, _, boston]) = network();
+    let all = ["public", "private", "secret"];
+    for privacy in all {
+        let series = json!({
+            "start": "2027-04-01T09:00:00", "privacy": privacy,
+            "recurrenceRules": [{"frequency": "weekly", "count": 10}],
+        });
+        world.put(boston, &format!("series-{privacy}"), series);
+        let split = Split {
+            uid: format!("series-{privacy}"),
+            recurrence_id: "2027-04-15T09:00:00".parse().unwrap(),
+            new_uid: privacy.into(),
+            patch: json!({"start": "2017-04-15T09:00:00"}).as_object().cloned().unwrap(),
+            condition: Default::default(),
+            dry_run: false,
+        };
+        world.ask(boston, split).unwrap();
+    }
+    set(&mut world, admin, period("default", 12));
     pass_days(&mut world, 29);
     assert_eq!(all.map(|uid| world.event(boston, uid).is_some()), [true; 3]);
     pass_days(&mut world, 3);
