@@ -1,8 +1,11 @@
 //! Reporting on a person, and erasing one.
 #![allow(clippy::unwrap_used)]
 
+use std::collections::BTreeSet;
+
 use fasti_calendar::ical;
 use fasti_core::command::{KeepReason, PersonErasures, Policy, PolicyState, RequestPersonErasure};
+use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::{OfficeId, Reader};
 use serde_json::{Value, json};
 
@@ -10,6 +13,7 @@ use crate::common::World;
 use crate::common::records::{
     approve, erase_person, heal, hold, isolate, network, old, set, stores,
 };
+use crate::common::systems::{confirm_all, sent};
 
 const KIM: &str = "ATTENDEE;CN=Kim Lee;X-NUM-GUESTS=0:mailto:kim@example.org";
 
@@ -99,6 +103,35 @@ fn a_person_is_erased_at_every_office_and_again_after_a_restore() {
             );
         }
         world.restore(boston, backup.clone());
+    }
+}
+
+#[test]
+fn a_restored_office_does_not_deliver_an_erased_person() {
+    let (mut world, [admin, _, boston]) = network();
+    let subscription = NewSubscription {
+        name: "crm".into(),
+        target: Target { url: "https://crm.example".into(), options: "{}".into() },
+        filter: Filter::default(),
+        start: Start::Beginning,
+        secret: Secret(vec![7; 32]),
+    };
+    world.ask(boston, subscription).unwrap();
+    world.put(boston, "private", meeting("PRIVATE", KIM));
+    world.put(boston, "secret", meeting("CONFIDENTIAL", KIM));
+    world.settle();
+    let backup = world.offices[&boston].disk.restored();
+    erase_person(&mut world, admin, "Kim Lee", &[], false);
+    sent(&mut world);
+    assert!(!stores(&world, boston, "Kim Lee"));
+
+    world.restore(boston, backup);
+    heal(&mut world);
+    let attempts = confirm_all(&mut world, boston);
+    let uids: BTreeSet<&str> = attempts.iter().map(|attempt| &*attempt.delivery.uid).collect();
+    assert_eq!(uids, ["private", "secret"].into());
+    for Attempt { delivery, .. } in &attempts {
+        assert!(!json!(delivery.event).to_string().contains("Kim Lee"), "{}", delivery.uid);
     }
 }
 
