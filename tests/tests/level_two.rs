@@ -33,7 +33,8 @@ fn assert_cleaned_up(office: &Node) {
     assert_eq!(office.api().get("/v1/events/visit").unwrap()["title"], "Checkup");
     let status = office.api().get("/v1/status").unwrap();
     assert_eq!((&status["level"]["active"], &status["deferred"]), (&json!(2), &json!(0)));
-    assert!(office.call(&["audit"]).unwrap().contains("[\"old\"]"));
+    // By default the command shows seven days, and the fixture ages.
+    assert!(office.call(&["audit", "--from", "2020-01-01"]).unwrap().contains("[\"old\"]"));
 }
 
 #[test]
