@@ -158,8 +158,10 @@ fn grace_end(ledger: &Ledger, uid: &str, months: u16) -> Option<i64> {
     let private =
         ledger.own(uid).filter(|own| own.updated != own.created).map(|own| own.updated / 1000);
     let rewrites = ledger.erasures_of(uid).map(|at| written_at(ledger, at));
-    let mut end = rewrites.chain(private).max().map(|second| second.saturating_add(NOTICE));
     let history = ledger.history_of(uid);
+    let split = split_at(ledger, uid, &history);
+    let mut end =
+        rewrites.chain(private).chain(split).max().map(|second| second.saturating_add(NOTICE));
     for at in history.iter().skip(1) {
         let moves = edit_of(&ledger.graph, *at)
             .is_some_and(|edit| edit.fields.iter().any(|(path, _)| is_move(path)));
@@ -172,6 +174,16 @@ fn grace_end(ledger: &Ledger, uid: &str, months: u16) -> Option<i64> {
         }
     }
     end
+}
+
+/// When a split created this series. Its first edit does not show whether the occurrences moved.
+fn split_at(ledger: &Ledger, uid: &str, history: &[Index]) -> Option<i64> {
+    let continues = |path: &String| {
+        path.strip_prefix("relatedTo/").is_some_and(|rest| rest.ends_with("/relation/first"))
+    };
+    let shared = history.first().map(|at| written_at(ledger, *at));
+    let created = shared.or_else(|| Some(ledger.own(uid)?.created / 1000));
+    created.filter(|_| ledger.whole(uid).keys().any(continues))
 }
 
 fn is_move(path: &str) -> bool {
