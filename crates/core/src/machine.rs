@@ -340,6 +340,7 @@ impl Core {
     fn end_catch_up(&mut self) {
         if std::mem::take(&mut self.ledger.catching_up) {
             self.ledger.pages.remove(Table::Meta, CATCHING_UP);
+            erase_person::repeat_completed(&mut self.ledger);
             self.resumed = true;
         }
     }

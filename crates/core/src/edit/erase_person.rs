@@ -116,6 +116,23 @@ pub(crate) fn list(ledger: &Ledger) -> Vec<PersonErasureView> {
     requests.map(|at| progress(ledger, *at)).collect()
 }
 
+/// Repeats the erasures that this office had completed before it was restored from an older backup.
+/// They must precede the replay of deliveries, so they cannot wait for the background scan.
+pub(crate) fn repeat_completed(ledger: &mut Ledger) {
+    let is_completed = |at: Index| {
+        let results = ledger.retention.completions.get(&ledger.graph.node(at).hash);
+        results
+            .into_iter()
+            .flatten()
+            .any(|(result, _)| ledger.origin_of(*result) == ledger.origin())
+    };
+    let scans: Vec<_> =
+        PrivateScan::open(ledger).filter(|scan| is_completed(scan.request)).collect();
+    for mut scan in scans {
+        while scan.batch(ledger) {}
+    }
+}
+
 /// This office's pass over its private events for one request.
 pub(super) struct PrivateScan {
     request: Index,
@@ -126,20 +143,22 @@ pub(super) struct PrivateScan {
 
 impl PrivateScan {
     pub(super) fn next(ledger: &Ledger) -> Option<Self> {
+        Self::open(ledger).next()
+    }
+
+    fn open(ledger: &Ledger) -> impl Iterator<Item = Self> {
         let is_open = |at: Index| {
             ledger.counts(at) && ledger.pages.read(Table::Meta, &done_key(ledger, at)).is_none()
         };
-        let (request, hashed) = ledger
-            .retention
-            .person_requests
-            .iter()
-            .find(|(at, _)| ledger.may_write() && is_open(**at))?;
-        Some(Self {
-            request: *request,
-            names: Names::from_hashes(hashed),
-            after: String::new(),
-            remaining: 0,
-        })
+        let requests = ledger.retention.person_requests.iter();
+        requests.filter(move |(at, _)| ledger.may_write() && is_open(**at)).map(
+            |(request, hashed)| Self {
+                request: *request,
+                names: Names::from_hashes(hashed),
+                after: String::new(),
+                remaining: 0,
+            },
+        )
     }
 
     /// Does one batch. Returns `None` when the scan is over.
@@ -147,6 +166,23 @@ impl PrivateScan {
         if !ledger.counts(self.request) || !ledger.may_write() {
             return None;
         }
+        if self.batch(ledger) {
+            return Some(self);
+        }
+        let request = ledger.signature(self.request).entry;
+        let key = done_key(ledger, self.request);
+        ledger.pages.put_as(Table::Meta, &key, &true);
+        let completion = Cleanup::PersonErased(Completion { request, remaining: self.remaining });
+        if let Err(error) = ledger.write(&Statement::Cleanup(completion), time) {
+            ledger.alarms.push(format!(
+                "the result of person erasure {request:?} was not recorded: {error}"
+            ));
+        }
+        None
+    }
+
+    /// Edits the next private events. Returns false if there were none.
+    fn batch(&mut self, ledger: &mut Ledger) -> bool {
         let mut uids: Vec<String> = Vec::new();
         ledger.pages.each(Table::Own, self.after.as_bytes(), |uid, _| {
             if uid != self.after.as_bytes() {
@@ -182,18 +218,7 @@ impl PrivateScan {
             &remaining,
         );
         self.remaining += remaining.len() as u64;
-        if let Some(after) = uids.pop() {
-            return Some(Self { after, ..self });
-        }
-        let key = done_key(ledger, self.request);
-        ledger.pages.put_as(Table::Meta, &key, &true);
-        let completion = Cleanup::PersonErased(Completion { request, remaining: self.remaining });
-        if let Err(error) = ledger.write(&Statement::Cleanup(completion), time) {
-            ledger.alarms.push(format!(
-                "the result of person erasure {request:?} was not recorded: {error}"
-            ));
-        }
-        None
+        uids.pop().map(|last| self.after = last).is_some()
     }
 }
 
