@@ -2,8 +2,8 @@
 //! key. It takes all that the network knows, and leaves behind what only one node can go on with.
 
 use crate::disk::{Disk, DiskError, Table, Write};
-use crate::ledger::projection::NUMBERING;
 use crate::log::writer::INCARNATION;
+use crate::state::rows::NUMBERING;
 use crate::systems::{Backlog, PROGRESS_ROWS, Subscription};
 
 /// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would

@@ -7,7 +7,6 @@ mod accept;
 mod conflicts;
 pub(crate) mod ends;
 pub(crate) mod erasures;
-pub(crate) mod events;
 mod finish;
 mod holds;
 pub(crate) mod invited;
@@ -18,7 +17,6 @@ mod open;
 pub(crate) mod own;
 mod policies;
 pub(crate) mod private_occurrences;
-pub(crate) mod projection;
 mod unverified;
 mod verdicts;
 mod write;
@@ -35,7 +33,6 @@ use crate::events::event::Flat;
 use crate::events::place::is_calendar;
 use crate::ids::{EntryHash, NetworkId, OfficeId};
 use crate::ledger::erasures::Erasures;
-use crate::ledger::events::{Events, room};
 use crate::level::{Feature, Level};
 use crate::log::entry::{
     About, Body, Entry, Erased, Link, RULES, Run, Signature, Signer, Verifier,
@@ -49,6 +46,7 @@ use crate::membership::roster::{Context, Proposal, Roster};
 use crate::model::{Appended, EventView};
 use crate::person::Person;
 use crate::retention::Retention;
+use crate::state::documents::{Events, room};
 use crate::statement::{
     ACTIVATE, EDIT, EventEdit, GATED_KINDS, NEWEST, Role, Statement, Unreadable, is_erasable,
 };
@@ -387,7 +385,12 @@ impl Ledger {
             Statement::Edit(edit) if self.is_hurried => self.leave_edit(at, counter, &edit.uid),
             Statement::Edit(edit) => {
                 let Self { events, pages, graph, .. } = self;
-                events.take(pages, graph, &events::Taken { at, counter, edit: &edit }, counts);
+                events.take(
+                    pages,
+                    graph,
+                    &crate::state::documents::Taken { at, counter, edit: &edit },
+                    counts,
+                );
                 if counts {
                     self.note_edited(&edit.uid);
                 }
@@ -459,7 +462,7 @@ impl Ledger {
         match is_changed || self.has_yet_to_merge(uid) {
             true => self.event_anew(uid),
             false => {
-                let stored: crate::ledger::projection::Stored =
+                let stored: crate::state::rows::Stored =
                     self.pages.read_as(Table::Views, uid.as_bytes())?;
                 Some(EventView {
                     uid: uid.to_owned(),

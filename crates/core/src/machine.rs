@@ -11,17 +11,16 @@ use crate::command::{
     Request as _,
 };
 use crate::disk::{Disk, DiskError, Pages, Table};
-use crate::edit::follow::Following;
-use crate::edit::sweep::Sweep;
-use crate::edit::{erase_person, levels, plan};
 use crate::error::{CommandError, Condition, apart};
 use crate::gossip::catch_up::CatchUp;
 use crate::gossip::message::Message;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::{Gossip, Load};
+use crate::handlers::follow::Following;
+use crate::handlers::sweep::Sweep;
+use crate::handlers::{erase_person, levels, plan};
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Digest, Incarnation, LogId, NetworkId, OfficeId, TicketId};
-use crate::ledger::projection::{MAY_WRITE, NUMBERING, OFFICE_NAME};
 use crate::ledger::{Ledger, Limits};
 use crate::level::Level;
 use crate::log::entry::{Ed25519, PERSON_BYTES_MAX, RULES, Signer, Verifier, is_person};
@@ -32,6 +31,7 @@ use crate::notice::{SignedNotice, Topic};
 use crate::outbox::{self, Outbox};
 use crate::person::{Person, PersonRole, SYSTEM_PREFIX};
 use crate::reader::Reader;
+use crate::state::rows::{MAY_WRITE, NUMBERING, OFFICE_NAME};
 use crate::statement::Role;
 use crate::step::{Effect, RequestId, Step};
 use crate::systems::Tried;

@@ -20,8 +20,8 @@ use crate::error::{CommandError, Object};
 use crate::events::event;
 use crate::events::place::is_calendar;
 use crate::ids::OfficeId;
-use crate::ledger::projection::{Stored, UNDATED, time_key, time_of};
 use crate::model::{AgendaView, Appended, EventText, EventView, OccurrenceView};
+use crate::state::rows::{Stored, UNDATED, time_key, time_of};
 
 pub use collections::{Item, ItemHead, News};
 pub use present::present;

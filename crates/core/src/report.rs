@@ -8,11 +8,11 @@ pub mod proof;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
-use crate::edit::approval;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::policy;
 use crate::evidence::{Evidence, Question};
 use crate::gossip::latest::LatestNotices;
+use crate::handlers::approval;
 use crate::ids::{EntryHash, OfficeId};
 use crate::ledger::Ledger;
 use crate::log::graph::{Clock, Graph, Index};

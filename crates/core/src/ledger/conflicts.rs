@@ -9,9 +9,9 @@ use super::Ledger;
 use crate::disk::Table;
 use crate::events::event;
 use crate::ids::EntryHash;
-use crate::ledger::events::Changed;
 use crate::log::graph::Index;
 use crate::model::EventView;
+use crate::state::documents::Changed;
 
 #[derive(Default)]
 pub(crate) struct Conflicts {

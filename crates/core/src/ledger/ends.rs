@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use super::Ledger;
 use crate::events::event::{FieldEdits, Flat, Leaf};
-use crate::ledger::events::Changed;
 use crate::ledger::lost::{id_of, path_of};
 use crate::log::graph::Index;
+use crate::state::documents::Changed;
 
 /// How such a one is marked among an event's conflicts, before the recurrence id. No path of a field begins so.
 pub(crate) const MARK: &str = "/time/";

@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Ledger, Place};
 use crate::disk::{Disk, DiskError, Table, read};
 use crate::events::event::takes_no_place;
-use crate::ledger::projection::renumber;
 use crate::log::entry::{About, Body, Erased};
 use crate::log::graph::Index;
 use crate::log::graph::bodies::Said;
 use crate::membership::removal::proposal;
 use crate::retention::EXPIRY_ACTOR;
+use crate::state::rows::renumber;
 use crate::statement::{EDIT, Erase, Role, Statement, is_erasable};
 
 /// Names in [`Table::Meta`]: the erasures that are not finished, and how many are.

@@ -12,14 +12,14 @@ use crate::events::document::Author;
 use crate::events::event::{self, Flat};
 use crate::events::place::is_calendar;
 use crate::ids::OfficeId;
-use crate::ledger::events::Changed;
 use crate::ledger::lost::drop_lost;
-use crate::ledger::projection::{
-    CHANGES, ChangeRow, EVENT_COUNT, LAST_NUMBER, Stored, change_place, show,
-};
 use crate::log::graph::Index;
 use crate::model::{Appended, EventView};
 use crate::mutation::{Mutation, is};
+use crate::state::documents::Changed;
+use crate::state::rows::{
+    CHANGES, ChangeRow, EVENT_COUNT, LAST_NUMBER, Stored, change_place, show,
+};
 
 /// A member of an event that this version can't merge: why.
 const PROBLEM: &str = "fasti:problem";

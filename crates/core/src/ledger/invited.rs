@@ -16,8 +16,8 @@ use crate::error::Object;
 use crate::events::zone::zone_of;
 use crate::events::{address, event};
 use crate::ids::ResourceId;
-use crate::ledger::projection::Stored;
 use crate::model::{Attendance, BookingState, EventView, Rsvp};
+use crate::state::rows::Stored;
 
 /// Most resources that an event invites: each is looked for with every change of it.
 pub(crate) const INVITED_MAX: usize = 32;

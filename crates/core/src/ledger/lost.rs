@@ -11,8 +11,8 @@ use crate::error::Object;
 use crate::events::document::Written;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::place::says_when;
-use crate::ledger::events::Changed;
 use crate::log::graph::Index;
+use crate::state::documents::Changed;
 
 const OVERRIDES: &str = "recurrenceOverrides";
 

@@ -3,10 +3,10 @@
 
 use super::Ledger;
 use crate::disk::Table;
-use crate::ledger::projection::{EVENT_COUNT, LAST_NUMBER};
 use crate::log::graph::Index;
 use crate::log::row::Verdict;
 use crate::membership::roster::Context;
+use crate::state::rows::{EVENT_COUNT, LAST_NUMBER};
 
 impl Ledger {
     /// Reads what is stored.

@@ -17,9 +17,9 @@ use crate::events::place::{
 use crate::events::policy;
 use crate::ids::EntryHash;
 use crate::ledger::lost::without_lost;
-use crate::ledger::projection::{Placed, place_key};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::log::graph::Index;
+use crate::state::rows::{Placed, place_key};
 
 pub(super) const PRIVACY: &str = "privacy";
 

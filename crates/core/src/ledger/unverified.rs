@@ -5,8 +5,8 @@
 use super::Ledger;
 use crate::disk::Table;
 use crate::events::event;
-use crate::ledger::projection::{EVENT_COUNT, show};
 use crate::model::EventView;
+use crate::state::rows::{EVENT_COUNT, show};
 
 /// Most of them: a peer may tell of any number.
 const EVENTS_MAX: u64 = 100_000;

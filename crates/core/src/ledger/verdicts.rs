@@ -10,12 +10,12 @@ use crate::booking::People;
 use crate::booking::resource::Reservation;
 use crate::disk::Table;
 use crate::ids::{OfficeId, ResourceId};
-use crate::ledger::events::edit_of;
 use crate::log::graph::bodies::Said;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::{Rejection, Release, Verdict};
 use crate::membership::removal::proposal;
 use crate::membership::roster::{Context, Roster};
+use crate::state::documents::edit_of;
 use crate::statement::{EDIT, Role, Statement};
 
 /// Events that are folded anew before anything else is done.

@@ -13,8 +13,8 @@ use crate::events::event::{self, Leaf};
 use crate::events::policy::PolicyKind;
 use crate::ids::OfficeId;
 use crate::ledger::Ledger;
-use crate::ledger::events::edit_of;
 use crate::log::graph::Index;
+use crate::state::documents::edit_of;
 
 /// One change of a policy.
 #[derive(Clone, Copy, Debug)]

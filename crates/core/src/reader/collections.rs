@@ -12,13 +12,13 @@ use crate::events::event;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
 use crate::ledger::own::{self, Own, Privacy};
 use crate::ledger::private_occurrences;
-use crate::ledger::projection::{
-    ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
-    departure_key, last_in, place_key, uid_key,
-};
 use crate::log::Entries;
 use crate::log::row::Row;
 use crate::model::Rsvp;
+use crate::state::rows::{
+    ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
+    departure_key, last_in, place_key, uid_key,
+};
 use crate::statement::Statement;
 
 /// An event in a calendar.

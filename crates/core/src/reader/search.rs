@@ -9,8 +9,8 @@ use serde_json::Value;
 use super::{Reader, view};
 use crate::disk::{DiskError, Table, decoded};
 use crate::events::place::is_calendar;
-use crate::ledger::projection::Stored;
 use crate::model::{EventText, EventView};
+use crate::state::rows::Stored;
 
 /// What people call an event by.
 #[derive(Default, Deserialize)]

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::disk::{Memory, Pages, Table, Write};
-use crate::edit::levels::check_supported;
 use crate::error::{CommandError, Who, only};
+use crate::handlers::levels::check_supported;
 use crate::ids::{Incarnation, LogId, NAME_BYTES_MAX, NetworkId, OfficeId, is_name};
 use crate::ledger::Ledger;
-use crate::ledger::projection::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 use crate::level::{Activate, Level};
 use crate::log::entry::{About, Body, Entry, Link, RULES, Signer, first_prev};
 use crate::log::graph::Graph;
@@ -16,6 +15,7 @@ use crate::log::graph::bodies::Said;
 use crate::log::row::{Header, Verdict};
 use crate::log::writer::INCARNATION;
 use crate::membership::roster::{TicketFault, is_sound};
+use crate::state::rows::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 use crate::statement::{Admit, Found, Invite, Remove, Role, Statement, Succeed};
 use crate::views;
 

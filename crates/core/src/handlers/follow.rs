@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::edit::reserve::Times;
 use crate::error::CommandError;
 use crate::events::event;
+use crate::handlers::reserve::Times;
 use crate::ids::ResourceId;
 use crate::ledger::Ledger;
 use crate::time::{Instant, SECOND};

@@ -1,7 +1,7 @@
 //! The request that sets retention periods and legal holds.
 
-use crate::edit::calendar::invalid;
 use crate::error::{CommandError, Who, only};
+use crate::handlers::calendar::invalid;
 use crate::ledger::Ledger;
 use crate::model::KeepEdit;
 use crate::retention::{HOLD_BYTES_MAX, Keep, MONTHS_MAX, Rule};

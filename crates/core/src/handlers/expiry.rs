@@ -14,10 +14,10 @@ use crate::events::event;
 use crate::events::place::{CALENDAR, DEFAULT_CALENDAR, says_when};
 use crate::ids::OfficeId;
 use crate::ledger::Ledger;
-use crate::ledger::events::edit_of;
 use crate::log::graph::Index;
 use crate::model::{KeepReason, PolicyState};
 use crate::retention::Rules;
+use crate::state::documents::edit_of;
 
 const DAY: i64 = 86_400;
 /// How far ahead expiry is announced, and how long a moved event is kept, in seconds.

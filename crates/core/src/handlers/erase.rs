@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::approvals::What;
-use crate::edit::calendar::invalid;
 use crate::error::CommandError;
 use crate::events::event::{FieldEdits, Flat};
 use crate::gossip::Gossip;
+use crate::handlers::calendar::invalid;
 use crate::ledger::Ledger;
 use crate::log::entry::{About, BODY_BYTES_MAX};
 use crate::log::graph::Index;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::edit::calendar::invalid;
 use crate::error::{CommandError, Condition, Written};
 use crate::events::event::{self, FieldEdits};
+use crate::handlers::calendar::invalid;
 use crate::ids::{EntryHash, LogId};
 use crate::ledger::Ledger;
 use crate::ledger::lost::path_of;

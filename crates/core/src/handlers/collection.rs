@@ -6,10 +6,10 @@ use fasti_calendar::ical;
 use serde_json::{Value, json};
 
 use crate::command::Save;
-use crate::edit::calendar::{check_condition, check_uid};
 use crate::error::{CommandError, Condition, Object, Written};
 use crate::events::event::{self, Flat};
 use crate::events::place::{CALENDAR_UIDS, KNOWN_AS, REMOVED};
+use crate::handlers::calendar::{check_condition, check_uid};
 use crate::ledger::Ledger;
 
 pub use crate::events::place::{

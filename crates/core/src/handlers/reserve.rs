@@ -12,9 +12,9 @@ use crate::booking::resource::{
     Assign, Book, CLAIMS_MAX, ClaimId, Define, Describe, Description, Reservation, Slot, Terms,
 };
 use crate::booking::{Key, ResourceBookings, Span, State};
-use crate::edit::calendar::{check_uid, invalid};
 use crate::error::{CommandError, Condition, Object, Who, only};
 use crate::events::zone::{ZONE, is_floating, zone_of};
+use crate::handlers::calendar::{check_uid, invalid};
 use crate::ids::{EntryHash, OfficeId, ResourceId, is_name};
 use crate::ledger::Ledger;
 use crate::model::{BookRequest, NewResource, OwnerView, ResourceEdit};

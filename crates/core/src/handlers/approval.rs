@@ -186,7 +186,7 @@ impl Ledger {
             (one, other) => one.or(other),
         };
         let view = view.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))?;
-        crate::edit::calendar::check_condition(condition, Some(&view))?;
+        crate::handlers::calendar::check_condition(condition, Some(&view))?;
         Ok(view)
     }
 

@@ -7,10 +7,10 @@ use serde_json::json;
 
 use crate::approvals::What;
 use crate::command::{Restore, Undo};
-use crate::edit::calendar::invalid;
 use crate::error::{CommandError, Object, Written};
 use crate::events::event;
 use crate::events::place::is_calendar;
+use crate::handlers::calendar::invalid;
 use crate::ids::OfficeId;
 use crate::ledger::Ledger;
 use crate::log::graph::Index;

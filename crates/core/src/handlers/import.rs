@@ -5,10 +5,10 @@
 use fasti_calendar::ical;
 use serde_json::json;
 
-use crate::edit::calendar::{check_uid, invalid};
-use crate::edit::reserve::Times;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::handlers::calendar::{check_uid, invalid};
+use crate::handlers::reserve::Times;
 use crate::ids::{EntryHash, Incarnation, LogId, ResourceId};
 use crate::ledger::Ledger;
 use crate::ledger::lost::mark_added;

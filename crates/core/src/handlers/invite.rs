@@ -4,10 +4,10 @@
 use fasti_calendar::Kind;
 
 use crate::booking::resource::{Book, CLAIMS_MAX, ClaimId, Reservation};
-use crate::edit::calendar::invalid;
-use crate::edit::reserve::Times;
 use crate::error::{CommandError, Object};
 use crate::events::event;
+use crate::handlers::calendar::invalid;
+use crate::handlers::reserve::Times;
 use crate::ids::ResourceId;
 use crate::ledger::Ledger;
 use crate::ledger::invited::{INVITED_MAX, Invited};
