@@ -1,22 +1,9 @@
 //! `fasti run`: the node itself. This starts it; `node` wires its parts.
 
-mod certificate;
-mod chunks;
-mod effects;
-mod engine;
-mod http;
-mod joins;
-mod keeper;
-mod membership;
 mod node;
-mod notices;
 #[cfg(feature = "full")]
 mod provider;
-mod renewal;
-mod services;
 mod sign_on;
-mod successor;
-mod system_log;
 mod systemd;
 
 use std::path::Path;

@@ -17,6 +17,7 @@ pub mod cluster;
 mod daemon;
 mod demo;
 mod folder;
+mod runtime;
 
 use std::ffi::OsString;
 use std::path::PathBuf;

@@ -22,17 +22,18 @@ use fasti_net as net;
 use fasti_store::Store;
 use jiff::Timestamp;
 
-use super::certificate::Certificate;
-use super::chunks::ChunkServer;
-use super::effects::EffectRunner;
-use super::engine::{Clock, Engine, Io};
-use super::services::NodeServices;
 use super::sign_on::sign_on;
-use super::system_log::SystemLog;
-use super::{Greet, http, keeper, notices, renewal, successor, systemd};
+use super::{Greet, systemd};
 use crate::args::RunArgs;
 use crate::folder::audit::AuditLog;
 use crate::folder::{self, NodeFile, keys, local, settings};
+use crate::runtime::certificate::Certificate;
+use crate::runtime::chunks::ChunkServer;
+use crate::runtime::effects::EffectRunner;
+use crate::runtime::engine::{Clock, Engine, Io};
+use crate::runtime::services::NodeServices;
+use crate::runtime::system_log::SystemLog;
+use crate::runtime::{http, keeper, notices, renewal, successor};
 
 /// Runs a node until `stop` completes. Once it is ready, `greet` speaks to who sits at a terminal, if somebody does.
 pub(crate) async fn run(
