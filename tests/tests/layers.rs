@@ -117,7 +117,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "main",
         ],
     ),
-    ("node", &["args", "folder", "runtime", "daemon cli cluster", "demo", "main"]),
+    ("node", &["folder", "runtime", "embed", "args", "daemon cli cluster", "demo", "main"]),
 ];
 
 /// Uses that break the rule, and may only become fewer: from which module, of which.

@@ -1,6 +1,6 @@
-//! `fasti run`: the node itself. This starts it; `node` wires its parts.
+//! `fasti run`: an embedded node, plus everything that affects the whole process: signals, logging, systemd and the exit status.
 
-mod node;
+mod config;
 #[cfg(feature = "full")]
 mod provider;
 mod sign_on;
@@ -10,12 +10,17 @@ use std::path::Path;
 
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer as _;
+use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::args::{LogFormat, RunArgs};
+use crate::embed::{self, Config, Node, RunError};
 use crate::folder;
 use systemd::Prioritised;
+
+/// The exit status of a Rust program that panicked.
+const PANIC_STATUS: i32 = 101;
 
 /// Tells who started the node at a terminal how to go on.
 pub(crate) type Greet = fn(&Path) -> anyhow::Result<()>;
@@ -25,40 +30,44 @@ pub(crate) fn run(dir: &Path, args: RunArgs, greet: Greet) -> anyhow::Result<()>
     folder::require_node(dir)?;
     start_logging(&args);
     let greet = std::io::IsTerminal::is_terminal(&std::io::stdout()).then_some(greet);
-    // The work is the engine's, which has a thread of its own: here bytes are moved, and each hop from one
-    // thread to another would cost more than what it shares out.
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .on_thread_start(give_way)
-        .build()?;
-    let done = runtime.block_on(async {
-        let mut terminate = signal(SignalKind::terminate())?;
-        let stop = async move {
-            tokio::select! {
-                _ = terminate.recv() => {}
-                _ = tokio::signal::ctrl_c() => {}
-            }
-            systemd::tell("STOPPING=1");
-        };
-        node::run(dir, args, greet, stop).await
-    });
-    runtime.shutdown_timeout(std::time::Duration::from_secs(1));
-    done
+    let config = config::from_args(dir, args)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let result = runtime.block_on(serve(config, greet));
+    runtime.shutdown_background();
+    result
 }
 
-/// Whoever reads the disk for a long answer has a thread of its own, and may keep every processor busy: the engine, and what
-/// moves bytes, come first.
-fn give_way() {
-    // Elsewhere this would be the priority of the whole process.
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::setpriority_process(None, 10) {
-        tracing::debug!(%error, "readers keep their priority");
+async fn serve(config: Config, greet: Option<Greet>) -> anyhow::Result<()> {
+    let mut terminate = signal(SignalKind::terminate())?;
+    let dir = config.dir.clone();
+    let node = Node::start(config).await?;
+    systemd::tell("READY=1");
+    if let Some(greet) = greet {
+        tokio::task::spawn_blocking(move || {
+            if let Err(error) = greet(&dir) {
+                tracing::warn!(%error, "no link into the page can be printed");
+            }
+        });
     }
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = tokio::signal::ctrl_c() => {}
+        _ = node.stopped() => {}
+    }
+    systemd::tell("STOPPING=1");
+    let result = node.shutdown().await;
+    if let Err(error @ RunError::Panicked) = &result {
+        tracing::error!("{error}");
+        std::process::exit(PANIC_STATUS);
+    }
+    Ok(result?)
 }
 
 fn start_logging(args: &RunArgs) {
     // It logs messages that a broker returns, with what is in them.
     let filter = args.log.clone().with_target("lapin", tracing::Level::ERROR);
+    // With one node in the process, its span would only repeat the same prefix on every line.
+    let filter = filter.with_target(embed::SPAN_TARGET, LevelFilter::OFF);
     // A log that can't be written, as its disk is full, must not end the node: the complaint about it, on the
     // same stderr, would panic.
     let lines =

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod backup;
+mod error;
 pub(crate) mod keys;
 pub(crate) mod local;
 mod node_file;
@@ -13,8 +14,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::Path;
 
-use anyhow::{Context as _, bail};
-
+pub use error::DirectoryError;
 pub use node_file::NodeFile;
 use node_file::create_private;
 
@@ -46,36 +46,27 @@ pub(crate) fn is_half_restored(dir: &Path) -> bool {
 }
 
 /// Checks that a folder's node can be run at all, for errors before any log line.
-pub(crate) fn require_node(dir: &Path) -> anyhow::Result<()> {
+pub(crate) fn require_node(dir: &Path) -> Result<(), DirectoryError> {
     if has_node(dir) {
         return Ok(());
     }
     refuse_if_half_restored(dir)?;
-    bail!(
-        "{} holds no node yet: begin with `fasti init --office NAME` or `fasti join TICKET`, or say where it is with --dir",
-        dir.display()
-    )
+    Err(DirectoryError::NotInitialized(dir.to_owned()))
 }
 
 /// Fails if a node lives in the folder, or is to.
-pub(crate) fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
+pub(crate) fn refuse_if_taken(dir: &Path) -> Result<(), DirectoryError> {
     refuse_if_half_restored(dir)?;
     if has_node(dir) {
-        bail!(
-            "{} already belongs to an office: `fasti run` starts its node; for another office choose another folder with --dir",
-            dir.display()
-        );
+        return Err(DirectoryError::AlreadyInitialized(dir.to_owned()));
     }
     Ok(())
 }
 
 /// Fails if a restore into this folder broke off: whoever began it wants that node and no other.
-fn refuse_if_half_restored(dir: &Path) -> anyhow::Result<()> {
+fn refuse_if_half_restored(dir: &Path) -> Result<(), DirectoryError> {
     if is_half_restored(dir) {
-        bail!(
-            "a restore into {} broke off: repeat it (fasti restore FILE --dir {0}), or remove the folder",
-            dir.display()
-        );
+        return Err(DirectoryError::InterruptedRestore(dir.to_owned()));
     }
     Ok(())
 }
@@ -96,7 +87,7 @@ pub(crate) fn make(dir: &Path) -> io::Result<()> {
 
 /// Takes from others what they may do with the folder and what is secret in it: a copy or a backup may
 /// have given it to them.
-pub(crate) fn keep_private(dir: &Path) -> anyhow::Result<()> {
+pub(crate) fn keep_private(dir: &Path) -> Result<(), DirectoryError> {
     #[cfg(unix)]
     {
         use std::os::unix::fs::PermissionsExt as _;
@@ -110,9 +101,8 @@ pub(crate) fn keep_private(dir: &Path) -> anyhow::Result<()> {
             tracing::warn!(
                 "{shown} could be used by others on this machine: that is mended now; if anyone may have read a key, replace it"
             );
-            fs::set_permissions(&path, fs::Permissions::from_mode(mode)).with_context(|| {
-                format!("others may use {shown}, and that can't be changed: chmod {mode:o} {shown}")
-            })?;
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode))
+                .map_err(|source| DirectoryError::Permissions { path, mode, source })?;
         }
     }
     Ok(())

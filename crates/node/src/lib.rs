@@ -1,10 +1,12 @@
-//! The binary `fasti`: runs a node, and calls the running one.
+//! The `fasti` program, and a library that runs a node inside another program: see [`embed`].
 //!
 //! | module | what is there |
 //! |---|---|
 //! | [`args`] | the command line and the configuration file, parsed into types |
 //! | `folder` | a node's folder, whether it runs or not: its secrets, and where the running node is found |
-//! | `daemon` | the running node: `fasti run` |
+//! | `runtime` | the parts of a running node |
+//! | [`embed`] | the API that creates, starts and stops a node |
+//! | `daemon` | `fasti run`: an embedded node with signals and logging |
 //! | `cli` | all other calls, most of which ask the running node over HTTP |
 //! | [`cluster`] | several real nodes on this machine, for tests and measurements |
 //! | `demo` | `fasti demo`, played with a cluster |
@@ -16,6 +18,7 @@ mod cli;
 pub mod cluster;
 mod daemon;
 mod demo;
+pub mod embed;
 mod folder;
 mod runtime;
 
@@ -99,12 +102,13 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Feed { call } => calls::feed::call(&client()?, call, json),
         Call::System { call } => calls::system::call(&client()?, call, json),
         Call::Init(args) => {
-            let network = calls::init::init(&dir, &args.office, Level(args.level))?.to_string();
+            let network =
+                block_on(embed::init_at_level(&dir, &args.office, Level(args.level)))??.to_string();
             Ok(print::fact("network", &network, json))
         }
         Call::Join { ticket: Secret(ticket) } => {
             let ticket = Ticket::from_text(&if ticket == "-" { ask::line()? } else { ticket })?;
-            calls::join::join(&dir, &ticket)?;
+            block_on(embed::join(&dir, &ticket))??;
             let (name, network) = (&ticket.name, ticket.network.to_string());
             Ok(if json {
                 print::pretty(&serde_json::json!({ "network": network, "name": name }))
@@ -127,6 +131,10 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Completions { shell } => calls::man::completions(shell),
         Call::Man(args) => calls::man::man(&args, json),
     }
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> std::io::Result<T> {
+    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(future))
 }
 
 fn default_dir() -> anyhow::Result<PathBuf> {

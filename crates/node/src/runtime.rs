@@ -1,15 +1,30 @@
-//! The parts of a running node.
+//! A running node: the engine, its services and its background tasks. [`crate::embed`] is the public interface.
+//!
+//! ```text
+//!  api ──requests──►
+//!                    engine (core, store) ──► effects: replies, pushes, chunks, deliveries
+//!  net ───events───►
+//! ```
+//!
+//! The engine has its own thread. The API, the network and deliveries are tasks on the node's own Tokio runtime,
+//! so they all end with the node.
 
-pub(crate) mod certificate;
-pub(crate) mod chunks;
-pub(crate) mod effects;
-pub(crate) mod engine;
-pub(crate) mod http;
+mod certificate;
+mod chunks;
+pub(crate) mod config;
+mod effects;
+mod engine;
+pub(crate) mod error;
+mod http;
 mod joins;
-pub(crate) mod keeper;
+mod keeper;
 mod membership;
-pub(crate) mod notices;
-pub(crate) mod renewal;
-pub(crate) mod services;
-pub(crate) mod successor;
-pub(crate) mod system_log;
+mod node;
+mod notices;
+mod open;
+mod renewal;
+mod services;
+mod successor;
+mod system_log;
+
+pub(crate) use node::{SPAN_TARGET, Started, spawn};

@@ -7,8 +7,6 @@ pub(crate) mod booking;
 pub(crate) mod conflicts;
 pub(crate) mod event;
 pub(crate) mod feed;
-pub(crate) mod init;
-pub(crate) mod join;
 pub(crate) mod keep;
 pub(crate) mod key;
 pub(crate) mod level;

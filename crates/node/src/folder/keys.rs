@@ -4,11 +4,9 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use anyhow::{Context as _, bail};
-
 use zeroize::Zeroizing;
 
-use super::{keep_private, make, write_private};
+use super::{DirectoryError, keep_private, make, write_private};
 
 /// The office's key.
 pub(super) const OFFICE: &str = "office.key";
@@ -21,81 +19,76 @@ pub(crate) const SUCCESSOR: &str = "office.key.successor";
 
 /// The key in the folder, or a new one. A key without a store is what an interrupted `init` or `join`
 /// leaves; using it again lets the second attempt go on where the first ended.
-pub(crate) fn find_or_draw(dir: &Path) -> anyhow::Result<Zeroizing<[u8; 32]>> {
-    make(dir).with_context(|| format!("the folder {} can't be made", dir.display()))?;
+pub(crate) fn find_or_draw(dir: &Path) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
+    make(dir).map_err(|error| DirectoryError::Create(dir.to_owned(), error))?;
     keep_private(dir)?;
     find_or_draw_as(dir, OFFICE)
 }
 
 /// The same under another name.
-pub(crate) fn find_or_draw_as(dir: &Path, name: &str) -> anyhow::Result<Zeroizing<[u8; 32]>> {
+pub(crate) fn find_or_draw_as(
+    dir: &Path,
+    name: &str,
+) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
     if dir.join(name).exists() {
         return read_as(dir, name);
     }
     let mut seed = Zeroizing::new([0; 32]);
-    getrandom::fill(&mut *seed)?;
+    getrandom::fill(&mut *seed)
+        .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error.into()))?;
     keep_as(dir, name, &seed)?;
     Ok(seed)
 }
 
 /// Puts the key into a folder.
-pub(crate) fn keep(dir: &Path, seed: &[u8; 32]) -> anyhow::Result<()> {
+pub(crate) fn keep(dir: &Path, seed: &[u8; 32]) -> Result<(), DirectoryError> {
     keep_as(dir, OFFICE, seed)
 }
 
-fn keep_as(dir: &Path, name: &str, seed: &[u8; 32]) -> anyhow::Result<()> {
+fn keep_as(dir: &Path, name: &str, seed: &[u8; 32]) -> Result<(), DirectoryError> {
     write_private(dir, name, &Zeroizing::new(hex::encode(seed)))
-        .with_context(|| format!("the office's key can't be written to {}", dir.display()))
+        .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error))
 }
 
 /// Puts another key in the place of the office's.
-pub(crate) fn replace(dir: &Path, by: &str) -> anyhow::Result<()> {
-    fs::rename(dir.join(by), dir.join(OFFICE))?;
-    Ok(fs::File::open(dir)?.sync_all()?)
+pub(crate) fn replace(dir: &Path, by: &str) -> Result<(), DirectoryError> {
+    fs::rename(dir.join(by), dir.join(OFFICE))
+        .and_then(|()| fs::File::open(dir)?.sync_all())
+        .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error))
 }
 
 /// The token that callers show, or a new one: kept, so that programs on this machine go on after a
 /// restart.
-pub(crate) fn find_or_draw_token(dir: &Path) -> anyhow::Result<Zeroizing<String>> {
+pub(crate) fn find_or_draw_token(dir: &Path) -> Result<Zeroizing<String>, DirectoryError> {
     match fs::read_to_string(dir.join("http.token")).map(Zeroizing::new) {
         Ok(text) if text.trim().len() >= 32 => return Ok(Zeroizing::new(text.trim().to_owned())),
-        Ok(_) => bail!(
-            "http.token in {} is too short to be safe: remove it for a new one",
-            dir.display()
-        ),
+        Ok(_) => return Err(DirectoryError::WeakToken(dir.to_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => {
-            return Err(error).context(format!("http.token in {} can't be read", dir.display()));
-        }
+        Err(error) => return Err(DirectoryError::ReadToken(dir.to_owned(), error)),
     }
     let mut bytes = Zeroizing::new([0; 32]);
-    getrandom::fill(&mut *bytes)?;
+    getrandom::fill(&mut *bytes)
+        .map_err(|error| DirectoryError::WriteToken(dir.to_owned(), error.into()))?;
     let token = Zeroizing::new(hex::encode(*bytes));
     write_private(dir, "http.token", &token)
-        .with_context(|| format!("http.token can't be written to {}", dir.display()))?;
+        .map_err(|error| DirectoryError::WriteToken(dir.to_owned(), error))?;
     Ok(token)
 }
 
 /// The key in the folder.
-pub(crate) fn read(dir: &Path) -> anyhow::Result<Zeroizing<[u8; 32]>> {
+pub(crate) fn read(dir: &Path) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
     read_as(dir, OFFICE)
 }
 
 /// A key under this name.
-pub(crate) fn read_as(dir: &Path, name: &str) -> anyhow::Result<Zeroizing<[u8; 32]>> {
+pub(crate) fn read_as(dir: &Path, name: &str) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
     let path = dir.join(name);
-    let text = fs::read_to_string(&path).map(Zeroizing::new).with_context(|| {
-        format!(
-            "the office's key {} can't be read: restore it from a backup; without it this folder can't be used, and the office must join again from a new one",
-            path.display()
-        )
-    })?;
+    let text = fs::read_to_string(&path)
+        .map(Zeroizing::new)
+        .map_err(|error| DirectoryError::ReadKey(path.clone(), error))?;
     let mut seed = Zeroizing::new([0; 32]);
     if hex::decode_to_slice(text.trim(), &mut *seed).is_err() {
-        bail!(
-            "{} is not an office's key (64 hex digits): restore it from a backup",
-            path.display()
-        );
+        return Err(DirectoryError::InvalidKey(path));
     }
     Ok(seed)
 }

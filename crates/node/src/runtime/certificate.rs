@@ -1,12 +1,11 @@
 //! The certificate for HTTPS: the operator's own, or one that the node makes for itself and keeps in
 //! its folder. It is read again when its files change, so that a renewal needs no restart.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::SystemTime;
+use std::{fs, io};
 
-use anyhow::{Context as _, bail};
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, KeyPair};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::pki_types::pem::{Error as PemError, PemObject};
@@ -16,6 +15,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, RootCertStore};
 use zeroize::Zeroizing;
 
+use super::error::TlsError;
 use crate::folder::pin::{fingerprint, provider};
 use crate::folder::write_private;
 
@@ -47,13 +47,13 @@ type Stamps = [Option<(SystemTime, u64)>; 2];
 
 impl Certificate {
     /// The operator's, in PEM.
-    pub(crate) fn load(certificate: &Path, key: &Path) -> anyhow::Result<Arc<Self>> {
+    pub(crate) fn load(certificate: &Path, key: &Path) -> Result<Arc<Self>, TlsError> {
         Self::of(Files { certificate: certificate.to_owned(), key: key.to_owned() })
     }
 
     /// The node's own: made at the first time, and made anew for the same key when it lacks one of these
     /// names. It never expires, because whoever trusts it trusts this one and nobody who signed it.
-    pub(crate) fn own(dir: &Path, names: &[String]) -> anyhow::Result<Arc<Self>> {
+    pub(crate) fn own(dir: &Path, names: &[String]) -> Result<Arc<Self>, TlsError> {
         let files = Files { certificate: dir.join(OWN_CERTIFICATE), key: dir.join(OWN_KEY) };
         if files.certificate.exists()
             && files.key.exists()
@@ -72,13 +72,13 @@ impl Certificate {
         Ok(made)
     }
 
-    fn of(files: Files) -> anyhow::Result<Arc<Self>> {
+    fn of(files: Files) -> Result<Arc<Self>, TlsError> {
         let current = RwLock::new(files.read()?);
         Ok(Arc::new(Self { files, current }))
     }
 
     /// How the HTTP server uses it: TLS 1.2 and 1.3, HTTP/1.1.
-    pub(crate) fn server_config(self: &Arc<Self>) -> anyhow::Result<Arc<ServerConfig>> {
+    pub(crate) fn server_config(self: &Arc<Self>) -> Result<Arc<ServerConfig>, TlsError> {
         let mut config = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
@@ -107,7 +107,7 @@ impl Certificate {
             Err(error) => {
                 let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
                 if current.unusable.replace(stamps) != Some(stamps) {
-                    let error = format!("{error:#}");
+                    let error = format!("{:#}", anyhow::Error::from(error));
                     tracing::warn!(
                         error,
                         "the certificate for HTTPS has changed, but can't be used; the old one still is"
@@ -158,43 +158,37 @@ impl Files {
         })
     }
 
-    fn read(&self) -> anyhow::Result<Current> {
+    fn read(&self) -> Result<Current, TlsError> {
         // Before the files: what changes while they are read is read again.
         let stamps = self.stamps();
-        let (certificate, key) = (self.certificate.display(), self.key.display());
-        let bytes = fs::read(&self.certificate).with_context(|| {
-            format!("the certificate {certificate} can't be read: check its name, and that this user may read it")
-        })?;
+        let (certificate, key) = (self.certificate.clone(), self.key.clone());
+        let bytes = fs::read(&certificate)
+            .map_err(|error| TlsError::ReadCertificate(certificate.clone(), error))?;
         let chain = CertificateDer::pem_slice_iter(&bytes).collect::<Result<Vec<_>, _>>();
         let chain = match chain {
             Ok(chain) if !chain.is_empty() => chain,
-            Ok(_) | Err(PemError::NoItemsFound) => bail!(
-                "{certificate} holds no certificate in PEM (-----BEGIN CERTIFICATE-----): name the file that does"
-            ),
-            Err(_) => bail!(
-                "the certificate {certificate} is cut off or damaged: copy the whole file again"
-            ),
+            Ok(_) | Err(PemError::NoItemsFound) => {
+                return Err(TlsError::NoCertificate(certificate));
+            }
+            Err(_) => return Err(TlsError::DamagedCertificate(certificate)),
         };
-        let bytes = Zeroizing::new(fs::read(&self.key).with_context(|| {
-            format!("the key {key} can't be read: check its name, and that this user may read it")
-        })?);
+        let bytes =
+            Zeroizing::new(fs::read(&key).map_err(|error| TlsError::ReadKey(key.clone(), error))?);
         let secret = match PrivateKeyDer::from_pem_slice(&bytes) {
             Ok(secret) => secret,
-            Err(PemError::NoItemsFound) => bail!(
-                "{key} holds no private key in PEM without a passphrase: name the file that does, or take its passphrase away with openssl pkey"
-            ),
-            Err(_) => bail!("the key {key} is cut off or damaged: copy the whole file again"),
+            Err(PemError::NoItemsFound) => return Err(TlsError::NoKey(key)),
+            Err(_) => return Err(TlsError::DamagedKey(key)),
         };
         let Ok(secret) = provider().key_provider.load_private_key(secret) else {
-            bail!(
-                "the key {key} is damaged, or of a kind that can't be used: take an ECDSA, RSA or Ed25519 key"
-            );
+            return Err(TlsError::UnsupportedKey(key));
         };
         let pair = CertifiedKey::new(chain, secret);
         match pair.keys_match() {
             Ok(()) => {}
-            Err(rustls::Error::InconsistentKeys(_)) => bail!("the key {key} doesn't fit the certificate {certificate}: name the two that were made together; the office's own certificate comes first in a file that holds several"),
-            Err(error) => return Err(error).with_context(|| format!("the certificate {certificate} can't be used: have it issued again as X.509 version 3")),
+            Err(rustls::Error::InconsistentKeys(_)) => {
+                return Err(TlsError::Mismatch { certificate, key });
+            }
+            Err(error) => return Err(TlsError::UnsupportedCertificate(certificate, error)),
         }
         warn_of_dates(&pair.cert[0], &self.certificate);
         warn_if_public(&self.key);
@@ -254,24 +248,21 @@ fn has_name(certificate: &CertificateDer<'_>, name: &str) -> bool {
 }
 
 /// With the key that is there, if there is one: whoever trusts the key goes on.
-fn make(dir: &Path, files: &Files, names: &[String]) -> anyhow::Result<()> {
+fn make(dir: &Path, files: &Files, names: &[String]) -> Result<(), TlsError> {
     let key = if files.key.exists() {
         let text = fs::read_to_string(&files.key).map(Zeroizing::new);
-        let key = text.map_err(anyhow::Error::from).and_then(|text| Ok(KeyPair::from_pem(&text)?));
-        key.with_context(|| {
-            format!("{} is not to be read or damaged: remove it for a new one", files.key.display())
-        })?
+        text.and_then(|text| KeyPair::from_pem(&text).map_err(io::Error::other))
+            .map_err(|error| TlsError::SelfSignedKey(files.key.clone(), error))?
     } else {
         let key = KeyPair::generate()?;
         write_private(dir, OWN_KEY, &Zeroizing::new(key.serialize_pem()))
-            .with_context(|| format!("{OWN_KEY} can't be written to {}", dir.display()))?;
+            .map_err(|error| TlsError::Write(files.key.clone(), error))?;
         key
     };
-    let mut params = CertificateParams::new(names)
-        .context("a certificate can't have such a name: use ASCII (xn--…) in --http-name")?;
+    let mut params = CertificateParams::new(names).map_err(TlsError::InvalidName)?;
     params.distinguished_name.push(DnType::CommonName, "Fasti");
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let certificate = params.self_signed(&key)?;
     write_private(dir, OWN_CERTIFICATE, &certificate.pem())
-        .with_context(|| format!("{OWN_CERTIFICATE} can't be written to {}", dir.display()))
+        .map_err(|error| TlsError::Write(files.certificate.clone(), error))
 }

@@ -1,23 +1,124 @@
-//! How HTTP is served: with which certificate, and where it is found.
+//! The node's HTTP server: its sockets, its certificate, and the `node.json` through which local clients find it.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::path::Path;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
+
+use fasti_api::{Guard, Handle};
 
 use super::certificate::Certificate;
-use crate::args::RunArgs;
-use crate::folder::NodeFile;
+use super::config::HttpConfig;
+use super::error::{StartError, TlsError};
+use crate::folder::{NodeFile, keys, local};
 
 /// How often the certificate's files are looked at: two calls to the system, and a renewal is used long
 /// before the old one ends.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
+/// A server that is bound but does not serve yet.
+pub(super) struct HttpServer {
+    listener: TcpListener,
+    local: Option<UnixListener>,
+    guard: Guard,
+    certificate: Option<Arc<Certificate>>,
+    discovery: Discovery,
+}
+
+/// The files through which local clients find the server. Dropping it removes them.
+struct Discovery {
+    dir: PathBuf,
+    file: NodeFile,
+}
+
+impl HttpServer {
+    pub(super) fn bind(config: HttpConfig, dir: &Path) -> Result<Self, StartError> {
+        let certificate = certificate(&config, dir)?;
+        let tls = certificate.as_ref().map(Certificate::server_config).transpose()?;
+        let bind_error = |error| StartError::Bind(config.address, error);
+        let listener = TcpListener::bind(config.address).map_err(bind_error)?;
+        let address = listener.local_addr().map_err(bind_error)?;
+        let token = keys::find_or_draw_token(dir)?;
+        let (local, socket) = match local::listen(dir) {
+            Ok((listener, path)) => (Some(listener), Some(path)),
+            Err(error) => {
+                // The directory's path may be too long for a socket.
+                tracing::info!(%error, "calls on this machine go through the HTTP port, as the folder takes no socket");
+                (None, None)
+            }
+        };
+        let file = NodeFile {
+            http: url(address, certificate.is_some()),
+            socket,
+            address: public_url(&config, address),
+            certificate: certificate.as_ref().map(|certificate| certificate.fingerprint()),
+            token: token.to_string(),
+            listen: Vec::new(),
+            pid: std::process::id(),
+        };
+        let guard = Guard {
+            token: token.as_str().into(),
+            tls,
+            names: config.names,
+            behind_proxy: config.behind_proxy,
+            sign_on: config.sign_on,
+            zone: config.time_zone,
+        };
+        let discovery = Discovery { dir: dir.to_owned(), file };
+        Ok(Self { listener, local, guard, certificate, discovery })
+    }
+
+    /// Writes `node.json`, with the addresses at which peers reach the node.
+    pub(super) fn write_node_file(&mut self, listen: Vec<String>) -> Result<(), StartError> {
+        let Discovery { dir, file } = &mut self.discovery;
+        file.listen = listen;
+        file.write(dir).map_err(|error| StartError::NodeFile(dir.clone(), error))
+    }
+
+    /// The URL for clients on this machine.
+    pub(super) fn local_url(&self) -> String {
+        self.discovery.file.http.clone()
+    }
+
+    /// The URL for links that users open on other machines.
+    pub(super) fn web_url(&self) -> String {
+        self.discovery.file.address.clone().unwrap_or_else(|| self.local_url())
+    }
+
+    pub(super) fn fingerprint(&self) -> Option<String> {
+        self.certificate.as_ref().map(|certificate| certificate.fingerprint_for_people())
+    }
+
+    /// Serves until `stop` completes and the requests in progress are answered.
+    pub(super) async fn serve(
+        self,
+        handle: Handle,
+        stop: impl Future<Output = ()>,
+    ) -> io::Result<()> {
+        let Self { listener, local, guard, certificate, mut discovery } = self;
+        tokio::select! {
+            result = fasti_api::serve(listener, local, handle, guard, stop) => result,
+            never = renew(certificate.as_deref(), &mut discovery.file, &discovery.dir) => match never {},
+        }
+    }
+}
+
+impl Drop for Discovery {
+    fn drop(&mut self) {
+        let _ = NodeFile::remove(&self.dir);
+        if let Some(socket) = &self.file.socket {
+            let _ = fs::remove_file(socket);
+        }
+    }
+}
+
 /// Where people on other machines find a node that was told its name: at the port that it listens at, or else at a proxy
 /// with TLS.
-pub(crate) fn address_for_people(args: &RunArgs, listener: SocketAddr) -> Option<String> {
-    let name = args.http_names.first()?;
-    let is_proxied = args.http_behind_proxy || listener.ip().to_canonical().is_loopback();
+fn public_url(config: &HttpConfig, listener: SocketAddr) -> Option<String> {
+    let name = config.names.first()?;
+    let is_proxied = config.behind_proxy || listener.ip().to_canonical().is_loopback();
     Some(match is_proxied || has_port(name) || listener.port() == 443 {
         true => format!("https://{name}"),
         false => format!("https://{name}:{}", listener.port()),
@@ -25,15 +126,15 @@ pub(crate) fn address_for_people(args: &RunArgs, listener: SocketAddr) -> Option
 }
 
 /// The certificate, if there is to be TLS: always, but for this machine itself and for a proxy.
-pub(crate) fn certificate(args: &RunArgs, dir: &Path) -> anyhow::Result<Option<Arc<Certificate>>> {
-    let ip = args.http.ip().to_canonical();
-    match (&args.tls_cert, &args.tls_key) {
-        (Some(certificate), Some(key)) => Certificate::load(certificate, key).map(Some),
-        _ if args.http_behind_proxy || ip.is_loopback() => {
+fn certificate(config: &HttpConfig, dir: &Path) -> Result<Option<Arc<Certificate>>, TlsError> {
+    let ip = config.address.ip().to_canonical();
+    match &config.tls {
+        Some(files) => Certificate::load(&files.certificate, &files.key).map(Some),
+        _ if config.behind_proxy || ip.is_loopback() => {
             if !ip.is_loopback() {
                 tracing::warn!(
                     "HTTP is in clear at {}, for a proxy that ends TLS: let a firewall admit the proxy alone",
-                    args.http
+                    config.address
                 );
             }
             Ok(None)
@@ -41,7 +142,7 @@ pub(crate) fn certificate(args: &RunArgs, dir: &Path) -> anyhow::Result<Option<A
         _ => {
             let here = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
             let bound = (!ip.is_unspecified()).then(|| ip.to_string());
-            let told = args.http_names.iter().map(|name| without_port(name).to_owned());
+            let told = config.names.iter().map(|name| without_port(name).to_owned());
             let names: Vec<String> = here.into_iter().chain(bound).chain(told).collect();
             Certificate::own(dir, &names).map(Some)
         }
@@ -63,7 +164,7 @@ fn without_port(name: &str) -> &str {
 }
 
 /// Where callers on this machine find it.
-pub(crate) fn url(mut address: SocketAddr, tls: bool) -> String {
+fn url(mut address: SocketAddr, tls: bool) -> String {
     match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => address.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(ip) if ip.is_unspecified() => address.set_ip(Ipv6Addr::LOCALHOST.into()),
@@ -73,7 +174,7 @@ pub(crate) fn url(mut address: SocketAddr, tls: bool) -> String {
 }
 
 /// Watches for a renewed certificate, and tells callers on this machine.
-pub(crate) async fn renew(
+async fn renew(
     certificate: Option<&Certificate>,
     file: &mut NodeFile,
     dir: &Path,

@@ -17,8 +17,8 @@ use jiff::Timestamp;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::spawn_blocking;
 
+use super::config::BackupConfig;
 use super::services::BackupService;
-use crate::args::RunArgs;
 use crate::folder::audit::AuditLog;
 use crate::folder::{backup, keys, trial};
 use schedule::Schedule;
@@ -31,13 +31,16 @@ struct Shelf {
     audit: AuditLog,
 }
 
-/// Takes backups as long as the node runs, if that was asked for.
-pub(crate) fn start(args: &RunArgs, dir: &Path, store: &Arc<Store>, service: &Arc<BackupService>) {
-    let Some(folder) = args.backup_dir.clone() else { return };
-    let schedule =
-        Schedule { every: args.backup_every.seconds(), keep: args.backup_keep.seconds() };
+/// Takes backups as long as the node runs.
+pub(crate) fn start(
+    config: BackupConfig,
+    dir: &Path,
+    store: &Arc<Store>,
+    service: &Arc<BackupService>,
+) {
+    let schedule = Schedule { every: config.interval.as_secs(), keep: config.retention.as_secs() };
     let shelf = Arc::new(Shelf {
-        folder,
+        folder: config.dir,
         schedule,
         meta: store.meta().clone(),
         audit: AuditLog::new(dir, None),

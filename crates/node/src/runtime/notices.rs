@@ -40,8 +40,8 @@ struct Waiting {
     text: String,
 }
 
-/// Looks now and then, as long as the node runs. `page` is where its web page is.
-pub(crate) fn start(handle: Handle, deliverer: Deliverer, store: Arc<Store>, page: String) {
+/// Looks now and then, as long as the node runs. `page` is the URL of the web UI, if it serves one.
+pub(crate) fn start(handle: Handle, deliverer: Deliverer, store: Arc<Store>, page: Option<String>) {
     tokio::spawn(async move {
         let known = store.setting(NOTIFIED).ok().flatten();
         let known = known.and_then(|it| serde_json::from_slice(&it).ok());
@@ -56,7 +56,7 @@ pub(crate) fn start(handle: Handle, deliverer: Deliverer, store: Arc<Store>, pag
             let Ok(waiting) = waiting(&handle).await else { continue };
             for people in all {
                 let before = told.entry(people.system.to_string()).or_default();
-                let after = tell(&people, before, &waiting, &page).await;
+                let after = tell(&people, before, &waiting, page.as_deref()).await;
                 if after.ids != before.ids {
                     *before = after;
                     let row = serde_json::to_vec(&told).unwrap_or_default();
@@ -70,7 +70,7 @@ pub(crate) fn start(handle: Handle, deliverer: Deliverer, store: Arc<Store>, pag
 }
 
 /// Tells them what is new, if it is time for that; gives what they know then.
-async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: &str) -> Told {
+async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<&str>) -> Told {
     let now = Timestamp::now().as_millisecond();
     let still: BTreeSet<String> =
         waiting.iter().map(|it| it.id.clone()).filter(|it| told.ids.contains(it)).collect();
@@ -83,7 +83,8 @@ async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: &str) -
         count => format!("{count} things need a decision"),
     };
     let texts: Vec<&str> = new.iter().map(|it| &*it.text).collect();
-    let text = format!("{}\nDecide here: {page}/#/today\n", texts.join("\n"));
+    let link = page.map(|page| format!("\nDecide here: {page}/#/today\n"));
+    let text = texts.join("\n") + &link.unwrap_or_default();
     match people.tell(&subject, text).await {
         Ok(()) => {
             let ids = waiting.iter().map(|it| it.id.clone()).collect();

@@ -2,8 +2,11 @@
 //! in a new one when it has grown to twice what it was after the last time, so that all copying costs about as much as
 //! writing did; and when something was erased, so that the file doesn't hold it any more.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use fasti_store::{ReadError, Store};
@@ -19,28 +22,47 @@ const CHECKED_EVERY: Duration = Duration::from_secs(86_400);
 /// A file of so many bytes may be as it is.
 const SMALL: u64 = 64 << 20;
 
-/// Begins to look after it; ends with the process, and what is cut short is done again.
-pub(crate) fn start(store: &Arc<Store>, dir: &Path) {
-    let (store, dir) = (Arc::clone(store), dir.to_owned());
-    let look = move || {
-        let mut checked: Option<Instant> = None;
-        loop {
-            std::thread::sleep(EVERY);
-            if checked.is_none_or(|it| it.elapsed() >= CHECKED_EVERY) {
-                checked = Some(Instant::now());
-                match apart(|| store.check()) {
-                    // The node stops.
-                    Ok(()) | Err(ReadError::Closed) => {}
-                    Err(error) => tracing::error!(%error, "the disk lost something"),
-                }
-            }
-            if let Err(error) = look(&store, &dir) {
-                tracing::warn!(error = %format!("{error:#}"), "the store's file can't be made smaller");
+/// The thread that checks and compacts the database.
+pub(super) struct Renewal {
+    stop: mpsc::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl Renewal {
+    pub(super) fn start(store: &Arc<Store>, dir: &Path) -> io::Result<Self> {
+        let (store, dir, span) = (Arc::clone(store), dir.to_owned(), tracing::Span::current());
+        let (stop, stopped) = mpsc::channel();
+        let thread = std::thread::Builder::new()
+            .name("renewal".into())
+            .spawn(move || span.in_scope(|| run(&store, &dir, &stopped)))?;
+        Ok(Self { stop, thread })
+    }
+
+    /// Waits for the thread. Close the store first: that aborts a compaction, which the next start repeats.
+    pub(super) fn stop(self) {
+        drop(self.stop);
+        let _ = self.thread.join();
+    }
+}
+
+fn run(store: &Store, dir: &Path, stopped: &mpsc::Receiver<()>) {
+    let is_running = || stopped.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout);
+    let mut checked: Option<Instant> = None;
+    let mut failure: Option<anyhow::Error> = None;
+    while is_running() {
+        // Logged one round late, because a shutdown also makes a compaction fail.
+        if let Some(error) = failure {
+            tracing::warn!(error = %format!("{error:#}"), "the store's file can't be made smaller");
+        }
+        if checked.is_none_or(|last| last.elapsed() >= CHECKED_EVERY) {
+            checked = Some(Instant::now());
+            match apart(|| store.check()) {
+                // The node stops.
+                Ok(()) | Err(ReadError::Closed) => {}
+                Err(error) => tracing::error!(%error, "the disk lost something"),
             }
         }
-    };
-    if let Err(error) = std::thread::Builder::new().name("renewal".into()).spawn(look) {
-        tracing::warn!(%error, "the store's file stays as large as it is");
+        failure = look(store, dir).err();
     }
 }
 

@@ -10,11 +10,12 @@ use fasti_core::statement::Remove;
 use fasti_core::{CommandError, OfficeId};
 use fasti_store::Store;
 
+use super::error::StartError;
 use crate::folder::keys::{self, SUCCESSOR};
 use crate::folder::settings::PREDECESSOR;
 
 /// At the node's start: puts a key that is ready in the place of the old one.
-pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> anyhow::Result<()> {
+pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartError> {
     if !dir.join(SUCCESSOR).exists() {
         return Ok(());
     }
@@ -29,7 +30,7 @@ pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> anyhow::Result<()>
              admits any more"
         );
     }
-    keys::replace(dir, SUCCESSOR)
+    Ok(keys::replace(dir, SUCCESSOR)?)
 }
 
 /// Removes the key that this office used before, as soon as this node can write.

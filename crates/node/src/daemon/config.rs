@@ -1,0 +1,39 @@
+//! Converts the options of `fasti run` into a node's settings.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::sign_on::sign_on;
+use crate::args::{RunArgs, Zone};
+use crate::embed::{BackupConfig, Config, HttpConfig, TlsFiles};
+
+pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
+    let http = HttpConfig {
+        address: args.http,
+        tls: args
+            .tls_cert
+            .zip(args.tls_key)
+            .map(|(certificate, key)| TlsFiles { certificate, key }),
+        names: args.http_names,
+        behind_proxy: args.http_behind_proxy,
+        sign_on: sign_on(&args.sign_on)?,
+        time_zone: Zone::or_here(None).as_str().to_owned(),
+    };
+    let backups = args.backup_dir.map(|dir| BackupConfig {
+        dir,
+        interval: Duration::from_secs(args.backup_every.seconds()),
+        retention: Duration::from_secs(args.backup_keep.seconds()),
+    });
+    Ok(Config {
+        dir: dir.to_owned(),
+        listen: args.listen,
+        announce: args.announce,
+        mdns: !args.no_mdns,
+        http: Some(http),
+        backups,
+        public_targets_only: args.public_targets_only,
+        audit_syslog: args.audit_syslog,
+        cache_bytes: args.cache_mb.saturating_mul(1 << 20),
+        allow_faults: std::env::var_os("FASTI_FAULTS").is_some(),
+    })
+}

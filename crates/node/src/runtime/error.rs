@@ -1,0 +1,139 @@
+//! Errors that prevent a node from starting or running.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_core::DiskError;
+
+use crate::folder::DirectoryError;
+
+/// The node did not start. It holds no ports or files afterward.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StartError {
+    /// The data directory or a key file cannot be used.
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    /// The database cannot be opened, for example because another node has it open.
+    #[error(transparent)]
+    Open(#[from] fasti_store::OpenError),
+    /// The database cannot be read.
+    #[error(transparent)]
+    Read(#[from] DiskError),
+    /// The database cannot be written.
+    #[error(transparent)]
+    Write(#[from] fasti_store::CommitError),
+    /// The log cannot be loaded.
+    #[error(transparent)]
+    Log(#[from] fasti_core::OpenError),
+    /// The stored addresses of the first peers cannot be decoded.
+    #[error("the first members' addresses in the store are damaged")]
+    DamagedPeers(#[source] postcard::Error),
+    /// The key and the database in this directory belong to different offices.
+    #[error("the key in {} is another office's than the store's: restore both from the same backup", .0.display())]
+    KeyMismatch(PathBuf),
+    /// The backup interval is too short.
+    #[error("the backup interval must be at least 1s, but is {0:?}")]
+    BackupInterval(Duration),
+    /// The peer-to-peer network cannot start, for example because its port is in use.
+    #[error(transparent)]
+    Network(#[from] fasti_net::StartError),
+    /// The HTTP server cannot listen at this address.
+    #[error(
+        "{0} can't be used for HTTP: is it in use by another program or node? choose another with --http, or --http 127.0.0.1:0 for any free one"
+    )]
+    Bind(SocketAddr, #[source] io::Error),
+    /// The certificate for HTTPS cannot be used.
+    #[error(transparent)]
+    Tls(#[from] TlsError),
+    /// `node.json` cannot be written to this directory.
+    #[error("node.json can't be written to {}", .0.display())]
+    NodeFile(PathBuf, #[source] io::Error),
+    /// The operating system did not provide a thread, a file descriptor or random bytes.
+    #[error("cannot get system resources for the node")]
+    System(#[source] io::Error),
+    /// The node panicked, which is a bug.
+    #[error("the node panicked while starting; please report this bug")]
+    Panicked,
+}
+
+impl From<fasti_store::ReadError> for StartError {
+    fn from(error: fasti_store::ReadError) -> Self {
+        Self::Read(error.into())
+    }
+}
+
+/// The node stopped because of a failure. Acknowledged writes are durable, and it can be started again.
+#[derive(Clone, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RunError {
+    /// The HTTP server failed.
+    #[error("the HTTP server failed")]
+    Http(#[source] Arc<io::Error>),
+    /// The node panicked and could not recover, which is a bug.
+    #[error("the node stopped after a panic; start it again, and please report this bug")]
+    Panicked,
+}
+
+/// The certificate or private key for HTTPS cannot be used. Each path names the file at fault.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum TlsError {
+    /// The certificate file cannot be read.
+    #[error("the certificate {} can't be read: check its name, and that this user may read it", .0.display())]
+    ReadCertificate(PathBuf, #[source] io::Error),
+    /// The file contains no certificate.
+    #[error("{} holds no certificate in PEM (-----BEGIN CERTIFICATE-----): name the file that does", .0.display())]
+    NoCertificate(PathBuf),
+    /// The certificate's PEM encoding is invalid.
+    #[error("the certificate {} is cut off or damaged: copy the whole file again", .0.display())]
+    DamagedCertificate(PathBuf),
+    /// The certificate's format is not supported.
+    #[error("the certificate {} can't be used: have it issued again as X.509 version 3", .0.display())]
+    UnsupportedCertificate(PathBuf, #[source] rustls::Error),
+    /// The key file cannot be read.
+    #[error("the key {} can't be read: check its name, and that this user may read it", .0.display())]
+    ReadKey(PathBuf, #[source] io::Error),
+    /// The file contains no unencrypted private key.
+    #[error(
+        "{} holds no private key in PEM without a passphrase: name the file that does, or take its passphrase away with openssl pkey",
+        .0.display()
+    )]
+    NoKey(PathBuf),
+    /// The key's PEM encoding is invalid.
+    #[error("the key {} is cut off or damaged: copy the whole file again", .0.display())]
+    DamagedKey(PathBuf),
+    /// The key's algorithm is not supported.
+    #[error("the key {} is damaged, or of a kind that can't be used: take an ECDSA, RSA or Ed25519 key", .0.display())]
+    UnsupportedKey(PathBuf),
+    /// The key does not belong to the certificate.
+    #[error(
+        "the key {} doesn't fit the certificate {}: name the two that were made together; the office's own certificate comes first in a file that holds several",
+        key.display(),
+        certificate.display()
+    )]
+    Mismatch {
+        /// The certificate file.
+        certificate: PathBuf,
+        /// The key file.
+        key: PathBuf,
+    },
+    /// The key of the self-signed certificate cannot be loaded.
+    #[error("{} is not to be read or damaged: remove it for a new one", .0.display())]
+    SelfSignedKey(PathBuf, #[source] io::Error),
+    /// A host name is not valid in a certificate.
+    #[error("a certificate can't have such a name: use ASCII (xn--…) in --http-name")]
+    InvalidName(#[source] rcgen::Error),
+    /// The self-signed certificate cannot be generated.
+    #[error("cannot generate a certificate")]
+    Generate(#[from] rcgen::Error),
+    /// The self-signed certificate or its key cannot be written.
+    #[error("{} can't be written", .0.display())]
+    Write(PathBuf, #[source] io::Error),
+    /// The TLS library rejected the server's settings.
+    #[error("cannot set up TLS")]
+    Setup(#[from] rustls::Error),
+}

@@ -1,0 +1,266 @@
+//! A node's life cycle: starts its parts on a thread of their own, and stops them in order.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_api::Handle;
+use fasti_core::entry::Signer;
+use fasti_core::{Disk, NetworkId};
+use fasti_delivery::{Deliverer, Reach};
+use fasti_net as net;
+use fasti_store::Store;
+use tokio::sync::{oneshot, watch};
+use tracing::Span;
+
+use super::chunks::ChunkServer;
+use super::config::Config;
+use super::effects::EffectRunner;
+use super::engine::{Engine, Io};
+use super::error::{RunError, StartError};
+use super::http::HttpServer;
+use super::open::{self, Opened};
+use super::renewal::Renewal;
+use super::services::NodeServices;
+use super::system_log::SystemLog;
+use super::{keeper, notices, successor};
+use crate::folder::audit::AuditLog;
+use crate::folder::settings;
+
+/// The `tracing` target of the span around a node.
+pub(crate) const SPAN_TARGET: &str = "fasti_node::span";
+
+/// How long a shutdown waits for blocking tasks, such as the verification of a backup.
+const BLOCKING_TASKS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The caller's side of a node that is ready.
+pub(crate) struct Started {
+    pub(crate) handle: Handle,
+    pub(crate) services: Arc<NodeServices>,
+    pub(crate) network: NetworkId,
+    pub(crate) http_url: Option<String>,
+    pub(crate) span: Span,
+    /// Sending a value or dropping the sender stops the node.
+    pub(crate) stop: watch::Sender<()>,
+    /// Set when the node has released its ports and its directory. Closed without a value after a panic.
+    pub(crate) result: watch::Receiver<Option<Result<(), RunError>>>,
+}
+
+/// Starts a node and waits until it is ready. Dropping the future stops the node.
+pub(crate) async fn spawn(config: Config) -> Result<Started, StartError> {
+    if let Some(backups) = config.backups.as_ref().filter(|backups| backups.interval.as_secs() == 0)
+    {
+        return Err(StartError::BackupInterval(backups.interval));
+    }
+    let span = tracing::info_span!(target: SPAN_TARGET, "node", dir = %config.dir.display());
+    let (ready, started) = oneshot::channel();
+    std::thread::Builder::new()
+        .name("node".into())
+        .spawn(move || span.in_scope(|| run(config, ready)))
+        .map_err(StartError::System)?;
+    started.await.map_err(|_| StartError::Panicked)?
+}
+
+/// The body of the node's thread.
+fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
+    // The engine does the heavy work. These tasks only move bytes, so more threads would cost more than they save.
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .on_thread_start(lower_thread_priority)
+        .build();
+    let runtime = match runtime {
+        Ok(runtime) => runtime,
+        Err(error) => return drop(ready.send(Err(StartError::System(error)))),
+    };
+    let (parts, http) = match runtime.block_on(start(config)) {
+        Ok(started) => started,
+        Err(error) => {
+            // The network's task may still hold a port.
+            runtime.shutdown_timeout(BLOCKING_TASKS_TIMEOUT);
+            return drop(ready.send(Err(error)));
+        }
+    };
+    let (stop, stop_requested) = watch::channel(());
+    let (stopped, result) = watch::channel(None);
+    let _ = ready.send(Ok(Started {
+        handle: parts.handle.clone(),
+        services: Arc::clone(&parts.services),
+        network: parts.store.meta().network,
+        http_url: http.as_ref().map(HttpServer::local_url),
+        span: Span::current(),
+        stop,
+        result,
+    }));
+    let result = runtime.block_on(parts.serve(http, stop_requested));
+    runtime.shutdown_timeout(BLOCKING_TASKS_TIMEOUT);
+    tracing::info!("stopped");
+    stopped.send_replace(Some(result));
+}
+
+/// Starts all parts and background tasks. After a failure, no thread is left running.
+async fn start(mut config: Config) -> Result<(Parts, Option<HttpServer>), StartError> {
+    let opened = open::open(&config.dir, config.cache_bytes)?;
+    let http = config.http.take().map(|http| HttpServer::bind(http, &config.dir));
+    let mut http = http.transpose()?;
+    let mut parts = Parts::start(&config, opened).await?;
+    match parts.become_ready(config, http.as_mut()).await {
+        Ok(()) => Ok((parts, http)),
+        Err(error) => {
+            drop(http);
+            let _ = parts.stop().await;
+            Err(error)
+        }
+    }
+}
+
+/// The parts that must be stopped in order.
+struct Parts {
+    store: Arc<Store>,
+    network: net::Handle,
+    deliverer: Deliverer,
+    services: Arc<NodeServices>,
+    handle: Handle,
+    /// Closed when the engine's thread ends, and true if it did not panic.
+    engine_finished: watch::Receiver<bool>,
+    renewal: Option<Renewal>,
+}
+
+impl Parts {
+    /// Starts the network and the engine.
+    async fn start(config: &Config, opened: Opened) -> Result<Self, StartError> {
+        let Opened { store, seed, clock, core } = opened;
+        let signer = Signer::from_seed(&seed);
+        let mut net_config = net::Config::new(*seed);
+        net_config.listen.clone_from(&config.listen);
+        net_config.announce.clone_from(&config.announce);
+        net_config.mdns = config.mdns;
+        let (network, events) = net::start(net_config).await?;
+
+        let disk = Arc::clone(&store) as Arc<dyn Disk>;
+        let reach = if config.public_targets_only { Reach::Public } else { Reach::Any };
+        let (deliverer, reports) = Deliverer::new(reach, Arc::clone(&disk));
+        let audit = AuditLog::new(&config.dir, config.audit_syslog.clone());
+        let services =
+            NodeServices::new(&store, &network, deliverer.clone(), audit, config.allow_faults)?;
+        let services = Arc::new(services);
+        let (handle, core_end) = Handle::with_services(services.for_api());
+        let runtime = tokio::runtime::Handle::current();
+        let effects = EffectRunner {
+            services: Arc::clone(&services),
+            deliverer: deliverer.clone(),
+            systems: SystemLog::default(),
+            net: network.clone(),
+            chunks: ChunkServer::new(disk, network.clone(), runtime.clone()),
+            appended: core_end.appended,
+        };
+        let reopened = Arc::clone(&store);
+        let io = Io {
+            clock,
+            store: Arc::clone(&store),
+            services: Arc::clone(&services),
+            runtime,
+            requests: core_end.requests,
+            reports,
+            events,
+            effects,
+            handle: handle.clone(),
+            reopen: Box::new(move |now| {
+                reopened.reopen()?;
+                Ok(open::core(&reopened, &signer, now)?)
+            }),
+        };
+        let engine_finished = spawn_engine(Engine::new(io, core))?;
+        Ok(Self { store, network, deliverer, services, handle, engine_finished, renewal: None })
+    }
+
+    /// Waits for the network's addresses, publishes them, and starts the background tasks.
+    async fn become_ready(
+        &mut self,
+        config: Config,
+        mut http: Option<&mut HttpServer>,
+    ) -> Result<(), StartError> {
+        let Self { store, services, handle, .. } = self;
+        tokio::select! {
+            () = services.addresses.wait_until_listening() => {}
+            _ = self.engine_finished.changed() => return Err(StartError::Panicked),
+        }
+        let predecessor = store.setting(settings::PREDECESSOR)?;
+        self.renewal = Some(Renewal::start(store, &config.dir).map_err(StartError::System)?);
+        let listen = services.addresses.own();
+        if let Some(http) = &mut http {
+            http.write_node_file(listen.clone())?;
+        }
+        services.monitor.set_ready();
+        if let Some(key) = predecessor {
+            tokio::spawn(successor::remove_predecessor(key, handle.clone(), Arc::clone(store)));
+        }
+        if let Some(backups) = config.backups {
+            keeper::start(backups, &config.dir, store, &services.backups);
+        }
+        let http = http.as_deref();
+        let web_url = http.map(HttpServer::web_url);
+        notices::start(handle.clone(), self.deliverer.clone(), Arc::clone(store), web_url);
+        let fingerprint = http.and_then(HttpServer::fingerprint);
+        tracing::info!(http = http.map(HttpServer::local_url), fingerprint, ?listen, "ready");
+        Ok(())
+    }
+
+    /// Runs until a stop is requested or a part fails, then stops.
+    async fn serve(
+        self,
+        http: Option<HttpServer>,
+        mut stop_requested: watch::Receiver<()>,
+    ) -> Result<(), RunError> {
+        let mut engine_finished = self.engine_finished.clone();
+        let stop = async move {
+            tokio::select! {
+                _ = stop_requested.changed() => {}
+                // Without its engine, a node would answer health probes and nothing else.
+                _ = engine_finished.changed() => {}
+            }
+        };
+        let served = match http {
+            Some(http) => http.serve(self.handle.clone(), stop).await,
+            None => {
+                stop.await;
+                Ok(())
+            }
+        };
+        tracing::info!("stopping");
+        self.stop().await?;
+        served.map_err(|error| RunError::Http(Arc::new(error)))
+    }
+
+    async fn stop(mut self) -> Result<(), RunError> {
+        // The engine ends when the network's events do.
+        self.network.shutdown().await;
+        let finished = self.engine_finished.wait_for(|finished| *finished).await.is_ok();
+        // Closes the connections to external systems while their runtime still exists.
+        self.deliverer.subscriptions(&[]);
+        self.store.close();
+        if let Some(renewal) = self.renewal {
+            // A compaction that outlived the node could remove the next node's temporary file.
+            let _ = tokio::task::spawn_blocking(|| renewal.stop()).await;
+        }
+        if finished { Ok(()) } else { Err(RunError::Panicked) }
+    }
+}
+
+fn spawn_engine(engine: Engine) -> Result<watch::Receiver<bool>, StartError> {
+    let (finished, receiver) = watch::channel(false);
+    let span = Span::current();
+    let run = move || {
+        span.in_scope(|| engine.run());
+        finished.send_replace(true);
+    };
+    std::thread::Builder::new().name("engine".into()).spawn(run).map_err(StartError::System)?;
+    Ok(receiver)
+}
+
+/// Blocking readers can occupy every core, so the engine and the network take priority over them.
+fn lower_thread_priority() {
+    // On other systems this call would affect the whole process.
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::process::setpriority_process(None, 10) {
+        tracing::debug!(%error, "readers keep their priority");
+    }
+}
