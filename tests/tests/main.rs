@@ -16,6 +16,7 @@ mod dav;
 mod deliveries;
 #[path = "elsewhere/main.rs"]
 mod elsewhere;
+mod embed;
 mod erasing;
 mod faults;
 mod flood;
