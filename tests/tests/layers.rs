@@ -79,7 +79,9 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "delivery",
         &[
-            "target report reach envelope",
+            "target report envelope",
+            "error",
+            "reach outcome",
             "address tls import",
             "http",
             "oauth",

@@ -14,11 +14,12 @@ use libdav::dav::{
 use libdav::encoding::normalise_percent_encoded;
 use libdav::requests::DavRequest;
 
+use crate::error::{CalendarError, DeliveryError, ResponseSummary};
 use crate::http::{self, Answer};
 use crate::reach::Reach;
 use crate::remote::{
-    ANSWER_BYTES_MAX, ANSWERS_MAX, Asked, Changes, Client, Failure, Fetched, Options, Remote,
-    Resource, Write, Written, hashed, is_same,
+    ANSWER_BYTES_MAX, ANSWERS_MAX, Asked, Changes, Client, Fetched, Options, Remote, Resource,
+    Write, Written, hashed, is_same,
 };
 use crate::target::TargetError;
 
@@ -55,7 +56,7 @@ impl Remote for CalDav {
         Box::pin(async move {
             let ask = GetSupportedComponents::new(self.collection());
             match &self.read(&ask).await??.components[..] {
-                [] => Err(format!("{} is no calendar", self.collection()).into()),
+                [] => Err(CalendarError::NotACalendar(self.collection().to_owned()).into()),
                 _ => Ok(format!("{} is a calendar", self.collection())),
             }
         })
@@ -86,7 +87,10 @@ impl Remote for CalDav {
                 let there = match at.map(|at| found.swap_remove(at).content) {
                     Some(Ok(it)) => Ok(Some(Resource { etag: it.etag, text: it.data })),
                     Some(Err(StatusCode::NOT_FOUND | StatusCode::GONE)) => Ok(None),
-                    Some(Err(status)) => Err(status.to_string()),
+                    Some(Err(status)) => {
+                        let response = ResponseSummary { status, detail: String::new() };
+                        Err(DeliveryError::Status { response, retry_after: None })
+                    }
                     // The answer to all of them is not understood, or leaves it out.
                     None => self.get(href).await?,
                 };
@@ -120,7 +124,9 @@ impl CalDav {
         }
         let collection = match base.path() {
             "" | "/" => OnceLock::new(),
-            path => OnceLock::from(as_collection(path).map_err(TargetError::url)?),
+            path => OnceLock::from(
+                as_collection(path).map_err(|error| TargetError::url(error.to_string()))?,
+            ),
         };
         let client = Client::new(options, login, reach)?;
         Ok(Self { base, collection, name: options.name.clone(), client })
@@ -131,7 +137,7 @@ impl CalDav {
     }
 
     /// By sync-collection; none if the server doesn't know that or the token, or its answer can't be understood.
-    async fn changes_since(&self, token: Option<&str>) -> Result<Option<Changes>, Failure> {
+    async fn changes_since(&self, token: Option<&str>) -> Result<Option<Changes>, DeliveryError> {
         let mut changes = Changes { token: token.map(str::to_owned), ..Changes::default() };
         // A server may give a part at a time (RFC 6578, 3.6).
         for _ in 0..ANSWERS_MAX {
@@ -162,20 +168,25 @@ impl CalDav {
                 return Ok(Some(changes));
             }
         }
-        Err(Failure::endless())
+        Err(CalendarError::EndlessList.into())
     }
 
     /// By the list of all etags.
-    async fn all(&self) -> Result<Changes, Failure> {
+    async fn all(&self) -> Result<Changes, DeliveryError> {
         let found = self.read(&ListResources::new(self.collection())).await??.resources;
         let found = found.into_iter().filter(|it| !it.resource_type.is_collection);
         let changed = found.filter_map(|it| Some((it.href, it.etag?))).collect();
         Ok(Changes { changed, whole: true, ..Changes::default() })
     }
 
-    async fn put(&self, href: &str, etag: Option<&str>, text: &str) -> Result<Resource, Failure> {
+    async fn put(
+        &self,
+        href: &str,
+        etag: Option<&str>,
+        text: &str,
+    ) -> Result<Resource, DeliveryError> {
         let ours = |there: Option<Resource>, status| {
-            there.filter(|it| is_same(&it.text, text)).ok_or_else(|| Failure::conflict(status))
+            there.filter(|it| is_same(&it.text, text)).ok_or(DeliveryError::Conflict(status))
         };
         // SOGo heeds a condition only if it names an etag and the event is there.
         if self.collection().contains("/SOGo/") {
@@ -198,9 +209,7 @@ impl CalDav {
             return match answer.etag() {
                 Some(etag) => Ok(Resource { etag, text: text.to_owned() }),
                 // It is another text there than what was sent (RFC 4791, 5.3.4).
-                None => {
-                    Ok(self.fetch_one(href).await?.ok_or("it is not there after it was written")?)
-                }
+                None => Ok(self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?),
             };
         }
         let is_conflict = matches!(
@@ -226,15 +235,18 @@ impl CalDav {
         format!("{}{name}.ics", self.collection())
     }
 
-    async fn fetch_one(&self, href: &str) -> Result<Option<Resource>, Failure> {
-        Ok(self.fetch(&[href.to_owned()]).await?.pop().map_or(Ok(None), |it| it.1)?)
+    async fn fetch_one(&self, href: &str) -> Result<Option<Resource>, DeliveryError> {
+        self.fetch(&[href.to_owned()]).await?.pop().map_or(Ok(None), |it| it.1)
     }
 
-    async fn get(&self, href: &str) -> Result<Result<Option<Resource>, String>, Failure> {
+    async fn get(
+        &self,
+        href: &str,
+    ) -> Result<Result<Option<Resource>, DeliveryError>, DeliveryError> {
         let request = make_relative_url(self.base.clone(), href)
             .and_then(|uri| Request::get(uri).body(String::new()));
         let answer =
-            self.client.send(request.map_err(|it| it.to_string())?, ANSWER_BYTES_MAX).await?;
+            self.client.send(request.map_err(DeliveryError::request)?, ANSWER_BYTES_MAX).await?;
         Ok(match (answer.status, answer.etag()) {
             (StatusCode::NOT_FOUND | StatusCode::GONE, _) => Ok(None),
             // A text that was cut off would look like an edit.
@@ -243,13 +255,13 @@ impl CalDav {
             {
                 Ok(Some(Resource { etag, text: String::from_utf8_lossy(&answer.body).into() }))
             }
-            (StatusCode::OK, _) => Err("the answer is no whole calendar with an etag".into()),
-            _ => Err(refusal(&answer).reason),
+            (StatusCode::OK, _) => Err(CalendarError::IncompleteResource.into()),
+            _ => Err(refusal(&answer)),
         })
     }
 
-    async fn ask<R: DavRequest>(&self, ask: &R, bytes_max: usize) -> Result<Answer, Failure> {
-        let request = ask.prepare_request(self.base.clone()).map_err(|error| error.to_string())?;
+    async fn ask<R: DavRequest>(&self, ask: &R, bytes_max: usize) -> Result<Answer, DeliveryError> {
+        let request = ask.prepare_request(self.base.clone()).map_err(DeliveryError::request)?;
         self.client.send(request, bytes_max).await
     }
 
@@ -257,25 +269,23 @@ impl CalDav {
     async fn read<R: DavRequest<ParseError: std::fmt::Display>>(
         &self,
         ask: &R,
-    ) -> Result<Result<R::Response, String>, Failure> {
+    ) -> Result<Result<R::Response, DeliveryError>, DeliveryError> {
         let answer = self.ask(ask, ANSWER_BYTES_MAX).await?;
         match answer.status {
-            status @ StatusCode::NOT_FOUND => {
-                Err(format!("{status}: there is no calendar at {}", self.collection()).into())
+            StatusCode::NOT_FOUND => {
+                Err(CalendarError::NotFound(self.collection().to_owned()).into())
             }
             status if !status.is_success() => Err(refusal(&answer)),
-            _ => Ok(ask.parse_response(&answer.parts(), &answer.body).map_err(|it| it.to_string())),
+            _ => Ok(ask
+                .parse_response(&answer.parts(), &answer.body)
+                .map_err(DeliveryError::response)),
         }
     }
 }
 
-fn as_collection(path: &str) -> Result<String, String> {
-    let path = normalise_percent_encoded(path).map_err(|error| error.to_string())?;
+fn as_collection(path: &str) -> Result<String, DeliveryError> {
+    let path = normalise_percent_encoded(path).map_err(DeliveryError::response)?;
     Ok(format!("{}/", path.trim_end_matches('/')))
-}
-
-fn refusal(answer: &Answer) -> Failure {
-    Failure::of(answer, explained(answer))
 }
 
 impl Answer {
@@ -295,8 +305,8 @@ fn names_precondition(answer: &Answer, precondition: &str) -> bool {
     String::from_utf8_lossy(&answer.body).contains(precondition)
 }
 
-/// What a server refuses, in words.
-fn explained(answer: &Answer) -> String {
+/// An error response, with an explanation if its precondition is a common one.
+fn refusal(answer: &Answer) -> DeliveryError {
     let known = [
         ("supported-calendar-component", "this calendar takes no such component"),
         ("valid-calendar-data", "the server takes what it was sent for no valid iCalendar"),
@@ -305,12 +315,12 @@ fn explained(answer: &Answer) -> String {
         ("need-privileges", "the name that was given may not do this"),
     ];
     if let Some((_, words)) = known.iter().find(|it| names_precondition(answer, it.0)) {
-        return format!("{}: {words}", answer.status);
+        return answer.error_with(*words);
     }
     match answer.status {
         StatusCode::UNAUTHORIZED => {
-            format!("{}: name or password are wrong; give both in the URL", answer.status)
+            answer.error_with("name or password are wrong; give both in the URL")
         }
-        _ => answer.said(),
+        _ => answer.error(),
     }
 }

@@ -21,42 +21,43 @@ use self::event::{Event, Fields};
 pub(crate) use self::google::Google;
 pub(crate) use self::microsoft::Microsoft;
 use crate::envelope;
-use crate::remote::{
-    Asked, Changes, Failure, Fetched, Options, Remote, Resource, Write, Written, event_in,
-};
+use crate::error::{CalendarError, DeliveryError, EventError, Retry};
+use crate::remote::{Asked, Changes, Fetched, Options, Remote, Resource, Write, Written, event_in};
 
 /// In what the two differ.
 pub(crate) trait Service: Send + Sync {
     fn api(&self) -> &Api;
 
     /// See [`Remote::test`].
-    fn test(&self) -> impl Future<Output = Result<String, Failure>> + Send;
+    fn test(&self) -> impl Future<Output = Result<String, DeliveryError>> + Send;
 
     /// See [`Remote::changes`]. A changed occurrence is a change of its series.
-    fn changes(&self, token: Option<&str>)
-    -> impl Future<Output = Result<Changes, Failure>> + Send;
+    fn changes(
+        &self,
+        token: Option<&str>,
+    ) -> impl Future<Output = Result<Changes, DeliveryError>> + Send;
 
     /// An event with its changed occurrences. The inner error: it is there, and can't be understood.
     fn get(
         &self,
         id: &str,
-    ) -> impl Future<Output = Result<Result<Option<Stored>, String>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Result<Option<Stored>, EventError>, DeliveryError>> + Send;
 
     /// The ids of events with this uid.
-    fn find(&self, uid: &str) -> impl Future<Output = Result<Vec<String>, Failure>> + Send;
+    fn find(&self, uid: &str) -> impl Future<Output = Result<Vec<String>, DeliveryError>> + Send;
 
     /// An occurrence of a series, as it is now.
     fn occurrence(
         &self,
         series: &Stored,
         id: DateTime,
-    ) -> impl Future<Output = Result<Option<Value>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Option<Value>, DeliveryError>> + Send;
 
     /// Reads an answer; an occurrence on the clock of its series.
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, String>;
+    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError>;
 
     /// All that we write of an item. An error for what the service has no words for.
-    fn body(&self, fields: &Fields) -> Result<Object, String>;
+    fn body(&self, fields: &Fields) -> Result<Object, EventError>;
 
     /// The member by which a new event has our uid.
     fn uid(&self, uid: &str) -> (String, Value);
@@ -124,9 +125,10 @@ impl<S: Service> Remote for Cloud<S> {
     fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
         Box::pin(try_join_all(hrefs.iter().map(|id| async {
             let found = match self.service.get(id).await {
+                Ok(found) => found.map_err(DeliveryError::from),
+                Err(error) if matches!(error.retry(), Retry::After(_)) => return Err(error),
                 // One event keeps no other from being read.
-                Err(Failure { reason, retry_after: None, .. }) => Err(reason),
-                found => found?,
+                Err(error) => Err(error),
             };
             Ok((id.clone(), found.map(|it| it?.resource())))
         })))
@@ -141,7 +143,7 @@ impl<S: Service> Remote for Cloud<S> {
     }
 
     /// Without how it is written: nobody wrote these lines.
-    fn event_in(&self, text: &str) -> Result<Object, String> {
+    fn event_in(&self, text: &str) -> Result<Object, EventError> {
         let mut event = event_in(text)?;
         event.shift_remove(ical::KEPT);
         Ok(event)
@@ -182,7 +184,7 @@ impl<S: Service> Cloud<S> {
         Self { service, zone: options.zone() }
     }
 
-    async fn put(&self, write: Write<'_>) -> Result<Written, Failure> {
+    async fn put(&self, write: Write<'_>) -> Result<Written, DeliveryError> {
         let event = event_in(write.text)?;
         let has_place =
             !envelope::is_cancelled(&event) && event.get("@type") == Some(&json!("Event"));
@@ -217,7 +219,7 @@ impl<S: Service> Cloud<S> {
     }
 
     /// What has this uid, and not this id. It may be ours, of an attempt whose answer was lost.
-    async fn find(&self, uid: &str, but: &str) -> Result<Option<Stored>, Failure> {
+    async fn find(&self, uid: &str, but: &str) -> Result<Option<Stored>, DeliveryError> {
         for id in self.service.find(uid).await? {
             if id != but
                 && let Some(stored) = self.service.get(&id).await??
@@ -229,14 +231,14 @@ impl<S: Service> Cloud<S> {
         Ok(None)
     }
 
-    async fn create(&self, uid: &str, wanted: &Event) -> Result<Stored, Failure> {
+    async fn create(&self, uid: &str, wanted: &Event) -> Result<Stored, DeliveryError> {
         let (api, mut body) = (self.service.api(), self.service.body(&wanted.main)?);
         body.extend([self.service.uid(uid)]);
         let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
         self.write_occurrences(Stored::new(self.service.item(&made, None)?, uid), wanted).await
     }
 
-    async fn update(&self, mut stored: Stored, wanted: &Event) -> Result<Stored, Failure> {
+    async fn update(&self, mut stored: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
         let before = stored.event.clone();
         let body = self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?;
         if !body.is_empty() {
@@ -266,9 +268,9 @@ impl<S: Service> Cloud<S> {
     }
 
     /// Makes a series anew. The new one first: if that breaks off, nothing looks deleted.
-    async fn replace(&self, old: Stored, wanted: &Event) -> Result<Stored, Failure> {
+    async fn replace(&self, old: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
         if old.has_guests {
-            return Err("a deleted occurrence of a meeting with guests can't be brought back there: make it an event of its own".into());
+            return Err(CalendarError::DeletedOccurrence.into());
         }
         let api = self.service.api();
         if let Some(unfinished) = self.find(&old.uid, &old.id).await? {
@@ -284,13 +286,12 @@ impl<S: Service> Cloud<S> {
         &self,
         mut stored: Stored,
         wanted: &Event,
-    ) -> Result<Stored, Failure> {
+    ) -> Result<Stored, DeliveryError> {
         let (api, mut there) =
             (self.service.api(), stored.event.clone().ok_or_else(changed_there)?);
         for id in self.occurrences_to_write(&there, wanted) {
             let found = self.service.occurrence(&stored, id).await?;
-            let found =
-                found.ok_or_else(|| format!("the series has no occurrence of {id} there"))?;
+            let found = found.ok_or(CalendarError::MissingOccurrence(id))?;
             let item = self.service.item(&found, Some(&there.main))?;
             if item.fields != there.occurrence(id) {
                 return Err(changed_there());
@@ -316,7 +317,7 @@ impl<S: Service> Cloud<S> {
     }
 
     /// The patch that makes one of the other.
-    fn difference(&self, there: Option<&Fields>, wanted: &Fields) -> Result<Object, String> {
+    fn difference(&self, there: Option<&Fields>, wanted: &Fields) -> Result<Object, EventError> {
         /// They are checked against each other.
         const TOGETHER: [&str; 3] = ["start", "end", "isAllDay"];
         let there = there.and_then(|it| self.service.body(it).ok()).unwrap_or_default();
@@ -332,6 +333,6 @@ impl<S: Service> Cloud<S> {
     }
 }
 
-fn changed_there() -> Failure {
-    Failure::conflict(StatusCode::PRECONDITION_FAILED)
+fn changed_there() -> DeliveryError {
+    DeliveryError::Conflict(StatusCode::PRECONDITION_FAILED)
 }

@@ -11,8 +11,10 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
+use crate::error::DeliveryError;
 use crate::mail::Mail;
 use crate::mirror::Importer;
+use crate::outcome::{Confirmation, outcome};
 use crate::reach::Reach;
 use crate::report::Report;
 use crate::system::System;
@@ -68,9 +70,17 @@ impl Notified {
     /// Sends them a message.
     ///
     /// # Errors
-    /// Why nobody gets it.
-    pub async fn tell(&self, subject: &str, text: String) -> Result<(), String> {
+    /// If no recipient gets it.
+    pub async fn send(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
         self.mail.notify(subject, text).await
+    }
+
+    /// Like [`Notified::send`], with the error as text.
+    ///
+    /// # Errors
+    /// The message of the [`DeliveryError`].
+    pub async fn tell(&self, subject: &str, text: String) -> Result<(), String> {
+        self.send(subject, text).await.map_err(|error| error.to_string())
     }
 }
 
@@ -95,15 +105,9 @@ impl Deliverer {
         for attempt in attempts {
             let deliverer = self.clone();
             self.0.runtime.spawn(async move {
-                let outcome = failed_on_panic(async {
-                    match deliverer.system(&attempt.subscription) {
-                        Ok(system) => system.deliver(&attempt).await,
-                        Err(error) => {
-                            Outcome::Failed { reason: error.to_string(), retry_after: None }
-                        }
-                    }
-                })
-                .await;
+                let delivery =
+                    async { deliverer.system(&attempt.subscription)?.deliver(&attempt).await };
+                let outcome = outcome(catch_panic(delivery).await);
                 if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
                     let system = &attempt.subscription.name;
                     let (event, attempt) = (&attempt.delivery.uid, attempt.delivery.attempt);
@@ -117,28 +121,44 @@ impl Deliverer {
         }
     }
 
-    /// Asks a system whether it could be delivered to, with a message that says so; gives what it answered.
+    /// Sends a test message to a system and describes its response.
     ///
     /// # Errors
-    /// Why it could not, for people.
-    pub async fn test(&self, subscription: &Subscription) -> Result<String, String> {
-        let system = self.system(subscription).map_err(|error| error.to_string())?;
-        system.test(subscription).await
+    /// The error that a delivery would fail with.
+    pub async fn send_test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
+        self.system(subscription)?.test(subscription).await
     }
 
-    /// Tries all that is asked of a system, in a calendar with events of its own. Gives each step, and why it failed if it did.
+    /// Like [`Deliverer::send_test`], with the error as text.
+    ///
+    /// # Errors
+    /// The message of the [`DeliveryError`].
+    pub async fn test(&self, subscription: &Subscription) -> Result<String, String> {
+        self.send_test(subscription).await.map_err(|error| error.to_string())
+    }
+
+    /// Tries every operation that Fasti needs from a system, with temporary events. Returns each step and its result.
+    pub async fn run_checks(
+        &self,
+        subscription: Arc<Subscription>,
+    ) -> Vec<(String, Result<(), DeliveryError>)> {
+        let failed = |error| vec![("it can be checked".to_owned(), Err(error))];
+        let system = match self.system(&subscription) {
+            Ok(system) => system,
+            Err(error) => return failed(error.into()),
+        };
+        // A separate task cleans up even if the caller stops waiting.
+        let task = self.0.runtime.spawn(async move { system.check(&subscription).await });
+        task.await.unwrap_or_else(|_| failed(DeliveryError::Panicked))
+    }
+
+    /// Like [`Deliverer::run_checks`], with the errors as text.
     pub async fn check(
         &self,
         subscription: Arc<Subscription>,
     ) -> Vec<(String, Result<(), String>)> {
-        let failed = |why: String| vec![("it can be checked".to_owned(), Err(why))];
-        let system = match self.system(&subscription) {
-            Ok(system) => system,
-            Err(error) => return failed(error.to_string()),
-        };
-        // It clears up after itself, also if nobody waits for it any more.
-        let task = self.0.runtime.spawn(async move { system.check(&subscription).await });
-        task.await.unwrap_or_else(|error| failed(error.to_string()))
+        let steps = self.run_checks(subscription).await.into_iter();
+        steps.map(|(step, result)| (step, result.map_err(|error| error.to_string()))).collect()
     }
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
@@ -153,16 +173,16 @@ impl Deliverer {
     /// To reject the changes, deliver those events again.
     ///
     /// # Errors
-    /// A message for the operator. Changes that were not imported stay held.
+    /// If the calendar cannot be read or an import fails. Changes that were not imported stay held.
     pub async fn resolve_held(
         &self,
         subscription: Arc<Subscription>,
         accept: bool,
-    ) -> Result<Vec<String>, String> {
-        let system = self.system(&subscription).map_err(|error| error.to_string())?;
+    ) -> Result<Vec<String>, DeliveryError> {
+        let system = self.system(&subscription)?;
         let System::Calendar(mirror) = &*system else { return Ok(Vec::new()) };
         let importer = Importer::new(Arc::clone(mirror), subscription, self.0.reports.clone());
-        importer.resolve_held(accept).await.map_err(|failure| failure.reason)
+        importer.resolve_held(accept).await
     }
 
     /// Takes note of all subscriptions: reads the systems that are read as well, unless they are paused, and forgets those that
@@ -230,11 +250,8 @@ impl Deliverer {
 }
 
 /// Every attempt must report an outcome, because the core holds a slot for it until then.
-async fn failed_on_panic(attempt: impl Future<Output = Outcome>) -> Outcome {
-    // The panic message may quote private text, so it goes only to the log, through the panic hook.
-    AssertUnwindSafe(attempt).catch_unwind().await.unwrap_or_else(|_| Outcome::Failed {
-        reason: "internal error: the delivery panicked; see the node's log and report this bug"
-            .into(),
-        retry_after: None,
-    })
+async fn catch_panic(
+    attempt: impl Future<Output = Result<Confirmation, DeliveryError>>,
+) -> Result<Confirmation, DeliveryError> {
+    AssertUnwindSafe(attempt).catch_unwind().await.unwrap_or(Err(DeliveryError::Panicked))
 }

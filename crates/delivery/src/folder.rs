@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use fasti_calendar::ical;
-use fasti_core::outbox::{Attempt, Delivery, Outcome, Target};
+use fasti_core::outbox::{Attempt, Delivery, Target};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -15,6 +15,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::TargetError;
 use crate::envelope;
+use crate::error::{DeliveryError, FolderError};
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 
 pub(crate) const EXAMPLE: &str = "file:///srv/calendars/fasti";
@@ -61,24 +63,21 @@ impl Folder {
         json!({})
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         let (path, delivery) = (self.path.clone(), attempt.delivery.clone());
-        match blocking(move || put(&path, &delivery)).await {
-            Ok(version) => {
-                let applied = Some(version.to_string());
-                Outcome::Confirmed { applied, receipt: Vec::new() }
-            }
-            Err(reason) => Outcome::Failed { reason, retry_after: None },
-        }
+        let version = blocking(move || put(&path, &delivery)).await?;
+        Ok(Confirmation { applied: Some(version.to_string()), receipt: Vec::new() })
     }
 
     /// Whether a file can be written there.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         let path = self.path.clone();
         blocking(move || {
             let folder = open(&path)?;
             let name = path.join(".fasti.test");
-            write(&name, b"").and_then(|()| fs::remove_file(&name)).map_err(failed(&name))?;
+            write(&name, b"")
+                .and_then(|()| fs::remove_file(&name))
+                .map_err(FolderError::io(&name))?;
             drop(folder);
             Ok(format!("files can be written to {}", path.display()))
         })
@@ -87,38 +86,33 @@ impl Folder {
 }
 
 async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, String> + Send + 'static,
-) -> Result<T, String> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(error.to_string()))
+    work: impl FnOnce() -> Result<T, FolderError> + Send + 'static,
+) -> Result<T, DeliveryError> {
+    Ok(tokio::task::spawn_blocking(work).await.map_err(|_| DeliveryError::Panicked)??)
 }
 
 /// The folder, to ourselves for as long as it is open: others who deliver to it, of this process or another, wait.
-fn open(path: &Path) -> Result<File, String> {
+fn open(path: &Path) -> Result<File, FolderError> {
     let folder = File::open(path).map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => {
-            format!("there is no folder {}: create it, or mount it", path.display())
-        }
-        _ => failed(path)(error),
+        io::ErrorKind::NotFound => FolderError::Missing(path.to_owned()),
+        _ => FolderError::io(path)(error),
     })?;
-    if !folder.metadata().map_err(failed(path))?.is_dir() {
-        return Err(format!("{} is no folder: subscribe with one", path.display()));
+    if !folder.metadata().map_err(FolderError::io(path))?.is_dir() {
+        return Err(FolderError::NotADirectory(path.to_owned()));
     }
-    folder.lock().map_err(failed(path))?;
+    folder.lock().map_err(FolderError::io(path))?;
     Ok(folder)
 }
 
 /// Puts an event's file there, unless a newer one is; gives the version that is there then.
-fn put(path: &Path, delivery: &Delivery) -> Result<u64, String> {
+fn put(path: &Path, delivery: &Delivery) -> Result<u64, FolderError> {
     let folder = open(path)?;
     let name = file_name(&delivery.uid);
     let file = path.join(&name);
     let source = envelope::source(delivery);
-    if let Some(existing) = existing(&file).map_err(failed(&file))? {
+    if let Some(existing) = existing(&file).map_err(FolderError::io(&file))? {
         if existing.source.as_deref() != Some(&*source) {
-            return Err(format!(
-                "{} was written by somebody else: give each office a folder of its own, or remove the file",
-                file.display()
-            ));
+            return Err(FolderError::ForeignFile(file));
         }
         // The same once more is written: somebody may have edited it, and asks for a replay.
         if let Some(version) = existing.version.filter(|it| *it > delivery.version) {
@@ -126,10 +120,10 @@ fn put(path: &Path, delivery: &Delivery) -> Result<u64, String> {
         }
     }
     let new = path.join(format!(".{name}.new"));
-    write(&new, written(delivery).as_bytes()).map_err(failed(&new))?;
-    fs::rename(&new, &file).map_err(failed(&file))?;
+    write(&new, written(delivery).as_bytes()).map_err(FolderError::io(&new))?;
+    fs::rename(&new, &file).map_err(FolderError::io(&file))?;
     // The name is safe only after the folder is.
-    folder.sync_all().map_err(failed(path))?;
+    folder.sync_all().map_err(FolderError::io(path))?;
     Ok(delivery.version)
 }
 
@@ -223,20 +217,6 @@ fn file_name(uid: &str) -> String {
     let name = name.trim_start_matches(['.', '-']);
     let hash = HEXLOWER.encode(&Sha256::digest(uid.as_bytes())[..16]);
     format!("{name}~{hash}.ics")
-}
-
-/// For people.
-fn failed(path: &Path) -> impl Fn(io::Error) -> String {
-    let path = path.display().to_string();
-    move |error| match error.kind() {
-        io::ErrorKind::PermissionDenied => {
-            format!("{path}: {error}; permit the user that the node runs as to write to the folder")
-        }
-        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-            format!("{path}: {error}; make room")
-        }
-        _ => format!("{path}: {error}"),
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The HTTP client of webhooks and calendars: HTTP/1.1, TLS, no redirects, no proxies, no cookies; answers up to a
 //! bound, within a time.
 
-use std::error::Error;
+use std::error::Error as _;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use tokio::time::{Instant, timeout_at};
 
+use crate::error::{Cause, DeliveryError, ResponseSummary};
 use crate::reach::Reach;
 use crate::{TargetError, tls};
 
@@ -49,9 +50,9 @@ pub(crate) struct Answer {
 
 impl Answer {
     /// The status, and the beginning of what was said with it.
-    pub(crate) fn said(&self) -> String {
+    pub(crate) fn summary(&self) -> ResponseSummary {
         let text = String::from_utf8_lossy(&self.body);
-        let line: String = text
+        let detail = text
             .split_whitespace()
             .collect::<Vec<_>>()
             .join(" ")
@@ -59,14 +60,22 @@ impl Answer {
             .filter(|it| !it.is_control())
             .take(SHOWN_CHARS_MAX)
             .collect();
-        match line.as_str() {
-            "" => self.status.to_string(),
-            line => format!("{}: {line}", self.status),
-        }
+        ResponseSummary { status: self.status, detail }
     }
 
-    /// For how long it wants to be left alone, if it says so, in microseconds: in seconds or as a date (RFC 9110, 10.2.3).
-    pub(crate) fn retry_after(&self) -> Option<u64> {
+    /// This response as an error.
+    pub(crate) fn error(&self) -> DeliveryError {
+        DeliveryError::Status { response: self.summary(), retry_after: self.retry_after() }
+    }
+
+    /// This response as an error, with an explanation instead of its body.
+    pub(crate) fn error_with(&self, detail: impl Into<String>) -> DeliveryError {
+        let response = ResponseSummary { status: self.status, detail: detail.into() };
+        DeliveryError::Status { response, retry_after: self.retry_after() }
+    }
+
+    /// For how long it wants to be left alone, if it says so: in seconds or as a date (RFC 9110, 10.2.3).
+    fn retry_after(&self) -> Option<Duration> {
         let asks = [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE];
         let value = self.headers.get(RETRY_AFTER).filter(|_| asks.contains(&self.status))?;
         let text = value.to_str().ok()?.trim();
@@ -77,7 +86,7 @@ impl Answer {
                 at.duration_since(SystemTime::now()).unwrap_or_default().as_secs()
             }
         };
-        Some(seconds.saturating_mul(1_000_000))
+        Some(Duration::from_secs(seconds))
     }
 }
 
@@ -103,15 +112,27 @@ impl Http {
         Ok(Self { reach, timeout, client })
     }
 
-    /// Asks for something, in the types that other libraries speak. Reads so much of the answer at most.
+    /// Like [`Http::request`], with the error as text.
     ///
     /// # Errors
-    /// Why there was no answer, for people.
+    /// The message of the [`DeliveryError`].
     pub async fn fetch(
         &self,
         request: Request<Vec<u8>>,
         body_max: usize,
     ) -> Result<Response<Vec<u8>>, String> {
+        self.request(request, body_max).await.map_err(|error| error.to_string())
+    }
+
+    /// Sends a request and reads at most `body_max` bytes of the response.
+    ///
+    /// # Errors
+    /// If there is no response. An error status is not an error.
+    pub async fn request(
+        &self,
+        request: Request<Vec<u8>>,
+        body_max: usize,
+    ) -> Result<Response<Vec<u8>>, DeliveryError> {
         let request = request.map(|body| Full::new(Bytes::from(body)));
         let Answer { status, headers, body } = self.send(request, body_max).await?;
         let mut response = Response::new(body.to_vec());
@@ -123,23 +144,23 @@ impl Http {
     /// Sends a request, and reads so much of the answer at most; what is longer, or comes too late, is cut off.
     ///
     /// # Errors
-    /// Why there was no answer, for people.
+    /// If there is no response.
     pub(crate) async fn send(
         &self,
         request: Request<Full<Bytes>>,
         body_max: usize,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, DeliveryError> {
         // An address that is written out is not resolved.
         let host = request.uri().host().unwrap_or_default().trim_matches(['[', ']']);
         if let Some(problem) = host.parse().ok().and_then(|ip| self.reach.refuses(ip)) {
-            return Err(problem);
+            return Err(problem.into());
         }
-        let seconds = self.timeout.as_secs();
         let until = Instant::now() + self.timeout;
         let response = timeout_at(until, self.client.request(request)).await;
-        let response = response.map_err(|_| format!("no answer within {seconds} s"))?;
-        let (parts, body) =
-            response.map_err(|error| causes(error.source().unwrap_or(&error)))?.into_parts();
+        let response = response.map_err(|_| DeliveryError::Timeout(self.timeout))?;
+        let (parts, body) = response
+            .map_err(|error| DeliveryError::Transport(Cause::of(error.source().unwrap_or(&error))))?
+            .into_parts();
         // Whatever becomes of the body, the status was said: a receiver that confirmed has the delivery.
         let mut read = Vec::new();
         let _ = timeout_at(until, read_up_to(body_max, body, &mut read)).await;
@@ -194,19 +215,4 @@ fn split_login(url: &str) -> (String, Option<String>) {
         }
         None => (url.to_owned(), None),
     }
-}
-
-/// An error and what led to it: the client's own words say little.
-pub(crate) fn causes(error: &(dyn Error + 'static)) -> String {
-    let mut all = vec![error.to_string()];
-    let mut next = error.source();
-    while let Some(cause) = next {
-        let text = cause.to_string();
-        // Many say again what their cause says.
-        if !all.last().is_some_and(|last| last.contains(&text)) {
-            all.push(text);
-        }
-        next = cause.source();
-    }
-    all.join(": ")
 }

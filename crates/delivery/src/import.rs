@@ -7,13 +7,14 @@ use fasti_core::command::{ImportEdit, Request as _};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::Report;
+use crate::error::{DeliveryError, ImportError};
 
 /// Why something is not taken over.
 pub(crate) enum Refusal {
     /// Because of what it is.
-    Permanent(String),
+    Permanent(DeliveryError),
     /// For the time being.
-    Temporary(String),
+    Temporary(DeliveryError),
 }
 
 /// Has the core take over what a system says; false if that has to wait, as the event is on its way there.
@@ -22,14 +23,14 @@ pub(crate) async fn import(
     said: ImportEdit,
 ) -> Result<bool, Refusal> {
     let (answer, reply) = oneshot::channel();
-    let away = || Refusal::Temporary("the node is not ready".into());
+    let away = || Refusal::Temporary(ImportError::NotReady.into());
     reports.send(Report::Read(said, answer)).map_err(|_| away())?;
     match ImportEdit::from_reply(reply.await.map_err(|_| away())?) {
         Ok(taken) => Ok(taken),
         Err(error @ (CommandError::Invalid { .. } | CommandError::TooLarge { .. })) => {
-            Err(Refusal::Permanent(error.to_string()))
+            Err(Refusal::Permanent(ImportError::Rejected(Box::new(error)).into()))
         }
-        Err(error) => Err(Refusal::Temporary(error.to_string())),
+        Err(error) => Err(Refusal::Temporary(ImportError::Rejected(Box::new(error)).into())),
     }
 }
 

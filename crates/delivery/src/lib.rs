@@ -7,12 +7,13 @@
 //! |---|---|
 //! | `deliverer` | carries out what the core asks for, each attempt in a task of its own |
 //! | `system` | which kind a target is; all kinds side by side |
-//! | `webhook`, `brokers`, `mail`, `published`, `folder` | a module for each kind: one attempt in, an outcome out |
+//! | `webhook`, `brokers`, `mail`, `published`, `folder` | a module for each kind: one attempt in, a confirmation or an error out |
+//! | [`error`], `outcome` | typed failures and whether to retry them; their conversion for the core |
 //! | `mirror` | keeps a calendar elsewhere in step, both ways, whoever serves it |
 //! | `remote`, `caldav`, `cloud` | what that asks of a server; how CalDAV does it; how Microsoft and Google do |
 //! | `import` | what is read of systems, on its way to the core |
 //! | `http`, `tls`, `oauth` | the client of those that speak HTTP |
-//! | `target`, `address`, `report`, `reach`, `envelope` | what all have in common: errors, outcomes, which addresses are allowed, the CloudEvent |
+//! | `target`, `address`, `report`, `reach`, `envelope` | what all have in common: invalid targets, reports, which addresses are allowed, the CloudEvent |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -26,12 +27,14 @@ mod caldav;
 mod cloud;
 mod deliverer;
 mod envelope;
+pub mod error;
 mod folder;
 mod http;
 mod import;
 mod mail;
 mod mirror;
 mod oauth;
+mod outcome;
 mod published;
 mod reach;
 mod remote;
@@ -42,6 +45,7 @@ mod tls;
 mod webhook;
 
 pub use deliverer::{Deliverer, Notified};
+pub use error::{DeliveryError, Retry};
 pub use http::Http;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use fasti_calendar::Kind;
 use fasti_core::Disk;
-use fasti_core::outbox::{self, Attempt, DeliveryState, Outcome, SubscriptionId, Target};
+use fasti_core::outbox::{self, Attempt, DeliveryState, SubscriptionId, Target};
 use jiff::Timestamp;
 use lettre::message::{Mailbox, Mailboxes};
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -29,8 +29,9 @@ pub(crate) use self::replies::Replies;
 #[cfg(feature = "fuzzing")]
 pub use self::replies::apply_mail_reply;
 use crate::address::Address;
-use crate::http::causes;
+use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::Obstacle;
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::{TIMEOUT_S, TargetError, timeout};
 use crate::tls;
@@ -112,7 +113,7 @@ struct Receipt {
 }
 
 /// Addresses, and what the server says of each.
-type Refused = BTreeMap<String, String>;
+type Refused = BTreeMap<String, Cause>;
 
 impl Mail {
     pub(crate) fn new(
@@ -187,15 +188,15 @@ impl Mail {
     }
 
     /// Whether the server takes mail from us for all who are always invited. Nothing is sent.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         self.within(async {
             let mut server = self.connect().await?;
             let refused = self.address(&mut server, &self.to).await?;
-            server.command(Rset).await.map_err(said)?;
+            server.command(Rset).await.map_err(DeliveryError::transport)?;
             drop(server.quit().await);
             match refused.is_empty() {
                 true => Ok(format!("{} takes mail from {}", self.host, self.from.email)),
-                false => Err(refused.into_values().collect::<Vec<_>>().join("; ")),
+                false => Err(rejected(refused)),
             }
         })
         .await
@@ -211,29 +212,27 @@ impl Mail {
     }
 
     /// Tells those people something that is about no event alone.
-    pub(crate) async fn notify(&self, subject: &str, text: String) -> Result<(), String> {
+    pub(crate) async fn notify(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
         let message = invitation::notice(&self.from, &self.notices, subject, text)?;
         let refused = self.send(message, &self.notices).await?;
         match refused.len() == self.notices.len() {
-            true => Err(refused.into_values().collect::<Vec<_>>().join("; ")),
+            true => Err(rejected(refused)),
             false => Ok(()),
         }
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
-        match self.tell(attempt).await {
-            Ok(receipt) if receipt == Receipt::default() => {
-                Outcome::Confirmed { applied: None, receipt: Vec::new() }
-            }
-            Ok(receipt) => {
-                let receipt = serde_json::to_vec(&receipt).unwrap_or_default();
-                Outcome::Confirmed { applied: None, receipt }
-            }
-            Err(reason) => Outcome::Failed { reason, retry_after: None },
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        let receipt = self.tell(attempt).await?;
+        if receipt == Receipt::default() {
+            return Ok(Confirmation::default());
         }
+        Ok(Confirmation {
+            applied: None,
+            receipt: serde_json::to_vec(&receipt).unwrap_or_default(),
+        })
     }
 
-    async fn tell(&self, attempt: &Attempt) -> Result<Receipt, String> {
+    async fn tell(&self, attempt: &Attempt) -> Result<Receipt, DeliveryError> {
         let delivery = &attempt.delivery;
         let receipt = self.receipt(attempt.subscription.id, &delivery.uid)?.0;
         let is_cancelled = delivery.state == DeliveryState::Cancelled;
@@ -266,11 +265,12 @@ impl Mail {
         if is_new {
             refused = self.send(invite(Method::Request, &to).write(delivery)?, &to).await?;
         }
-        let problem = refused.values().cloned().collect::<Vec<_>>().join("; ");
+
         if is_new && refused.len() == to.len() {
-            return Err(problem);
+            return Err(rejected(refused));
         }
         if !refused.is_empty() {
+            let problem = rejected(refused.clone()).to_string();
             let (system, event) = (&attempt.subscription.name, &delivery.uid);
             tracing::warn!(system, event, problem, "not everybody is invited");
         }
@@ -284,23 +284,22 @@ impl Mail {
         &self,
         id: SubscriptionId,
         uid: &str,
-    ) -> Result<(Receipt, Option<outbox::Agreed>), String> {
-        let agreed = outbox::agreed(&*self.disk, id, uid);
-        let agreed = agreed.map_err(|error| format!("{error}: {}", error.0))?;
+    ) -> Result<(Receipt, Option<outbox::Agreed>), DeliveryError> {
+        let agreed = outbox::agreed(&*self.disk, id, uid)?;
         let receipt = agreed.as_ref().and_then(|it| serde_json::from_slice(&it.receipt).ok());
         Ok((receipt.unwrap_or_default(), agreed))
     }
 
     /// Sends one message to all of them; gives whom the server refuses for good, and why.
-    async fn send(&self, message: Vec<u8>, to: &[Mailbox]) -> Result<Refused, String> {
+    async fn send(&self, message: Vec<u8>, to: &[Mailbox]) -> Result<Refused, DeliveryError> {
         self.within(async {
             let mut server = self.connect().await?;
             let refused = self.address(&mut server, to).await?;
             if refused.len() == to.len() {
                 return Ok(refused);
             }
-            server.command(Data).await.map_err(said)?;
-            server.message(&message).await.map_err(said)?;
+            server.command(Data).await.map_err(DeliveryError::transport)?;
+            server.message(&message).await.map_err(DeliveryError::transport)?;
             // It has it, whatever becomes of the connection.
             drop(server.quit().await);
             Ok(refused)
@@ -308,10 +307,10 @@ impl Mail {
         .await
     }
 
-    async fn connect(&self) -> Result<AsyncSmtpConnection, String> {
+    async fn connect(&self) -> Result<AsyncSmtpConnection, DeliveryError> {
         let there = format!("{}:{}", self.host, self.port);
         let addresses = self.reach.resolve(&self.host, self.port).await;
-        let addresses = addresses.map_err(|error| format!("{there}: {error}"))?;
+        let addresses = addresses.map_err(|error| DeliveryError::connect(&there, error))?;
         let is_here = addresses.iter().all(|it| it.ip().to_canonical().is_loopback());
         let name = ClientId::Domain(self.from.email.domain().to_owned());
         let tls = self.is_tls.then(|| self.tls.clone());
@@ -322,17 +321,15 @@ impl Mail {
             tls,
             None::<IpAddr>,
         );
-        let mut server = server.await.map_err(|error| format!("{there}: {}", said(error)))?;
+        let mut server = server.await.map_err(|error| DeliveryError::connect(&there, error))?;
         if server.can_starttls() {
-            server.starttls(self.tls.clone(), &name).await.map_err(said)?;
+            server.starttls(self.tls.clone(), &name).await.map_err(DeliveryError::transport)?;
         }
         if !server.is_encrypted() && !is_here {
-            return Err(format!(
-                "{there} has no TLS (STARTTLS), without which mail goes to this machine alone"
-            ));
+            return Err(MailError::SmtpWithoutTls(there).into());
         }
         if let Some(login) = &self.login {
-            server.auth(DEFAULT_MECHANISMS, login).await.map_err(said)?;
+            server.auth(DEFAULT_MECHANISMS, login).await.map_err(DeliveryError::transport)?;
         }
         Ok(server)
     }
@@ -342,25 +339,31 @@ impl Mail {
         &self,
         server: &mut AsyncSmtpConnection,
         to: &[Mailbox],
-    ) -> Result<Refused, String> {
+    ) -> Result<Refused, DeliveryError> {
         let from = MailFrom::new(Some(self.from.email.clone()), Vec::new());
-        server.command(from).await.map_err(said)?;
+        server.command(from).await.map_err(DeliveryError::transport)?;
         let mut refused = BTreeMap::new();
         for to in to {
             match server.command(Rcpt::new(to.email.clone(), Vec::new())).await {
                 Ok(_) => {}
                 Err(error) if error.is_permanent() => {
-                    refused.insert(to.email.to_string(), format!("{}: {}", to.email, said(error)));
+                    refused.insert(to.email.to_string(), Cause::of(&error));
                 }
-                Err(error) => return Err(format!("{}: {}", to.email, said(error))),
+                Err(error) => {
+                    let (address, cause) = (to.email.to_string(), Cause::of(&error));
+                    return Err(MailError::RecipientDeferred { address, cause }.into());
+                }
             }
         }
         Ok(refused)
     }
 
-    async fn within<T>(&self, work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-        let seconds = self.timeout.as_secs();
-        let late = |_| Err(format!("{} didn't answer within {seconds} s", self.host));
+    async fn within<T>(
+        &self,
+        work: impl Future<Output = Result<T, DeliveryError>>,
+    ) -> Result<T, DeliveryError> {
+        let late =
+            |_| Err(MailError::Timeout { host: self.host.clone(), timeout: self.timeout }.into());
         tokio::time::timeout(self.timeout, work).await.unwrap_or_else(late)
     }
 }
@@ -382,9 +385,8 @@ fn mailboxes(all: Option<&str>, field: &str) -> Result<Vec<Mailbox>, TargetError
     Ok(found)
 }
 
-/// What a server refused, and why.
-fn said(error: lettre::transport::smtp::Error) -> String {
-    causes(&error)
+fn rejected(refused: Refused) -> DeliveryError {
+    MailError::RecipientsRejected(refused.into_iter().collect()).into()
 }
 
 /// Whose certificates are good for a server.

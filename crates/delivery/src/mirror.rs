@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::ical;
-use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, Outcome, SubscriptionId};
-use fasti_core::{Disk, DiskError, EntryHash};
+use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, SubscriptionId};
+use fasti_core::{Disk, EntryHash};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::{Notify, OnceCell, RwLock};
@@ -20,10 +20,10 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use crate::envelope;
+use crate::error::DeliveryError;
 use crate::import::Obstacle;
-use crate::remote::{
-    Failure, Options, Remote, Resource, Write, Written, event_in, hashed, is_same,
-};
+use crate::outcome::Confirmation;
+use crate::remote::{Options, Remote, Resource, Write, Written, event_in, hashed, is_same};
 
 pub(crate) struct Mirror {
     remote: Box<dyn Remote>,
@@ -120,24 +120,18 @@ impl Mirror {
     }
 
     /// Whether it is a calendar that we may read.
-    pub(crate) async fn test(&self, id: SubscriptionId) -> Result<String, String> {
-        self.open(id).await.map_err(|it| it.reason)?;
-        self.remote.test().await.map_err(|it| it.reason)
+    pub(crate) async fn test(&self, id: SubscriptionId) -> Result<String, DeliveryError> {
+        self.open(id).await?;
+        self.remote.test().await
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
-        match self.put(attempt.subscription.id, &attempt.delivery).await {
-            Ok(receipt) => {
-                let receipt = receipt.map(|it| it.encode()).unwrap_or_default();
-                Outcome::Confirmed { applied: None, receipt }
-            }
-            Err(Failure { reason, retry_after, is_conflict }) => {
-                if is_conflict {
-                    self.conflict.notify_one();
-                }
-                Outcome::Failed { reason, retry_after }
-            }
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        let result = self.put(attempt.subscription.id, &attempt.delivery).await;
+        if let Err(DeliveryError::Conflict(_)) = result {
+            self.conflict.notify_one();
         }
+        let receipt = result?.map(|receipt| receipt.encode()).unwrap_or_default();
+        Ok(Confirmation { applied: None, receipt })
     }
 
     /// Gives nothing if there is nothing to be written, as it never was there.
@@ -145,7 +139,7 @@ impl Mirror {
         &self,
         id: SubscriptionId,
         delivery: &Delivery,
-    ) -> Result<Option<Receipt>, Failure> {
+    ) -> Result<Option<Receipt>, DeliveryError> {
         self.open(id).await?;
         let _turn = self.turn.read().await;
         let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
@@ -186,7 +180,7 @@ impl Mirror {
         uid: &str,
         text: &str,
         before: Option<Receipt>,
-    ) -> Result<Option<Receipt>, Failure> {
+    ) -> Result<Option<Receipt>, DeliveryError> {
         let href = before.as_ref().map(|it| it.href.as_str());
         let etag = before.as_ref().and_then(|it| it.etag.as_deref());
         let written = self.remote.write(Write { uid, text, href, etag }).await?;
@@ -204,13 +198,12 @@ impl Mirror {
         })
     }
 
-    async fn open(&self, id: SubscriptionId) -> Result<(), Failure> {
+    async fn open(&self, id: SubscriptionId) -> Result<(), DeliveryError> {
         let find = || async {
             let mut before: Option<Receipt> = None;
             outbox::all_agreed(&*self.disk, id, |_, it| {
                 before = before.take().or_else(|| serde_json::from_slice(&it.receipt).ok());
-            })
-            .map_err(disk_error)?;
+            })?;
             self.remote.open(before.as_ref().map(|it| it.calendar.as_str())).await
         };
         self.name.get_or_try_init(find).await.map(drop)
@@ -230,8 +223,8 @@ impl Mirror {
         &self,
         id: SubscriptionId,
         uid: &str,
-    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, String> {
-        let agreed = outbox::agreed(&*self.disk, id, uid).map_err(disk_error)?;
+    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, DeliveryError> {
+        let agreed = outbox::agreed(&*self.disk, id, uid)?;
         Ok(agreed.and_then(|it| Some((self.receipt(&it.receipt)?, it.heads))))
     }
 
@@ -252,10 +245,6 @@ impl Mirror {
             trail: Trail::default(),
         }
     }
-}
-
-fn disk_error(error: DiskError) -> String {
-    format!("{error}: {}", error.0)
 }
 
 /// An event for calendar programs: without what they have no place for, and could lose.

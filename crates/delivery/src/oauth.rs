@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::error::{DeliveryError, OAuthError};
 use crate::http::{self, Http};
 use crate::target::TargetError;
 
@@ -65,7 +66,7 @@ pub(crate) struct Tokens {
 
 struct Held {
     /// The last answer, and until when it counts.
-    token: Option<(Result<HeaderValue, String>, Instant)>,
+    token: Option<(Result<HeaderValue, DeliveryError>, Instant)>,
     /// A provider may give another one with each token.
     refresh_token: Option<String>,
 }
@@ -109,7 +110,7 @@ impl Tokens {
         &self,
         http: &Http,
         refused: Option<&HeaderValue>,
-    ) -> Result<HeaderValue, String> {
+    ) -> Result<HeaderValue, DeliveryError> {
         let mut held = self.held.lock().await;
         if let Some((token, until)) = &held.token
             && Instant::now() < *until
@@ -120,7 +121,10 @@ impl Tokens {
         let (token, life) = match self.ask(http, &mut held.refresh_token).await {
             // None shall end on its way.
             Ok((token, life)) => (Ok(token), life * 9 / 10),
-            Err(why) => (Err(format!("no token from {}: {why}", self.uri)), REFUSED_PAUSE),
+            Err(error) => {
+                let (endpoint, error) = (Box::new(self.uri.clone()), Box::new(error));
+                (Err(OAuthError::Endpoint { endpoint, error }.into()), REFUSED_PAUSE)
+            }
         };
         held.token = Some((token.clone(), Instant::now() + life));
         token
@@ -130,19 +134,19 @@ impl Tokens {
         &self,
         http: &Http,
         refresh_token: &mut Option<String>,
-    ) -> Result<(HeaderValue, Duration), String> {
+    ) -> Result<(HeaderValue, Duration), DeliveryError> {
         let request = Request::post(&self.uri)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
             .header(USER_AGENT, http::AGENT)
             .body(Full::new(Bytes::from(self.form(refresh_token.as_deref())?)));
-        let answer = http.send(request.map_err(|it| it.to_string())?, ANSWER_BYTES_MAX).await?;
+        let answer = http.send(request.map_err(DeliveryError::request)?, ANSWER_BYTES_MAX).await?;
         if !answer.status.is_success() {
-            return Err(answer.said());
+            return Err(answer.error());
         }
         let said: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
         let token = said["access_token"].as_str().map(|it| format!("Bearer {it}"));
         let token = token.and_then(|it| HeaderValue::from_str(&it).ok());
-        let mut token = token.ok_or("the answer has no access_token")?;
+        let mut token = token.ok_or(OAuthError::MissingToken)?;
         token.set_sensitive(true);
         if let (Some(old), Some(new)) = (refresh_token, said["refresh_token"].as_str()) {
             new.clone_into(old);
@@ -151,7 +155,7 @@ impl Tokens {
         Ok((token, Duration::from_secs(life)))
     }
 
-    fn form(&self, refresh_token: Option<&str>) -> Result<String, String> {
+    fn form(&self, refresh_token: Option<&str>) -> Result<String, DeliveryError> {
         if let Some(key) = &self.key {
             let grant = ("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");
             return Ok(http::query(&[grant, ("assertion", &self.assertion(key)?)]));
@@ -170,7 +174,7 @@ impl Tokens {
     }
 
     /// A JSON Web Token in which a service account says who it is.
-    fn assertion(&self, key: &RsaKeyPair) -> Result<String, String> {
+    fn assertion(&self, key: &RsaKeyPair) -> Result<String, DeliveryError> {
         let Credentials { client_email, scope, subject, .. } = &self.credentials;
         let (now, scope) =
             (jiff::Timestamp::now().as_second(), scope.as_deref().unwrap_or(GOOGLE_SCOPE));
@@ -184,7 +188,7 @@ impl Tokens {
         let signed = parts.map(|it| BASE64URL_NOPAD.encode(it.to_string().as_bytes())).join(".");
         let mut signature = vec![0; key.public().modulus_len()];
         key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), signed.as_bytes(), &mut signature)
-            .map_err(|_| "private_key can't sign")?;
+            .map_err(|_| OAuthError::Signing)?;
         Ok(format!("{signed}.{}", BASE64URL_NOPAD.encode(&signature)))
     }
 }

@@ -21,6 +21,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use crate::error::{DeliveryError, FeedError, ImportError};
 use crate::http::{self, Answer, Http};
 use crate::import::{Obstacle, Refusal, import};
 use crate::reach::Reach;
@@ -126,13 +127,13 @@ impl Published {
     }
 
     /// Whether there is a calendar.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         let answer = self.ask(&Version::default()).await?;
         let count = events_in(&answer.body)?.len();
         Ok(format!("a calendar with {count} events is there"))
     }
 
-    async fn ask(&self, known: &Version) -> Result<Answer, String> {
+    async fn ask(&self, known: &Version) -> Result<Answer, DeliveryError> {
         let mut request = Request::builder()
             .method(Method::GET)
             .uri(&self.uri)
@@ -144,15 +145,16 @@ impl Published {
         for (name, value) in conditions.chain(login) {
             request = request.header(name, value);
         }
-        let request = request.body(Full::default()).map_err(|error| error.to_string())?;
+        let request = request.body(Full::default()).map_err(DeliveryError::request)?;
         let answer = self.http.send(request, BYTES_MAX).await?;
         match answer.status {
             StatusCode::OK | StatusCode::NOT_MODIFIED => Ok(answer),
             status if status.is_redirection() => {
                 let to = answer.headers.get("location").and_then(|it| it.to_str().ok());
-                Err(format!("{status}: it is at {} now: use that", to.unwrap_or("another address")))
+                let location = to.unwrap_or("another address").to_owned();
+                Err(FeedError::Moved { status, location }.into())
             }
-            _ => Err(answer.said()),
+            _ => Err(answer.error()),
         }
     }
 }
@@ -172,13 +174,13 @@ impl Version {
 }
 
 /// The events of an answer, if it is a whole calendar.
-fn events_in(text: &[u8]) -> Result<Vec<Object>, String> {
+fn events_in(text: &[u8]) -> Result<Vec<Object>, FeedError> {
     if text.len() >= BYTES_MAX {
-        return Err(format!("it is longer than {BYTES_MAX} bytes"));
+        return Err(FeedError::TooLarge { max: BYTES_MAX });
     }
     let end = text.trim_ascii_end();
     if !end.to_ascii_uppercase().ends_with(b"END:VCALENDAR") {
-        return Err("the answer is no whole calendar".into());
+        return Err(FeedError::Truncated);
     }
     let mut events = Vec::new();
     let mut is_long = false;
@@ -190,7 +192,7 @@ fn events_in(text: &[u8]) -> Result<Vec<Object>, String> {
         }
         !is_long
     });
-    if is_long { Err(format!("it has more than {EVENTS_MAX} events")) } else { Ok(events) }
+    if is_long { Err(FeedError::TooManyEvents { max: EVENTS_MAX }) } else { Ok(events) }
 }
 
 /// Follows one calendar, until it is dropped.
@@ -220,7 +222,7 @@ impl Follower {
         loop {
             let (waits, problem) = match self.look().await {
                 Ok(waits) => (waits, None),
-                Err(problem) => (false, Some(problem)),
+                Err(error) => (false, Some(error.to_string())),
             };
             self.published.obstacle.set(&self.subscription.name, problem);
             let every = Duration::from_secs(self.published.options.look_every_s);
@@ -229,7 +231,7 @@ impl Follower {
     }
 
     /// Takes over what is different; gives whether something has to wait.
-    async fn look(&mut self) -> Result<bool, String> {
+    async fn look(&mut self) -> Result<bool, DeliveryError> {
         let answer = self.published.ask(&self.version).await?;
         if answer.status == StatusCode::NOT_MODIFIED {
             return Ok(false);
@@ -237,7 +239,7 @@ impl Follower {
         let version = Version::of(&answer);
         // As long as a large one takes, others have to be served.
         let events = tokio::task::spawn_blocking(move || events_in(&answer.body)).await;
-        let events = events.map_err(|error| error.to_string())??;
+        let events = events.map_err(|_| DeliveryError::Panicked)??;
         let events: BTreeMap<String, Object> =
             events.into_iter().map(|it| self.placed(it)).collect();
         let known = self.known()?;
@@ -249,21 +251,21 @@ impl Follower {
             }
             match self.import(uid, Some(event), known.get(uid)).await {
                 Ok(taken) => waits |= !taken,
-                Err(Refusal::Permanent(reason)) => refused = Some(format!("{uid}: {reason}")),
-                Err(Refusal::Temporary(reason)) => return Err(reason),
+                Err(Refusal::Permanent(error)) => refused = Some((uid.to_owned(), Box::new(error))),
+                Err(Refusal::Temporary(error)) => return Err(error),
             }
         }
         for uid in gone {
             match self.import(uid, None, known.get(uid)).await {
                 Ok(taken) => waits |= !taken,
-                Err(Refusal::Permanent(reason)) => refused = Some(format!("{uid}: {reason}")),
-                Err(Refusal::Temporary(reason)) => return Err(reason),
+                Err(Refusal::Permanent(error)) => refused = Some((uid.to_owned(), Box::new(error))),
+                Err(Refusal::Temporary(error)) => return Err(error),
             }
         }
         if !waits {
             self.version = version;
         }
-        refused.map_or(Ok(waits), Err)
+        refused.map_or(Ok(waits), |(uid, error)| Err(ImportError::Event { uid, error }.into()))
     }
 
     /// An event with its place here. It gets a uid of its own: whoever publishes a calendar has no say in what others wrote.
@@ -281,15 +283,14 @@ impl Follower {
         (uid, event)
     }
 
-    fn known(&self) -> Result<BTreeMap<String, Known>, String> {
+    fn known(&self) -> Result<BTreeMap<String, Known>, DeliveryError> {
         let mut known = BTreeMap::new();
         all_agreed(&*self.published.disk, self.subscription.id, |uid, agreed| {
             let Agreed { heads, receipt } = agreed;
             if let Ok(event) = serde_json::from_slice(&receipt) {
                 known.insert(uid.to_owned(), Known { event, heads });
             }
-        })
-        .map_err(|error| format!("{error}: {}", error.0))?;
+        })?;
         Ok(known)
     }
 
@@ -298,7 +299,7 @@ impl Follower {
         &self,
         known: &'a BTreeMap<String, Known>,
         events: &BTreeMap<String, Object>,
-    ) -> Result<Vec<&'a str>, String> {
+    ) -> Result<Vec<&'a str>, FeedError> {
         let now = Timestamp::now().as_second();
         let is_ahead = |it: &Known| {
             let series = Series::new(Arc::new(it.event.clone()));
@@ -310,11 +311,7 @@ impl Follower {
         let gone: Vec<&str> =
             ahead.iter().copied().filter(|uid| !events.contains_key(*uid)).collect();
         if gone.len() >= LOSS_MIN && 2 * gone.len() > ahead.len() {
-            return Err(format!(
-                "{} of {} events are gone there at once: they stay here; to cancel them, remove the system and them",
-                gone.len(),
-                ahead.len()
-            ));
+            return Err(FeedError::MassDeletion { gone: gone.len(), total: ahead.len() });
         }
         Ok(gone)
     }

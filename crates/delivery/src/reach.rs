@@ -9,6 +9,8 @@ use std::task::{Context, Poll};
 use hyper_util::client::legacy::connect::dns::Name;
 use tower_service::Service;
 
+use crate::error::AddressError;
+
 /// To which addresses deliveries go.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
@@ -21,7 +23,7 @@ pub enum Reach {
 
 impl Reach {
     /// Why an address is none to deliver to, if so.
-    pub(crate) fn refuses(self, ip: IpAddr) -> Option<String> {
+    pub(crate) fn refuses(self, ip: IpAddr) -> Option<AddressError> {
         let ip = ip.to_canonical();
         let (never, private) = match ip {
             IpAddr::V4(it) => {
@@ -41,11 +43,8 @@ impl Reach {
             ),
         };
         match self {
-            _ if never => Some(format!("{ip} is no address that deliveries go to")),
-            Self::Public if private => Some(format!(
-                "{ip} is a private address, and this node delivers to public ones alone (fasti run \
-                 --public-targets-only)"
-            )),
+            _ if never => Some(AddressError::Reserved(ip)),
+            Self::Public if private => Some(AddressError::Private(ip)),
             _ => None,
         }
     }

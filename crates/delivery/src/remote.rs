@@ -17,6 +17,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use crate::error::{CalendarError, DeliveryError, EventError, OAuthError};
 use crate::http::{self, Answer, Http};
 use crate::oauth::{Credentials, Tokens};
 use crate::reach::Reach;
@@ -33,7 +34,7 @@ const TEXT_BYTES_MAX: usize = 2 * BODY_BYTES_MAX;
 const LOOK_EVERY_S_MAX: u64 = 3600;
 
 /// An answer to come.
-pub(crate) type Asked<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+pub(crate) type Asked<'a, T> = BoxFuture<'a, Result<T, DeliveryError>>;
 
 /// A calendar on somebody's server. An `href` is the server's name for an event with all its occurrences.
 pub(crate) trait Remote: Send + Sync {
@@ -57,7 +58,7 @@ pub(crate) trait Remote: Send + Sync {
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()>;
 
     /// The event in a text that it gave.
-    fn event_in(&self, text: &str) -> Result<Object, String> {
+    fn event_in(&self, text: &str) -> Result<Object, EventError> {
         event_in(text)
     }
 
@@ -78,7 +79,7 @@ pub(crate) struct Changes {
 
 impl Changes {
     /// Takes a line of a list, without an etag for what was deleted. The last word on an event counts.
-    pub(crate) fn note(&mut self, href: String, etag: Option<String>) -> Result<(), Failure> {
+    pub(crate) fn note(&mut self, href: String, etag: Option<String>) -> Result<(), DeliveryError> {
         self.changed.remove(&href);
         self.deleted.remove(&href);
         match etag {
@@ -86,7 +87,7 @@ impl Changes {
             None => drop(self.deleted.insert(href)),
         }
         match self.changed.len() + self.deleted.len() > EVENTS_MAX {
-            true => Err(format!("it has more than {EVENTS_MAX} events").into()),
+            true => Err(CalendarError::TooManyEvents { max: EVENTS_MAX }.into()),
             false => Ok(()),
         }
     }
@@ -99,7 +100,7 @@ pub(crate) struct Resource {
 }
 
 /// An href, and what is there, or why that can't be read.
-pub(crate) type Fetched = (String, Result<Option<Resource>, String>);
+pub(crate) type Fetched = (String, Result<Option<Resource>, DeliveryError>);
 
 /// What is to be written.
 #[derive(Clone, Copy)]
@@ -118,45 +119,6 @@ pub(crate) enum Written {
     There(String, Resource),
     /// The server has no place for it: it is cancelled, or no event.
     Absent,
-}
-
-/// Why a server did not do what it was asked.
-#[derive(Debug)]
-pub(crate) struct Failure {
-    pub(crate) reason: String,
-    /// In microseconds.
-    pub(crate) retry_after: Option<u64>,
-    /// Something else is there than was expected.
-    pub(crate) is_conflict: bool,
-}
-
-impl Failure {
-    pub(crate) fn conflict(status: StatusCode) -> Self {
-        Self {
-            is_conflict: true,
-            ..format!("{status}: it was changed there, which is read first").into()
-        }
-    }
-
-    pub(crate) fn of(answer: &Answer, reason: String) -> Self {
-        Self { retry_after: answer.retry_after(), ..reason.into() }
-    }
-
-    pub(crate) fn endless() -> Self {
-        "the server's list has no end".into()
-    }
-}
-
-impl From<String> for Failure {
-    fn from(reason: String) -> Self {
-        Self { reason, retry_after: None, is_conflict: false }
-    }
-}
-
-impl From<&str> for Failure {
-    fn from(reason: &str) -> Self {
-        reason.to_owned().into()
-    }
 }
 
 /// How a calendar is kept in step, as the subscription says it.
@@ -245,7 +207,7 @@ impl Client {
         &self,
         request: Request<String>,
         bytes_max: usize,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, DeliveryError> {
         let mut request = request.map(|body| Full::new(Bytes::from(body)));
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
         let send = |login: Option<HeaderValue>| {
@@ -253,7 +215,7 @@ impl Client {
             request.headers_mut().extend(login.map(|it| (AUTHORIZATION, it)));
             self.http.send(request, bytes_max)
         };
-        let Some(tokens) = &self.tokens else { return Ok(send(self.basic.clone()).await?) };
+        let Some(tokens) = &self.tokens else { return send(self.basic.clone()).await };
         let token = tokens.header(&self.http, None).await?;
         let mut answer = send(Some(token.clone())).await?;
         // A token may be revoked before its time.
@@ -261,26 +223,22 @@ impl Client {
             answer = send(Some(tokens.header(&self.http, Some(&token)).await?)).await?;
         }
         match answer.status {
-            StatusCode::UNAUTHORIZED => {
-                Err(format!("it refuses a new token; is its scope right? {}", answer.said()).into())
-            }
+            StatusCode::UNAUTHORIZED => Err(OAuthError::Rejected(answer.summary()).into()),
             _ => Ok(answer),
         }
     }
 }
 
 /// The only event in a text.
-pub(crate) fn event_in(text: &str) -> Result<Object, String> {
+pub(crate) fn event_in(text: &str) -> Result<Object, EventError> {
     if text.len() > TEXT_BYTES_MAX {
-        return Err(format!("it has {} bytes, and at most {TEXT_BYTES_MAX} are read", text.len()));
+        return Err(EventError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
     }
     let mut file = ical::read(text.as_bytes());
     match (file.events.len(), file.problems.first()) {
         (1, _) => Ok(file.events.remove(0).1),
-        (0, Some(problem)) => Err(problem.to_string()),
-        (count, _) => {
-            Err(format!("expected one event or task with its occurrences, found {count}"))
-        }
+        (0, Some(problem)) => Err(EventError::invalid(problem)),
+        (count, _) => Err(EventError::Count(count)),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use fasti_core::outbox::{Attempt, Delivery, Format, Outcome, Subscription, Target};
+use fasti_core::outbox::{Attempt, Delivery, Format, Subscription, Target};
 use fasti_core::{Disk, Memory};
 use serde_json::Value;
 use tokio::sync::mpsc;
@@ -12,9 +12,11 @@ use crate::brokers::Broker;
 use crate::caldav::{self, CalDav};
 use crate::cloud::{Cloud, Google, Microsoft, google, microsoft};
 use crate::envelope;
+use crate::error::DeliveryError;
 use crate::folder::{self, Folder};
 use crate::mail::{self, Mail, Replies};
 use crate::mirror::{self, Importer, Mirror};
+use crate::outcome::Confirmation;
 use crate::published::{self, Follower, Published};
 use crate::reach::Reach;
 use crate::remote::{Options, Remote};
@@ -86,19 +88,19 @@ impl System {
         }
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         match self {
             Self::Webhook(it) => it.deliver(attempt).await,
             Self::Broker(it) => it.deliver(attempt).await,
             Self::Calendar(it) => it.deliver(attempt).await,
             Self::Mail(it) => it.deliver(attempt).await,
             // It is only read.
-            Self::Published(_) => Outcome::Confirmed { applied: None, receipt: Vec::new() },
+            Self::Published(_) => Ok(Confirmation::default()),
             Self::Folder(it) => it.deliver(attempt).await,
         }
     }
 
-    pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, String> {
+    pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
         match self {
             Self::Webhook(it) => it.test(subscription).await,
             Self::Broker(it) => it.test().await,
@@ -113,7 +115,7 @@ impl System {
     pub(crate) async fn check(
         &self,
         subscription: &Subscription,
-    ) -> Vec<(String, Result<(), String>)> {
+    ) -> Vec<(String, Result<(), DeliveryError>)> {
         let answers = self.test(subscription).await;
         let mut steps = vec![("it answers, and lets this node in".to_owned(), answers.map(drop))];
         if let (Self::Calendar(it), Ok(())) = (self, &steps[0].1) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
-use fasti_core::outbox::{Attempt, Format, Outcome, Secret, Subscription, Target};
+use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
 use hyper::header::{
@@ -16,7 +16,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::envelope;
+use crate::error::DeliveryError;
 use crate::http::{self, Answer, Http};
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::{TIMEOUT_S, TargetError, timeout};
 
@@ -84,17 +86,14 @@ impl Webhook {
         json!({ "timeout_s": self.options.timeout_s, "ca": self.options.ca, "headers": names })
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         let Attempt { subscription, delivery, .. } = attempt;
         let body = envelope::body(self.options.format, delivery);
-        match self.post(subscription, &envelope::id(delivery), body).await {
-            Ok(answer) => outcome(&answer),
-            Err(reason) => Outcome::Failed { reason, retry_after: None },
-        }
+        confirmation(&self.post(subscription, &envelope::id(delivery), body).await?)
     }
 
     /// With an event that no calendar has.
-    pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, String> {
+    pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
         let now = now();
         let id = format!("test-{}-{now}", subscription.id);
         let mut body = json!({
@@ -110,10 +109,7 @@ impl Webhook {
             body = json!({ "type": body["type"], "payload": body["data"], "id": id });
         }
         let answer = self.post(subscription, &id, body.to_string()).await?;
-        match outcome(&answer) {
-            Outcome::Confirmed { .. } => Ok(answer.said()),
-            Outcome::Failed { reason, .. } | Outcome::Gone { reason } => Err(reason),
-        }
+        confirmation(&answer).map(|_| answer.summary().to_string())
     }
 
     /// Whether a GET returns iCalendar. Any failure counts as no.
@@ -138,7 +134,7 @@ impl Webhook {
         subscription: &Subscription,
         id: &str,
         body: String,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, DeliveryError> {
         let now = now();
         let sign = |secret: &Secret| Key::new(secret.0.clone()).sign(id, now, body.as_bytes());
         let signatures: Vec<String> =
@@ -148,29 +144,27 @@ impl Webhook {
             .header("webhook-timestamp", now)
             .header("webhook-signature", signatures.join(" "))
             .body(Full::new(Bytes::from(body)))
-            .map_err(|error| error.to_string())?;
+            .map_err(DeliveryError::request)?;
         request.headers_mut().extend(self.headers.clone());
         self.http.send(request, ANSWER_BYTES_MAX).await
     }
 }
 
-fn outcome(answer: &Answer) -> Outcome {
-    let status = answer.status;
-    if status.is_success() {
-        return Outcome::Confirmed { applied: applied(&answer.body), receipt: Vec::new() };
+fn confirmation(answer: &Answer) -> Result<Confirmation, DeliveryError> {
+    match answer.status {
+        status if status.is_success() => {
+            Ok(Confirmation { applied: applied(&answer.body), receipt: Vec::new() })
+        }
+        StatusCode::GONE => Err(DeliveryError::Gone(answer.summary())),
+        status if status.is_redirection() => {
+            let location = answer.headers.get(LOCATION).and_then(|value| value.to_str().ok());
+            Err(DeliveryError::Redirect {
+                status,
+                location: location.unwrap_or("elsewhere").to_owned(),
+            })
+        }
+        _ => Err(answer.error()),
     }
-    if status == StatusCode::GONE {
-        return Outcome::Gone { reason: answer.said() };
-    }
-    let mut reason = answer.said();
-    if status.is_redirection() {
-        let to =
-            answer.headers.get(LOCATION).and_then(|it| it.to_str().ok()).unwrap_or("elsewhere");
-        reason = format!(
-            "{status}: it points to {to}, which is not followed; subscribe with that URL if it is right"
-        );
-    }
-    Outcome::Failed { reason, retry_after: answer.retry_after() }
 }
 
 /// The version that a receiver says it applied: `{"status": "ok", "applied": "…"}`.

@@ -1,9 +1,11 @@
 //! What stands in for message brokers in a build without the feature `brokers`.
 
-use fasti_core::outbox::{Attempt, Outcome, Target};
+use fasti_core::outbox::{Attempt, Target};
 use serde_json::Value;
 
 use crate::TargetError;
+use crate::error::DeliveryError;
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 
 /// There is none.
@@ -21,11 +23,11 @@ impl Broker {
         )))
     }
 
-    pub(crate) async fn deliver(&self, _: &Attempt) -> Outcome {
+    pub(crate) async fn deliver(&self, _: &Attempt) -> Result<Confirmation, DeliveryError> {
         match *self {}
     }
 
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         match *self {}
     }
 

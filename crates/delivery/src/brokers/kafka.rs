@@ -10,7 +10,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::outbox::{Attempt, Outcome, Target};
+use fasti_core::outbox::{Attempt, Target};
 use krafka::auth::{AuthConfig, TlsConfig};
 use krafka::error::ErrorCode;
 use krafka::producer::{Acks, Producer};
@@ -18,11 +18,12 @@ use krafka::{Kafka as Client, KrafkaError, ProxyConfig, Record};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::link::{self, Link, Message, within};
+use super::link::{Link, Message, within};
 use super::tunnel::Tunnel;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
-use crate::http::causes;
+use crate::error::{BrokerError, Cause, DeliveryError};
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::example::KAFKA as EXAMPLE;
 use crate::target::{TIMEOUT_S, timeout};
@@ -118,12 +119,12 @@ impl Kafka {
         json!({ "sasl": self.sasl, "timeout_s": self.timeout.as_secs(), "ca": self.ca })
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
-        link::outcome(self.produce(attempt).await)
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        self.produce(attempt).await.map(|()| Confirmation::default())
     }
 
     /// Whether the topic is there.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         within(self.timeout, async {
             let cluster = self.cluster().await?;
             match cluster.producer.partitions_for(&self.topic).await {
@@ -131,14 +132,14 @@ impl Kafka {
                 Ok(partitions) => {
                     Ok(format!("topic {} has {} partitions", self.topic, partitions.len()))
                 }
-                Err(error) => Err(self.problem(&error, &cluster.tunnel)),
+                Err(error) => Err(self.classify(&error, &cluster.tunnel)),
             }
         })
         .await
     }
 
     /// It is not cut off from outside: the producer would write it all the same, it may be after a newer state.
-    async fn produce(&self, attempt: &Attempt) -> Result<(), String> {
+    async fn produce(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
         let delivery = &attempt.delivery;
         let message = Message::new(delivery);
         let record = Record::new(self.topic.clone(), message.body)
@@ -155,18 +156,18 @@ impl Kafka {
                 if error.is_fatal() || is_unknown {
                     self.link.forget(&cluster).await;
                 }
-                Err(self.problem(&error, &cluster.tunnel))
+                Err(self.classify(&error, &cluster.tunnel))
             }
         }
     }
 
-    async fn cluster(&self) -> Result<Arc<Cluster>, String> {
+    async fn cluster(&self) -> Result<Arc<Cluster>, DeliveryError> {
         self.link.get(|it| !it.producer.is_closed(), async || self.connect().await).await
     }
 
-    async fn connect(&self) -> Result<Cluster, String> {
+    async fn connect(&self) -> Result<Cluster, DeliveryError> {
         tls::choose_cryptography();
-        let tunnel = Tunnel::open(self.reach).await.map_err(|error| error.to_string())?;
+        let tunnel = Tunnel::open(self.reach).await.map_err(DeliveryError::transport)?;
         let key = &*tunnel.key;
         let producer = async {
             Client::builder(&*self.servers)
@@ -189,34 +190,25 @@ impl Kafka {
                 .build()
                 .await
         };
-        let producer = producer.await.map_err(|error| self.problem(&error, &tunnel))?;
+        let producer = producer.await.map_err(|error| self.classify(&error, &tunnel))?;
         Ok(Cluster { producer, tunnel })
     }
 
-    /// What went wrong, and what to do about it.
-    fn problem(&self, error: &KrafkaError, tunnel: &Tunnel) -> String {
+    fn classify(&self, error: &KrafkaError, tunnel: &Tunnel) -> DeliveryError {
         match error {
             KrafkaError::UnknownTopic { .. }
             | KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. } => {
                 self.no_topic()
             }
-            KrafkaError::Auth { .. } => format!(
-                "the brokers refuse the log-in, that is user, password, or sasl, which is one of plain, \
-                 scram-sha-256 and scram-sha-512: {}",
-                causes(error)
-            ),
+            KrafkaError::Auth { .. } => BrokerError::KafkaLogin(Cause::of(error)).into(),
             KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. } => {
-                format!("the user may not write to the topic {}: permit it", self.topic)
+                BrokerError::TopicDenied(self.topic.clone()).into()
             }
-            _ => match tunnel.problem() {
-                Some(problem) => problem,
-                None => causes(error),
-            },
+            _ => tunnel.problem().unwrap_or_else(|| DeliveryError::Transport(Cause::of(error))),
         }
     }
 
-    fn no_topic(&self) -> String {
-        let topic = &self.topic;
-        format!("there is no topic {topic}: create it (kafka-topics.sh --create --topic {topic} …)")
+    fn no_topic(&self) -> DeliveryError {
+        BrokerError::NoTopic(self.topic.clone()).into()
     }
 }

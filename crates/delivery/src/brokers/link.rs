@@ -4,10 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::outbox::{Delivery, Outcome};
+use fasti_core::outbox::Delivery;
 use tokio::sync::Mutex;
 
 use crate::envelope;
+use crate::error::DeliveryError;
 
 /// A connection. The target's own client never redials behind our back: what is tried, and when, is the core's to say.
 pub(crate) struct Link<T>(Mutex<Option<Arc<T>>>);
@@ -23,8 +24,8 @@ impl<T> Link<T> {
     pub(crate) async fn get(
         &self,
         works: impl Fn(&T) -> bool,
-        connect: impl AsyncFnOnce() -> Result<T, String>,
-    ) -> Result<Arc<T>, String> {
+        connect: impl AsyncFnOnce() -> Result<T, DeliveryError>,
+    ) -> Result<Arc<T>, DeliveryError> {
         let mut link = self.0.lock().await;
         if let Some(known) = link.as_ref().filter(|it| works(it)) {
             return Ok(Arc::clone(known));
@@ -62,17 +63,7 @@ impl Message {
 /// What comes of it, within a time.
 pub(crate) async fn within<T>(
     timeout: Duration,
-    work: impl Future<Output = Result<T, String>>,
-) -> Result<T, String> {
-    let seconds = timeout.as_secs();
-    tokio::time::timeout(timeout, work)
-        .await
-        .unwrap_or_else(|_| Err(format!("no answer within {seconds} s")))
-}
-
-pub(crate) fn outcome(result: Result<(), String>) -> Outcome {
-    match result {
-        Ok(()) => Outcome::Confirmed { applied: None, receipt: Vec::new() },
-        Err(reason) => Outcome::Failed { reason, retry_after: None },
-    }
+    work: impl Future<Output = Result<T, DeliveryError>>,
+) -> Result<T, DeliveryError> {
+    tokio::time::timeout(timeout, work).await.unwrap_or(Err(DeliveryError::Timeout(timeout)))
 }

@@ -8,13 +8,15 @@ mod rabbitmq;
 mod template;
 mod tunnel;
 
-use fasti_core::outbox::{Attempt, Outcome, Target};
+use fasti_core::outbox::{Attempt, Target};
 use serde_json::Value;
 
 use self::kafka::Kafka;
 use self::nats::Nats;
 use self::rabbitmq::RabbitMq;
 use crate::TargetError;
+use crate::error::DeliveryError;
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 
 pub(crate) enum Broker {
@@ -32,7 +34,7 @@ impl Broker {
         }
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         match self {
             Self::RabbitMq(it) => it.deliver(attempt).await,
             Self::Nats(it) => it.deliver(attempt).await,
@@ -40,7 +42,7 @@ impl Broker {
         }
     }
 
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         match self {
             Self::RabbitMq(it) => it.test().await,
             Self::Nats(it) => it.test().await,

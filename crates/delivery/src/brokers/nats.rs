@@ -10,17 +10,18 @@ use async_nats::jetstream::context::{
 };
 use async_nats::jetstream::message::PublishMessage;
 use async_nats::{ConnectErrorKind, ConnectOptions, Event, ServerAddr};
-use fasti_core::outbox::{Attempt, Outcome, Target};
+use fasti_core::outbox::{Attempt, Target};
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use super::link::{self, Link, Message, within};
+use super::link::{Link, Message, within};
 use super::template::Template;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
-use crate::http::causes;
+use crate::error::{BrokerError, Cause, DeliveryError};
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::example::NATS as EXAMPLE;
 use crate::target::{TIMEOUT_S, timeout};
@@ -88,27 +89,27 @@ impl Nats {
         })
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
-        link::outcome(within(self.timeout, self.publish(attempt)).await)
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        within(self.timeout, self.publish(attempt)).await.map(|()| Confirmation::default())
     }
 
     /// Whether a stream takes the subject.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         within(self.timeout, async {
             let subject = self.subject.sample();
             let server = self.server().await?;
             match server.streams.stream_by_subject(&*subject).await {
                 Ok(stream) => Ok(format!("stream {stream} takes {subject}")),
                 Err(error) if error.kind() == GetStreamByNameErrorKind::NotFound => {
-                    Err(no_stream(&subject))
+                    Err(BrokerError::NoStream { subject }.into())
                 }
-                Err(error) => Err(causes(&error)),
+                Err(error) => Err(DeliveryError::transport(error)),
             }
         })
         .await
     }
 
-    async fn publish(&self, attempt: &Attempt) -> Result<(), String> {
+    async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
         let delivery = &attempt.delivery;
         let message = Message::new(delivery);
         let subject = self.subject.fill(delivery);
@@ -124,19 +125,19 @@ impl Nats {
         let acknowledged =
             async { server.streams.send_publish(subject.clone(), publish).await?.await };
         tokio::select! {
-            it = acknowledged => it.map(drop).map_err(|error| problem(&error, &subject)),
+            it = acknowledged => it.map(drop).map_err(|error| classify(error, subject.clone())),
             // Nobody will answer. It may have arrived: it is sent again under the same id.
             _ = broke.wait_for(|it| *it) => {
-                Err("the connection broke before the stream confirmed it".into())
+                Err(BrokerError::Disconnected.into())
             }
         }
     }
 
-    async fn server(&self) -> Result<Arc<Server>, String> {
+    async fn server(&self) -> Result<Arc<Server>, DeliveryError> {
         self.link.get(|it| !*it.broke.borrow(), async || self.connect().await).await
     }
 
-    async fn connect(&self) -> Result<Server, String> {
+    async fn connect(&self) -> Result<Server, DeliveryError> {
         tls::choose_cryptography();
         let servers = self.servers().await?;
         let (is_broken, broke) = watch::channel(false);
@@ -166,9 +167,9 @@ impl Nats {
         }
         let client = options.connect(servers).await.map_err(|error| match error.kind() {
             ConnectErrorKind::AuthorizationViolation | ConnectErrorKind::Authentication => {
-                "the server refuses the user or the password".to_owned()
+                BrokerError::NatsLogin.into()
             }
-            _ => format!("{} can not be reached: {}", self.hosts(), causes(&error)),
+            _ => DeliveryError::Unreachable { address: self.hosts(), cause: Cause::of(&error) },
         })?;
         let streams = ContextBuilder::new().timeout(self.timeout).build(client);
         Ok(Server { streams, broke })
@@ -176,18 +177,18 @@ impl Nats {
 
     /// Addresses that were checked are the ones that are dialled. Only with TLS the client needs the name; whoever
     /// answers then has to prove that it is his before anything is told him.
-    async fn servers(&self) -> Result<Vec<ServerAddr>, String> {
+    async fn servers(&self) -> Result<Vec<ServerAddr>, DeliveryError> {
         let mut servers = Vec::new();
         for (host, port) in &self.address.hosts {
             let found = self.reach.resolve(host, *port).await;
-            let found = found.map_err(|error| format!("{host}: {error}"))?;
+            let found = found.map_err(|error| DeliveryError::connect(host, error))?;
             let urls = match self.is_tls {
                 true if host.contains(':') => vec![format!("tls://[{host}]:{port}")],
                 true => vec![format!("tls://{host}:{port}")],
                 false => found.iter().map(|it| format!("nats://{it}")).collect(),
             };
             for url in urls {
-                servers.push(url.parse::<ServerAddr>().map_err(|error| error.to_string())?);
+                servers.push(url.parse::<ServerAddr>().map_err(DeliveryError::request)?);
             }
         }
         Ok(servers)
@@ -200,18 +201,10 @@ impl Nats {
     }
 }
 
-fn problem(error: &PublishError, subject: &str) -> String {
+fn classify(error: PublishError, subject: String) -> DeliveryError {
     match error.kind() {
-        PublishErrorKind::StreamNotFound => no_stream(subject),
-        PublishErrorKind::MaxPayloadExceeded => {
-            "the event is larger than the server's max_payload".to_owned()
-        }
-        _ => causes(error),
+        PublishErrorKind::StreamNotFound => BrokerError::NoStream { subject }.into(),
+        PublishErrorKind::MaxPayloadExceeded => BrokerError::PayloadTooLarge.into(),
+        _ => DeliveryError::transport(error),
     }
-}
-
-fn no_stream(subject: &str) -> String {
-    format!(
-        "no stream takes {subject}: add one (nats stream add --subjects …), or enable JetStream"
-    )
 }

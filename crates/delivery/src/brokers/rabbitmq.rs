@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fasti_core::outbox::{Attempt, Outcome, Target};
+use fasti_core::outbox::{Attempt, Target};
 use lapin::options::{
     BasicPublishOptions, ConfirmSelectOptions, ExchangeDeclareOptions, QueueDeclareOptions,
 };
@@ -12,17 +12,18 @@ use lapin::tcp::{AsyncTcpStream, RustlsConnector};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{
-    BasicProperties, Channel, Confirmation, Connection, ConnectionProperties, ErrorKind,
+    BasicProperties, Channel, Confirmation as Confirm, Connection, ConnectionProperties, ErrorKind,
     ExchangeKind,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::link::{self, Link, Message, within};
+use super::link::{Link, Message, within};
 use super::template::Template;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
-use crate::http::causes;
+use crate::error::{BrokerError, Cause, DeliveryError};
+use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::example::RABBITMQ as EXAMPLE;
 use crate::target::{TIMEOUT_S, timeout};
@@ -116,22 +117,22 @@ impl RabbitMq {
         })
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Outcome {
-        link::outcome(within(self.timeout, self.publish(attempt)).await)
+    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        within(self.timeout, self.publish(attempt)).await.map(|()| Confirmation::default())
     }
 
     /// Whether the exchange, or the queue, is there.
-    pub(crate) async fn test(&self) -> Result<String, String> {
+    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         within(self.timeout, async {
             let broker = self.broker().await?;
             let channel = broker.connection.create_channel().await;
-            let channel = channel.map_err(|error| self.problem(&error))?;
+            let channel = channel.map_err(|error| self.classify(&error))?;
             let exchange = self.exchange.as_str();
             let key = self.routing_key.fixed();
             let (asked, said) = match (exchange, key) {
                 ("", None) => return Ok("connected; queues are not known beforehand".into()),
                 ("", Some(queue)) => {
-                    let queue = ShortString::try_new(queue).map_err(|it| it.to_string())?;
+                    let queue = ShortString::try_new(queue).map_err(DeliveryError::request)?;
                     let options = QueueDeclareOptions { passive: true, ..Default::default() };
                     let said = format!("queue {queue} is there");
                     let asked = channel.queue_declare(queue, options, FieldTable::default()).await;
@@ -145,19 +146,18 @@ impl RabbitMq {
                     (asked.await, format!("exchange {exchange} is there"))
                 }
             };
-            asked.map_err(|error| self.problem(&error))?;
+            asked.map_err(|error| self.classify(&error))?;
             Ok(said)
         })
         .await
     }
 
-    async fn publish(&self, attempt: &Attempt) -> Result<(), String> {
+    async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
         let delivery = &attempt.delivery;
         let message = Message::new(delivery);
         let filled = self.routing_key.fill(delivery);
-        let key = ShortString::try_new(&*filled).map_err(|_| {
-            format!("the routing key {filled} is longer than AMQP allows: leave {{uid}} out of it")
-        })?;
+        let key = ShortString::try_new(&*filled)
+            .map_err(|_| BrokerError::RoutingKeyTooLong(filled.clone()))?;
         let mut headers = FieldTable::default();
         headers.insert("fasti-uid".into(), AMQPValue::LongString(delivery.uid.as_str().into()));
         let version = i64::try_from(delivery.version).unwrap_or(i64::MAX);
@@ -167,46 +167,38 @@ impl RabbitMq {
             .with_content_type(CONTENT_TYPE.into())
             .with_delivery_mode(PERSISTENT)
             .with_headers(headers)
-            .with_message_id(ShortString::try_new(message.id).map_err(|it| it.to_string())?);
+            .with_message_id(ShortString::try_new(message.id).map_err(DeliveryError::request)?);
         let broker = self.broker().await?;
-        let channel = broker.channel().await.map_err(|error| self.problem(&error))?;
+        let channel = broker.channel().await.map_err(|error| self.classify(&error))?;
         let options = BasicPublishOptions { mandatory: true, ..Default::default() };
         let confirmed = async {
             let exchange = self.exchange.clone();
             channel.basic_publish(exchange, key, options, &message.body, properties).await?.await
         };
         // Whoever stops waiting leaves no channel behind whose confirmation is still to come.
-        let confirmation = confirmed.await.map_err(|error| self.problem(&error))?;
+        let confirmation = confirmed.await.map_err(|error| self.classify(&error))?;
         broker.put_back(channel);
         match confirmation {
-            Confirmation::Ack(None) => Ok(()),
-            Confirmation::Ack(Some(_)) | Confirmation::Nack(Some(_)) => {
-                Err(self.unroutable(&filled))
-            }
-            Confirmation::Nack(None) => {
-                Err("the broker refuses it: a queue may be full, or have lost its leader".into())
-            }
-            Confirmation::NotRequested => Err("the broker doesn't confirm".into()),
+            Confirm::Ack(None) => Ok(()),
+            Confirm::Ack(Some(_)) | Confirm::Nack(Some(_)) => Err(self.unroutable(filled).into()),
+            Confirm::Nack(None) => Err(BrokerError::Nack.into()),
+            Confirm::NotRequested => Err(BrokerError::NoConfirms.into()),
         }
     }
 
-    fn unroutable(&self, key: &str) -> String {
+    fn unroutable(&self, key: String) -> BrokerError {
         match self.exchange.as_str() {
-            "" => format!(
-                "there is no queue {key}: declare it, or subscribe with another routing_key"
-            ),
-            exchange => format!(
-                "no queue takes it: bind one to the exchange {exchange} for the routing key {key}"
-            ),
+            "" => BrokerError::NoQueue(key),
+            exchange => BrokerError::Unroutable { exchange: exchange.to_owned(), key },
         }
     }
 
-    async fn broker(&self) -> Result<Arc<Broker>, String> {
+    async fn broker(&self) -> Result<Arc<Broker>, DeliveryError> {
         self.link.get(|it| it.connection.status().connected(), async || self.connect().await).await
     }
 
-    async fn connect(&self) -> Result<Broker, String> {
-        let runtime = lapin::runtime::default_runtime().map_err(|error| error.to_string())?;
+    async fn connect(&self) -> Result<Broker, DeliveryError> {
+        let runtime = lapin::runtime::default_runtime().map_err(DeliveryError::transport)?;
         let (reach, tls) = (self.reach, self.tls.clone());
         let dial = async move |uri: AMQPUri, runtime: async_rs::TokioRuntime| {
             let AMQPAuthority { host, port, .. } = &uri.authority;
@@ -218,23 +210,22 @@ impl RabbitMq {
         };
         let properties = ConnectionProperties::default().with_connection_name("fasti".into());
         let connection = Connection::connector(self.uri.clone(), runtime, dial, properties).await;
-        let connection = connection.map_err(|error| self.problem(&error))?;
+        let connection = connection.map_err(|error| self.classify(&error))?;
         Ok(Broker { connection, channels: Mutex::default() })
     }
 
-    /// What went wrong, and what to do about it.
-    fn problem(&self, error: &lapin::Error) -> String {
-        let ErrorKind::ProtocolError(refused) = error.kind() else { return causes(error) };
-        let said = refused.get_message();
-        let user = &self.uri.authority.userinfo.username;
-        match refused.get_id() {
-            403 => format!("{said}: check the password of {user}, and what the broker permits it"),
-            404 => format!("{said}: declare it, or subscribe with another name"),
-            530 => {
-                format!("{said}: check the vhost, the last part of the URL, and what {user} may")
-            }
-            _ => said.to_string(),
-        }
+    fn classify(&self, error: &lapin::Error) -> DeliveryError {
+        let ErrorKind::ProtocolError(refused) = error.kind() else {
+            return DeliveryError::Transport(Cause::of(error));
+        };
+        let reply = refused.get_message().to_string();
+        let user = self.uri.authority.userinfo.username.clone();
+        DeliveryError::Broker(match refused.get_id() {
+            403 => BrokerError::AmqpAccessRefused { reply, user },
+            404 => BrokerError::AmqpNotFound { reply },
+            530 => BrokerError::AmqpNotAllowed { reply, user },
+            code => BrokerError::Amqp { code, reply },
+        })
     }
 }
 

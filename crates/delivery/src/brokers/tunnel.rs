@@ -10,6 +10,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
 
+use crate::error::{Cause, DeliveryError};
 use crate::reach::Reach;
 
 /// Whoever else on this machine finds the port doesn't stay for longer.
@@ -28,7 +29,7 @@ pub(crate) struct Tunnel {
     pub(crate) address: String,
     /// Known to our client alone; user and password are the same.
     pub(crate) key: String,
-    problem: Arc<Mutex<Option<String>>>,
+    problem: Arc<Mutex<Option<DeliveryError>>>,
     task: JoinHandle<()>,
 }
 
@@ -45,7 +46,7 @@ impl Tunnel {
         let mut random = [0; 16];
         getrandom::fill(&mut random).map_err(io::Error::other)?;
         let key = data_encoding::HEXLOWER.encode(&random);
-        let problem = Arc::<Mutex<Option<String>>>::default();
+        let problem = Arc::<Mutex<Option<DeliveryError>>>::default();
         let (known, said) = (key.clone(), Arc::clone(&problem));
         let task = tokio::spawn(async move {
             // They end with this task.
@@ -64,7 +65,7 @@ impl Tunnel {
     }
 
     /// Why the last connection could not be made: the client doesn't hear it.
-    pub(crate) fn problem(&self) -> Option<String> {
+    pub(crate) fn problem(&self) -> Option<DeliveryError> {
         self.problem.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
@@ -73,7 +74,7 @@ async fn serve(
     mut client: TcpStream,
     reach: Reach,
     key: String,
-    said: Arc<Mutex<Option<String>>>,
+    said: Arc<Mutex<Option<DeliveryError>>>,
 ) -> io::Result<()> {
     client.set_nodelay(true)?;
     let (host, port) = tokio::time::timeout(GREETING_TIMEOUT, greet(&mut client, &key)).await??;
@@ -89,10 +90,11 @@ async fn serve(
     Ok(())
 }
 
-/// A connection with a host, for people where there is none.
-async fn dial(reach: Reach, host: &str, port: u16) -> Result<TcpStream, String> {
-    let found = reach.resolve(host, port).await.map_err(|error| format!("{host}: {error}"))?;
-    let mut problem = format!("{host} has no address");
+/// Connects to the first of a host's addresses that answers.
+async fn dial(reach: Reach, host: &str, port: u16) -> Result<TcpStream, DeliveryError> {
+    let found =
+        reach.resolve(host, port).await.map_err(|error| DeliveryError::connect(host, error))?;
+    let mut problem = DeliveryError::NoAddress(host.to_owned());
     for address in found {
         match TcpStream::connect(address).await {
             Ok(stream) => {
@@ -100,7 +102,12 @@ async fn dial(reach: Reach, host: &str, port: u16) -> Result<TcpStream, String> 
                 drop(stream.set_nodelay(true));
                 return Ok(stream);
             }
-            Err(error) => problem = format!("{host}:{port} can not be reached: {error}"),
+            Err(error) => {
+                problem = DeliveryError::Unreachable {
+                    address: format!("{host}:{port}"),
+                    cause: Cause::of(&error),
+                };
+            }
         }
     }
     Err(problem)

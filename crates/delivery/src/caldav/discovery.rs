@@ -7,7 +7,7 @@ use libdav::dav::make_relative_url;
 use roxmltree::{Document, Node};
 
 use super::{CalDav, as_collection, refusal};
-use crate::remote::Failure;
+use crate::error::{CalendarError, DeliveryError};
 
 const REDIRECTS_MAX: usize = 5;
 const ANSWER_BYTES_MAX: usize = 1024 * 1024;
@@ -20,7 +20,7 @@ struct Found {
 
 impl CalDav {
     /// The path of the calendar that has the name that is wanted; else of the one that was used before, or of the only one.
-    pub(super) async fn discover(&self, before: Option<&str>) -> Result<String, Failure> {
+    pub(super) async fn discover(&self, before: Option<&str>) -> Result<String, DeliveryError> {
         let whose = "d:current-user-principal";
         let principal = match self.link("/.well-known/caldav", whose).await {
             Ok(principal) => principal,
@@ -31,21 +31,18 @@ impl CalDav {
             Some(name) => it.name == *name || it.path.ends_with(&format!("/{name}/")),
             None => before.map_or(all.len() == 1, |before| before == it.path),
         };
-        let names: Vec<&String> = all.iter().map(|it| &it.name).collect();
+        let names = all.iter().map(|found| found.name.clone());
         match all.iter().filter(is_wanted).collect::<Vec<_>>()[..] {
             [one] => Ok(one.path.clone()),
-            _ if all.is_empty() => Err("this account has no calendar: make one there first".into()),
-            _ => {
-                Err(format!("say which calendar, with --option name=NAME: there are {names:?}")
-                    .into())
-            }
+            _ if all.is_empty() => Err(CalendarError::NoCalendars.into()),
+            _ => Err(CalendarError::Ambiguous(names.collect()).into()),
         }
     }
 
-    async fn calendars(&self, home: &str) -> Result<Vec<Found>, Failure> {
+    async fn calendars(&self, home: &str) -> Result<Vec<Found>, DeliveryError> {
         let wanted = "<d:resourcetype/><d:displayname/><c:supported-calendar-component-set/>";
         let text = self.properties(home, "1", wanted).await?;
-        let document = Document::parse(&text).map_err(|it| it.to_string())?;
+        let document = Document::parse(&text).map_err(DeliveryError::response)?;
         let mut all = Vec::new();
         for response in named(document.root(), "response") {
             let is_calendar =
@@ -67,18 +64,26 @@ impl CalDav {
     }
 
     /// Where a property points to.
-    async fn link(&self, path: &str, property: &str) -> Result<String, Failure> {
+    async fn link(&self, path: &str, property: &str) -> Result<String, DeliveryError> {
         let text = self.properties(path, "0", &format!("<{property}/>")).await?;
         let (document, name) =
-            (Document::parse(&text).map_err(|it| it.to_string())?, &property[2..]);
+            (Document::parse(&text).map_err(DeliveryError::response)?, &property[2..]);
         let href = named(document.root(), name).find_map(|it| text_of(it, "href"));
         self.path(
             path,
-            href.ok_or_else(|| format!("{path} names no {name}: give the calendar's whole URL"))?,
+            href.ok_or_else(|| CalendarError::MissingProperty {
+                path: path.to_owned(),
+                property: name.to_owned(),
+            })?,
         )
     }
 
-    async fn properties(&self, path: &str, depth: &str, wanted: &str) -> Result<String, Failure> {
+    async fn properties(
+        &self,
+        path: &str,
+        depth: &str,
+        wanted: &str,
+    ) -> Result<String, DeliveryError> {
         let body = format!(
             "<?xml version=\"1.0\" encoding=\"utf-8\"?><d:propfind xmlns:d=\"DAV:\" \
              xmlns:c=\"urn:ietf:params:xml:ns:caldav\"><d:prop>{wanted}</d:prop></d:propfind>"
@@ -89,8 +94,10 @@ impl CalDav {
                 let request = Request::builder().method("PROPFIND").uri(uri).header("depth", depth);
                 request.header(CONTENT_TYPE, "application/xml; charset=utf-8").body(body.clone())
             });
-            let answer =
-                self.client.send(request.map_err(|it| it.to_string())?, ANSWER_BYTES_MAX).await?;
+            let answer = self
+                .client
+                .send(request.map_err(DeliveryError::request)?, ANSWER_BYTES_MAX)
+                .await?;
             match (answer.status, answer.headers.get(LOCATION).and_then(|it| it.to_str().ok())) {
                 (StatusCode::MULTI_STATUS, _) => {
                     return Ok(String::from_utf8_lossy(&answer.body).into());
@@ -100,23 +107,21 @@ impl CalDav {
                     return Err(refusal(&answer));
                 }
                 (status, _) => {
-                    return Err(format!("{status} at {path}: give the calendar's whole URL").into());
+                    return Err(CalendarError::Discovery { status, path }.into());
                 }
             }
         }
-        Err("it sends on from one address to the next: give the calendar's whole URL".into())
+        Err(CalendarError::TooManyRedirects.into())
     }
 
     /// The path that a reference means. Scheme and port stay ours: a server behind a proxy seldom knows them.
-    fn path(&self, from: &str, reference: &str) -> Result<String, Failure> {
+    fn path(&self, from: &str, reference: &str) -> Result<String, DeliveryError> {
         if reference.starts_with('/') {
             return Ok(reference.to_owned());
         }
         match reference.parse::<Uri>().ok().filter(|it| it.scheme().is_some()) {
             Some(uri) if uri.host() == self.base.host() => Ok(uri.path().to_owned()),
-            Some(uri) => {
-                Err(format!("the calendars are at {uri}: name that host, if you trust it").into())
-            }
+            Some(uri) => Err(CalendarError::OtherHost(uri.to_string()).into()),
             None => Ok(format!("{}/{reference}", from.rsplit_once('/').map_or("", |it| it.0))),
         }
     }

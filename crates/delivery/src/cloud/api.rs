@@ -5,9 +5,10 @@ use hyper::{Method, Request, StatusCode};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 
+use crate::error::{CalendarError, DeliveryError};
 use crate::http::{self, Answer};
 use crate::reach::Reach;
-use crate::remote::{ANSWER_BYTES_MAX, Client, Failure, Options};
+use crate::remote::{ANSWER_BYTES_MAX, Client, Options};
 use crate::target::TargetError;
 
 /// Microsoft takes no more for one mailbox.
@@ -50,7 +51,7 @@ impl Api {
     }
 
     /// None if it is not there, or no more.
-    pub(super) async fn get(&self, url: String) -> Result<Option<Value>, Failure> {
+    pub(super) async fn get(&self, url: String) -> Result<Option<Value>, DeliveryError> {
         let answer = self.send(Method::GET, url, None, String::new()).await?;
         match answer.status {
             StatusCode::NOT_FOUND | StatusCode::GONE => Ok(None),
@@ -58,7 +59,12 @@ impl Api {
         }
     }
 
-    pub(super) async fn patch(&self, id: &str, etag: &str, body: Object) -> Result<Value, Failure> {
+    pub(super) async fn patch(
+        &self,
+        id: &str,
+        etag: &str,
+        body: Object,
+    ) -> Result<Value, DeliveryError> {
         self.write(Method::PATCH, self.url(&path_of(id), &[]), Some(etag), body).await
     }
 
@@ -68,11 +74,11 @@ impl Api {
         url: String,
         etag: Option<&str>,
         body: Object,
-    ) -> Result<Value, Failure> {
+    ) -> Result<Value, DeliveryError> {
         read(&self.send(method, url, etag, Value::Object(body).to_string()).await?)
     }
 
-    pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), Failure> {
+    pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), DeliveryError> {
         let answer =
             self.send(Method::DELETE, self.url(&path_of(id), &[]), etag, String::new()).await?;
         match answer.status {
@@ -87,10 +93,10 @@ impl Api {
         url: String,
         etag: Option<&str>,
         body: String,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, DeliveryError> {
         // Links come in answers, and our token would go with them.
         if !url.starts_with(&self.origin) {
-            return Err(format!("an answer leads away from {}", self.origin).into());
+            return Err(CalendarError::ForeignLink { origin: self.origin.clone() }.into());
         }
         let mut request = Request::builder().method(method).uri(url);
         let kind = (!body.is_empty()).then_some("application/json");
@@ -100,7 +106,9 @@ impl Api {
             }
         }
         let _place = self.places.acquire().await;
-        self.client.send(request.body(body).map_err(|it| it.to_string())?, ANSWER_BYTES_MAX).await
+        self.client
+            .send(request.body(body).map_err(DeliveryError::request)?, ANSWER_BYTES_MAX)
+            .await
     }
 }
 
@@ -109,8 +117,8 @@ pub(super) fn path_of(id: &str) -> String {
     format!("/events/{}", http::escaped(id))
 }
 
-pub(super) fn no_calendar() -> Failure {
-    "there is no such calendar, or it is not shared with this account".into()
+pub(super) fn no_calendar() -> DeliveryError {
+    CalendarError::NotShared.into()
 }
 
 /// A text of an answer; empty if there is none.
@@ -122,19 +130,17 @@ pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn read(answer: &Answer) -> Result<Value, Failure> {
+fn read(answer: &Answer) -> Result<Value, DeliveryError> {
     let body = serde_json::from_slice(&answer.body).ok().filter(Value::is_object);
     match answer.status {
-        status if status.is_success() => Ok(body.ok_or("the answer is no whole object of JSON")?),
+        status if status.is_success() => Ok(body.ok_or(CalendarError::IncompleteJson)?),
         status @ (StatusCode::PRECONDITION_FAILED | StatusCode::CONFLICT) => {
-            Err(Failure::conflict(status))
+            Err(DeliveryError::Conflict(status))
         }
-        status => {
+        _ => {
             let message = body.as_ref().and_then(|it| it["error"]["message"].as_str());
-            Err(Failure::of(
-                answer,
-                message.map_or_else(|| answer.said(), |it| format!("{status}: {it:.300}")),
-            ))
+            Err(message
+                .map_or_else(|| answer.error(), |text| answer.error_with(format!("{text:.300}"))))
         }
     }
 }

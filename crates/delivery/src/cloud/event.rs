@@ -11,6 +11,7 @@ use windows_timezones::WindowsTimezone;
 
 use super::api::{list, text};
 use crate::envelope;
+use crate::error::EventError;
 use crate::remote::hashed;
 
 /// The id that the one place of an event is read with.
@@ -58,19 +59,19 @@ impl Event {
     }
 
     /// From JSCalendar; in the office's zone if it has none that others know.
-    pub(super) fn of(event: &Object, office: &Zone) -> Result<Self, String> {
+    pub(super) fn of(event: &Object, office: &Zone) -> Result<Self, EventError> {
         let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
         if event.contains_key("excludedRecurrenceRules")
             || overrides.clone().any(|it| it.1.get("fasti:range").is_some())
         {
-            return Err("it has a rule for exceptions, which this calendar has no words for: make two series of it".into());
+            return Err(EventError::ExceptionRule);
         }
         let named = event.get("timeZone").and_then(|it| zone(text(it).trim_start_matches('/')));
         let clock = named.unwrap_or_else(|| office.clone());
         let mut main = Fields::of(event.clone(), &clock)?;
         main.recurrence.rules =
             event.get("recurrenceRules").map(|it| list(it).to_vec()).unwrap_or_default();
-        let series = Series::new(Arc::new(event.clone())).map_err(|it| it.to_string())?;
+        let series = Series::new(Arc::new(event.clone())).map_err(EventError::invalid)?;
         let mut all = Self::new(main);
         for (id, patch) in overrides {
             let Ok(id) = id.parse::<DateTime>() else { continue };
@@ -163,11 +164,11 @@ impl Event {
 }
 
 impl Fields {
-    fn of(mut event: Object, clock: &Zone) -> Result<Self, String> {
+    fn of(mut event: Object, clock: &Zone) -> Result<Self, EventError> {
         event.retain(|name, _| !name.starts_with("recurrence"));
-        let series = Series::new(Arc::new(event.clone())).map_err(|it| it.to_string())?;
+        let series = Series::new(Arc::new(event.clone())).map_err(EventError::invalid)?;
         let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, clock, 1).occurrences.pop();
-        let (it, event) = (found.ok_or("it has no time")?, Value::Object(event));
+        let (it, event) = (found.ok_or(EventError::NoTime)?, Value::Object(event));
         let (start, end, zone) = match event["showWithoutTime"] == true {
             true => {
                 let last = it.end.saturating_sub(1.second()).date().max(it.start.date());

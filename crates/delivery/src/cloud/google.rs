@@ -10,9 +10,10 @@ use serde_json::{Value, json};
 use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Event, Fields, Recurrence, object, tidy, zone};
 use super::{Item, Service, Stored};
+use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
-use crate::remote::{ANSWERS_MAX, Changes, Failure, Options, event_in};
+use crate::remote::{ANSWERS_MAX, Changes, Options, event_in};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "google://office@example.org";
@@ -35,7 +36,7 @@ impl Service for Google {
         &self.api
     }
 
-    async fn test(&self) -> Result<String, Failure> {
+    async fn test(&self) -> Result<String, DeliveryError> {
         let page = self
             .api
             .get(self.api.url("/events", &[("maxResults", "1")]))
@@ -43,14 +44,11 @@ impl Service for Google {
             .ok_or_else(no_calendar)?;
         match text(&page["accessRole"]) {
             "owner" | "writer" => Ok(format!("{} is a calendar", page["summary"])),
-            _ => Err(
-                "this account may only read the calendar: share it with \"Make changes to events\""
-                    .into(),
-            ),
+            _ => Err(CalendarError::ReadOnly.into()),
         }
     }
 
-    async fn changes(&self, token: Option<&str>) -> Result<Changes, Failure> {
+    async fn changes(&self, token: Option<&str>) -> Result<Changes, DeliveryError> {
         if let Some(token) = token
             && let Some(changes) = self.listed(&[("syncToken", token)]).await?
         {
@@ -59,7 +57,7 @@ impl Service for Google {
         Ok(Changes { whole: true, ..self.listed(&[]).await?.ok_or_else(no_calendar)? })
     }
 
-    async fn get(&self, id: &str) -> Result<Result<Option<Stored>, String>, Failure> {
+    async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
         let Some(main) = self.api.get(self.api.url(&path_of(id), &[])).await? else {
             return Ok(Ok(None));
         };
@@ -72,13 +70,17 @@ impl Service for Google {
         Ok(self.stored(main, &all).map(Some))
     }
 
-    async fn find(&self, uid: &str) -> Result<Vec<String>, Failure> {
+    async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
         let all =
             self.with_uid(uid).await?.into_iter().filter(|it| it["recurringEventId"].is_null());
         Ok(all.map(|it| text(&it["id"]).to_owned()).collect())
     }
 
-    async fn occurrence(&self, series: &Stored, id: DateTime) -> Result<Option<Value>, Failure> {
+    async fn occurrence(
+        &self,
+        series: &Stored,
+        id: DateTime,
+    ) -> Result<Option<Value>, DeliveryError> {
         let moment = series.event.as_ref().and_then(|it| it.main.clock()?.to_timestamp(id));
         let start = moment.map_or_else(|| id.date().to_string(), |it| it.to_string());
         let path = format!("{}/instances", path_of(&series.id));
@@ -89,7 +91,7 @@ impl Service for Google {
         Ok(page.and_then(|it| list(&it["items"]).first().cloned()))
     }
 
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, String> {
+    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["etag"]).to_owned());
         if said["status"] == "cancelled" {
             return Ok(Item { id, etag, fields: None });
@@ -119,7 +121,7 @@ impl Service for Google {
         Ok(Item { id, etag, fields: Some(fields) })
     }
 
-    fn body(&self, it: &Fields) -> Result<Object, String> {
+    fn body(&self, it: &Fields) -> Result<Object, EventError> {
         // A patch is merged into what is there: what doesn't apply has to be null.
         let time = |at: DateTime| match &it.zone {
             Some(zone) => json!({ "date": null, "dateTime": at.to_string(), "timeZone": zone }),
@@ -166,7 +168,7 @@ impl Google {
     }
 
     /// None if the calendar or the token is not known.
-    async fn listed(&self, query: &[(&str, &str)]) -> Result<Option<Changes>, Failure> {
+    async fn listed(&self, query: &[(&str, &str)]) -> Result<Option<Changes>, DeliveryError> {
         let mut changes = Changes::default();
         let note = |it: &Value| match it["recurringEventId"].as_str() {
             Some(series) => changes.note(series.to_owned(), Some(String::new())),
@@ -184,11 +186,11 @@ impl Google {
         }))
     }
 
-    async fn with_uid(&self, uid: &str) -> Result<Vec<Value>, Failure> {
+    async fn with_uid(&self, uid: &str) -> Result<Vec<Value>, DeliveryError> {
         let mut all = Vec::new();
         let keep = |it: &Value| {
             all.push(it.clone());
-            if all.len() > EXCEPTIONS_MAX { Err(Failure::endless()) } else { Ok(()) }
+            if all.len() > EXCEPTIONS_MAX { Err(CalendarError::EndlessList.into()) } else { Ok(()) }
         };
         self.each(&[("iCalUID", uid), ("showDeleted", "true")], keep)
             .await?
@@ -200,8 +202,8 @@ impl Google {
     async fn each(
         &self,
         query: &[(&str, &str)],
-        mut take: impl FnMut(&Value) -> Result<(), Failure>,
-    ) -> Result<Option<Value>, Failure> {
+        mut take: impl FnMut(&Value) -> Result<(), DeliveryError>,
+    ) -> Result<Option<Value>, DeliveryError> {
         let first = self.api.url("/events", &[query, &[("maxResults", "500")]].concat());
         let mut url = first.clone();
         for _ in 0..ANSWERS_MAX {
@@ -210,10 +212,10 @@ impl Google {
             let Some(next) = page["nextPageToken"].as_str() else { return Ok(Some(page)) };
             url = format!("{first}&pageToken={}", escaped(next));
         }
-        Err(Failure::endless())
+        Err(CalendarError::EndlessList.into())
     }
 
-    fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, String> {
+    fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, EventError> {
         let mut stored = Stored::new(self.item(main, None)?, text(&main["iCalUID"]));
         if let Some(event) = &mut stored.event {
             let clock = event.main.clock().unwrap_or_else(Zone::utc);
@@ -226,15 +228,15 @@ impl Google {
     }
 }
 
-fn local(time: &Value, clock: &Zone) -> Result<DateTime, String> {
+fn local(time: &Value, clock: &Zone) -> Result<DateTime, EventError> {
     let moment = text(&time["dateTime"]).parse::<Timestamp>().map(|it| clock.to_local(it));
-    moment.or_else(|_| text(&time["date"]).parse()).map_err(|_| "it has no start, or no end".into())
+    moment.or_else(|_| text(&time["date"]).parse()).map_err(|_| EventError::NoStartOrEnd)
 }
 
-fn recurrence(first: &Fields, lines: &[Value]) -> Result<Recurrence, String> {
+fn recurrence(first: &Fields, lines: &[Value]) -> Result<Recurrence, EventError> {
     let lines: Vec<&str> = lines.iter().map(text).collect();
     if let Some(other) = lines.iter().find(|line| !LINES.iter().any(|it| line.starts_with(it))) {
-        return Err(format!("it repeats in a way that is not understood: {other:.60}"));
+        return Err(EventError::UnknownRecurrenceLine((*other).to_owned()));
     }
     let end = format!("\r\n{}\r\nEND:VEVENT", lines.join("\r\n"));
     let event = Value::Object(event_in(

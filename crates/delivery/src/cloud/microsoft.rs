@@ -12,9 +12,10 @@ use serde_json::{Value, json};
 use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Event, Fields, Recurrence, is_midnight, object, tidy, zone};
 use super::{Item, Service, Stored, pattern};
+use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
-use crate::remote::{ANSWERS_MAX, Changes, Failure, Options, hashed};
+use crate::remote::{ANSWERS_MAX, Changes, Options, hashed};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "microsoft://room1@example.org";
@@ -45,13 +46,13 @@ impl Service for Microsoft {
         &self.api
     }
 
-    async fn test(&self) -> Result<String, Failure> {
+    async fn test(&self) -> Result<String, DeliveryError> {
         let calendar = self.api.get(self.api.url("", &[])).await?.ok_or_else(no_calendar)?;
         Ok(format!("{} is a calendar", calendar["name"]))
     }
 
     /// A token is the day of its window, and a link.
-    async fn changes(&self, token: Option<&str>) -> Result<Changes, Failure> {
+    async fn changes(&self, token: Option<&str>) -> Result<Changes, DeliveryError> {
         let today = Zone::utc().to_local(Timestamp::now()).date();
         let token_of = |last: Value| Some(format!("{today}{}", last["@odata.deltaLink"].as_str()?));
         if let Some(link) = token.and_then(|it| it.strip_prefix(&today.to_string())) {
@@ -73,7 +74,7 @@ impl Service for Microsoft {
         Ok(changes)
     }
 
-    async fn get(&self, id: &str) -> Result<Result<Option<Stored>, String>, Failure> {
+    async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
         let select = format!("{FIELDS},exceptionOccurrences,cancelledOccurrences");
         let expand = format!("exceptionOccurrences,{PROPERTIES}($filter=id eq '{UID}')");
         let url = self.api.url(&path_of(id), &[("$select", &select), ("$expand", &expand)]);
@@ -82,7 +83,7 @@ impl Service for Microsoft {
         Ok(found.map(|it| self.stored(&it)).transpose())
     }
 
-    async fn find(&self, uid: &str) -> Result<Vec<String>, Failure> {
+    async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
         let uid = uid.replace('\'', "''");
         let ours = format!("{PROPERTIES}/Any(ep: ep/id eq '{UID}' and ep/value eq '{uid}')");
         let theirs = uid.strip_suffix(MADE_THERE).map(|it| format!("iCalUId eq '{it}'"));
@@ -95,7 +96,11 @@ impl Service for Microsoft {
         Ok(ids)
     }
 
-    async fn occurrence(&self, series: &Stored, id: DateTime) -> Result<Option<Value>, Failure> {
+    async fn occurrence(
+        &self,
+        series: &Stored,
+        id: DateTime,
+    ) -> Result<Option<Value>, DeliveryError> {
         if let Some(id) = series.exceptions.get(&id) {
             return self.api.get(self.api.url(&path_of(id), &[("$select", FIELDS)])).await;
         }
@@ -111,7 +116,7 @@ impl Service for Microsoft {
         Ok(found)
     }
 
-    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, String> {
+    fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["@odata.etag"]).to_owned());
         if said["isCancelled"] == true {
             return Ok(Item { id, etag, fields: None });
@@ -133,8 +138,8 @@ impl Service for Microsoft {
             title: tidy(&said["subject"]),
             description: tidy(&said["body"]["content"]),
             location: tidy(&said["location"]["displayName"]),
-            start: local(&said["start"]).ok_or("it has no start")?,
-            end: local(&said["end"]).ok_or("it has no end")?,
+            start: local(&said["start"]).ok_or(EventError::NoStartOrEnd)?,
+            end: local(&said["end"]).ok_or(EventError::NoStartOrEnd)?,
             zone: (!is_days).then(|| clock.name().to_owned()),
             is_free: said["showAs"] == "free",
             is_tentative: said["showAs"] == "tentative",
@@ -147,12 +152,12 @@ impl Service for Microsoft {
         };
         if !said["recurrence"].is_null() {
             let rule = pattern::rule(&said["recurrence"], fields.start);
-            fields.recurrence.rules.push(rule.ok_or("it repeats in a way that is not understood")?);
+            fields.recurrence.rules.push(rule.ok_or(EventError::UnknownPattern)?);
         }
         Ok(Item { id, etag, fields: Some(fields) })
     }
 
-    fn body(&self, it: &Fields) -> Result<Object, String> {
+    fn body(&self, it: &Fields) -> Result<Object, EventError> {
         let zone = match it.zone.as_deref().unwrap_or(self.zone.name()) {
             "Etc/UTC" => "UTC",
             other => other,
@@ -172,8 +177,7 @@ impl Service for Microsoft {
             ([rule], true) => pattern::of(rule, it.start, zone),
             _ => None,
         };
-        body["recurrence"] = recurrence
-            .ok_or("Outlook has no pattern for how it repeats: make simpler series of it")?;
+        body["recurrence"] = recurrence.ok_or(EventError::NoOutlookPattern)?;
         Ok(object(body))
     }
 
@@ -210,26 +214,26 @@ impl Microsoft {
     async fn each(
         &self,
         mut url: String,
-        mut take: impl FnMut(&Value) -> Result<(), Failure>,
-    ) -> Result<Option<Value>, Failure> {
+        mut take: impl FnMut(&Value) -> Result<(), DeliveryError>,
+    ) -> Result<Option<Value>, DeliveryError> {
         for _ in 0..ANSWERS_MAX {
             let Some(page) = self.api.get(url).await? else { return Ok(None) };
             list(&page["value"]).iter().try_for_each(&mut take)?;
             let Some(next) = page["@odata.nextLink"].as_str() else { return Ok(Some(page)) };
             url = next.to_owned();
         }
-        Err(Failure::endless())
+        Err(CalendarError::EndlessList.into())
     }
 
     /// What is `@removed` may only have left the window, or never have been in it: like a series, it is fetched to see.
-    fn note(&self, changes: &mut Changes, it: &Value) -> Result<(), Failure> {
+    fn note(&self, changes: &mut Changes, it: &Value) -> Result<(), DeliveryError> {
         let id = it["seriesMasterId"].as_str().unwrap_or(text(&it["id"]));
         let alone =
             (it["type"] == "singleInstance").then(|| self.item(it, None).ok()?.fields).flatten();
         changes.note(id.to_owned(), Some(alone.map(|it| Event::new(it).tag()).unwrap_or_default()))
     }
 
-    fn stored(&self, said: &Value) -> Result<Stored, String> {
+    fn stored(&self, said: &Value) -> Result<Stored, EventError> {
         let ours = list(&said[PROPERTIES]).first().and_then(|it| it["value"].as_str());
         let theirs = said["iCalUId"].as_str().unwrap_or(text(&said["id"]));
         let fits = theirs.len() + MADE_THERE.len() <= UID_BYTES_MAX;
@@ -255,7 +259,7 @@ impl Microsoft {
 }
 
 /// Of an `occurrenceId`, which ends with the day that the pattern gives it.
-fn day_of(id: &Value) -> Result<Date, String> {
+fn day_of(id: &Value) -> Result<Date, EventError> {
     let day = text(id).rsplit('.').next().and_then(|it| it.parse().ok());
-    day.ok_or_else(|| "one of its occurrences doesn't say which one it is".into())
+    day.ok_or(EventError::NoOccurrenceId)
 }

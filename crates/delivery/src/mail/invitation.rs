@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::envelope;
+use crate::error::DeliveryError;
 
 /// Sequence numbers are the seconds since then, so that they rise also after all that this node knew was lost.
 const SEQUENCES_BEGIN: i64 = 1_767_225_600;
@@ -43,7 +44,7 @@ pub(super) struct Invitation<'a> {
 }
 
 impl Invitation<'_> {
-    pub(super) fn write(&self, delivery: &Delivery) -> Result<Vec<u8>, String> {
+    pub(super) fn write(&self, delivery: &Delivery) -> Result<Vec<u8>, DeliveryError> {
         let title = delivery.event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
         let subject = match self.method {
             Method::Request => title.to_owned(),
@@ -57,11 +58,11 @@ impl Invitation<'_> {
             .references(id(&thread));
         let method = self.method.as_str();
         let kind = format!("text/calendar; charset=utf-8; method={method}");
-        let kind = ContentType::parse(&kind).map_err(|error| error.to_string())?;
+        let kind = ContentType::parse(&kind).map_err(DeliveryError::request)?;
         let calendar = SinglePart::builder().header(kind).body(self.calendar(delivery));
         let text = SinglePart::plain(text(delivery, self.now));
         let parts = MultiPart::alternative().singlepart(text).singlepart(calendar);
-        Ok(message.multipart(parts).map_err(|error| error.to_string())?.formatted())
+        Ok(message.multipart(parts).map_err(DeliveryError::request)?.formatted())
     }
 
     /// The event for calendar programs, with who is asked.
@@ -95,9 +96,9 @@ pub(super) fn notice(
     to: &[Mailbox],
     subject: &str,
     text: String,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, DeliveryError> {
     let message = addressed(from, to, subject).singlepart(SinglePart::plain(text));
-    Ok(message.map_err(|error| error.to_string())?.formatted())
+    Ok(message.map_err(DeliveryError::request)?.formatted())
 }
 
 fn addressed(from: &Mailbox, to: &[Mailbox], subject: &str) -> MessageBuilder {

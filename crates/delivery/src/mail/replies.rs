@@ -27,7 +27,7 @@ use tokio_rustls::TlsConnector;
 use super::Mail;
 use super::invitation::address_of;
 use crate::address::Address;
-use crate::http::causes;
+use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::{Refusal, import};
 use crate::reach::Reach;
 use crate::{Report, TargetError, tls};
@@ -119,7 +119,7 @@ impl Replies {
                 }
                 Source::Folder(path) => self.look_in_folder(path).await.err(),
             };
-            mail.obstacle.set(&self.subscription.name, problem);
+            mail.obstacle.set(&self.subscription.name, problem.map(|error| error.to_string()));
             tokio::time::sleep(Duration::from_secs(mail.options.look_every_s)).await;
         }
     }
@@ -127,11 +127,11 @@ impl Replies {
     // ---- Maildir ----
 
     /// New messages stand in `new`; those that were read in `cur`, with an S after their names.
-    async fn look_in_folder(&mut self, path: &Path) -> Result<(), String> {
+    async fn look_in_folder(&mut self, path: &Path) -> Result<(), DeliveryError> {
         let new = path.join("new");
         let failed = |path: &Path| {
-            let path = path.display().to_string();
-            move |error| format!("{path}: {error}")
+            let path = path.to_owned();
+            move |error: std::io::Error| MailError::Maildir { path, cause: Cause::of(&error) }
         };
         let files = fs::read_dir(&new).map_err(failed(&new))?;
         let mut files: Vec<PathBuf> = files.flatten().map(|it| it.path()).collect();
@@ -158,54 +158,82 @@ impl Replies {
 
     // ---- IMAP ----
 
-    async fn look_in_account(&mut self, address: &Address, is_tls: bool) -> Result<(), String> {
+    async fn look_in_account(
+        &mut self,
+        address: &Address,
+        is_tls: bool,
+    ) -> Result<(), DeliveryError> {
         let mail = Arc::clone(&self.mail);
         let (host, port) = &address.hosts[0];
-        let there = |error: &dyn std::fmt::Display| format!("{host}:{port}: {error}");
-        let addresses = mail.reach.resolve(host, *port).await.map_err(|it| there(&it))?;
+        let server = format!("{host}:{port}");
+        let addresses = mail
+            .reach
+            .resolve(host, *port)
+            .await
+            .map_err(|error| DeliveryError::connect(&server, error))?;
         let is_here = addresses.iter().all(|it| it.ip().to_canonical().is_loopback());
-        let stream = TcpStream::connect(&addresses[..]).await.map_err(|it| there(&it))?;
+        let stream = TcpStream::connect(&addresses[..])
+            .await
+            .map_err(|error| DeliveryError::connect(&server, error))?;
         if !is_tls {
             return match is_here {
                 true => self.look_in(stream, address).await,
-                false => {
-                    Err(there(&"without TLS answers are read on this machine alone: use imaps://"))
-                }
+                false => Err(MailError::ImapWithoutTls(server).into()),
             };
         }
-        let config = tls::config(mail.options.ca.as_deref()).map_err(|it| it.to_string())?;
-        let name = ServerName::try_from(host.clone()).map_err(|it| there(&it))?;
+        let config = tls::config(mail.options.ca.as_deref())?;
+        let name = ServerName::try_from(host.clone())
+            .map_err(|error| DeliveryError::connect(&server, error))?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-        self.look_in(stream.map_err(|it| there(&it))?, address).await
+        self.look_in(stream.map_err(|error| DeliveryError::connect(&server, error))?, address).await
     }
 
-    async fn look_in<S>(&mut self, stream: S, address: &Address) -> Result<(), String>
+    async fn look_in<S>(&mut self, stream: S, address: &Address) -> Result<(), DeliveryError>
     where
         S: AsyncRead + AsyncWrite + Unpin + std::fmt::Debug + Send,
     {
-        let said = |error: async_imap::error::Error| causes(&error);
         let (user, password) = address.login.clone().unwrap_or_default();
         let mut client = Client::new(stream);
-        client.read_response().await.map_err(|it| it.to_string())?.ok_or("it said nothing")?;
-        let mut session = client.login(user, password).await.map_err(|it| said(it.0))?;
+        client
+            .read_response()
+            .await
+            .map_err(DeliveryError::transport)?
+            .ok_or(MailError::NoGreeting)?;
+        let mut session = client
+            .login(user, password)
+            .await
+            .map_err(|(error, _)| DeliveryError::transport(error))?;
         let folder = if address.path.is_empty() { "INBOX" } else { &address.path };
-        let validity = session.select(folder).await.map_err(said)?.uid_validity.unwrap_or(0);
-        let mut unread: Vec<u32> =
-            session.uid_search("UNSEEN").await.map_err(said)?.into_iter().collect();
+        let validity = session
+            .select(folder)
+            .await
+            .map_err(DeliveryError::transport)?
+            .uid_validity
+            .unwrap_or(0);
+        let mut unread: Vec<u32> = session
+            .uid_search("UNSEEN")
+            .await
+            .map_err(DeliveryError::transport)?
+            .into_iter()
+            .collect();
         unread.sort_unstable();
         for uid in unread {
             let name = format!("{validity} {uid}");
             if self.others.contains(&name) {
                 continue;
             }
-            let fate = match fetch(&mut session, uid).await.map_err(said)? {
+            let fate = match fetch(&mut session, uid).await.map_err(DeliveryError::transport)? {
                 Some(message) => self.take(&message).await?,
                 None => Fate::Other,
             };
             match fate {
                 Fate::Done => {
                     let marked = session.uid_store(uid.to_string(), "+FLAGS.SILENT (\\Seen)").await;
-                    marked.map_err(said)?.try_collect::<Vec<_>>().await.map_err(said)?;
+                    marked
+                        .map_err(DeliveryError::transport)?
+                        .try_collect::<Vec<_>>()
+                        .await
+                        .map_err(DeliveryError::transport)?;
                 }
                 Fate::Other => drop(self.others.insert(name)),
                 Fate::Later => {}
@@ -218,12 +246,12 @@ impl Replies {
     // ---- Answers ----
 
     /// Takes over what a message says, if it is an answer.
-    async fn take(&self, message: &[u8]) -> Result<Fate, String> {
+    async fn take(&self, message: &[u8]) -> Result<Fate, DeliveryError> {
         let Some(reply) = reply_in(message) else { return Ok(Fate::Other) };
         let uid = reply.get("uid").and_then(Value::as_str).unwrap_or_default();
         let subscription = self.subscription.id;
         let (receipt, agreed) = self.mail.receipt(subscription, uid)?;
-        let event = Reader(&*self.mail.disk).event(uid).map_err(|it| it.to_string())?;
+        let event = Reader(&*self.mail.disk).event(uid)?;
         let (Some(agreed), Some(before)) = (agreed, event.map(|it| it.event)) else {
             return Ok(Fate::Done);
         };
@@ -243,8 +271,8 @@ impl Replies {
         match import(&self.reports, said).await {
             Ok(true) => Ok(Fate::Done),
             Ok(false) => Ok(Fate::Later),
-            Err(Refusal::Permanent(reason)) => {
-                let system = &self.subscription.name;
+            Err(Refusal::Permanent(error)) => {
+                let (system, reason) = (&self.subscription.name, error.to_string());
                 tracing::warn!(system, event = uid, reason, "an answer can't be taken over");
                 Ok(Fate::Done)
             }

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::Mirror;
-use crate::remote::{Failure, Remote, Write, Written, event_in};
+use crate::error::{CalendarError, CheckError, DeliveryError, EventError};
+use crate::remote::{Remote, Write, Written, event_in};
 
 /// How the uids of such events begin.
 pub(super) const UIDS: &str = "fasti-check-";
@@ -19,7 +20,7 @@ pub(super) const UIDS: &str = "fasti-check-";
 const LISTED_WITHIN: Duration = Duration::from_secs(15);
 const LOOK_PAUSE: Duration = Duration::from_millis(500);
 
-type Steps = Vec<(String, Result<(), String>)>;
+type Steps = Vec<(String, Result<(), DeliveryError>)>;
 
 struct Check<'a> {
     remote: &'a dyn Remote,
@@ -68,41 +69,43 @@ impl Check<'_> {
         note(steps, "another one is left out", self.write().await)?;
         (self.there, self.event["title"]) = (stale, json!("Fasti wrote over this"));
         let refused = match self.write().await {
-            Err(failure) if failure.is_conflict => Ok(()),
+            Err(DeliveryError::Conflict(_)) => Ok(()),
             Err(failure) => Err(failure),
-            Ok(()) => Err("it was taken: what people write there may be lost".into()),
+            Ok(()) => Err(CheckError::StaleWriteAccepted.into()),
         };
         note(steps, "a write on top of an older state is refused", refused)
     }
 
-    async fn write(&mut self) -> Result<(), Failure> {
+    async fn write(&mut self) -> Result<(), DeliveryError> {
         let text = ical::write(&[self.event.as_object().cloned().unwrap_or_default()]);
         let (href, etag) = self.there.as_ref().map(|it| (it.0.as_str(), it.1.as_str())).unzip();
         let write = Write { uid: &self.uid, text: &text, href, etag };
         let Written::There(href, written) = self.remote.write(write).await? else {
-            return Err("it was not kept".into());
+            return Err(CheckError::NotStored.into());
         };
         self.there = Some((href.clone(), written.etag.clone()));
         let found = self.remote.fetch(&[href]).await?.pop().map_or(Ok(None), |it| it.1)?;
-        let found = found.ok_or("it is not there after it was written")?;
+        let found = found.ok_or(CalendarError::MissingAfterWrite)?;
         let (wrote, read) = (occurrences(&text)?, occurrences(&found.text)?);
         if wrote != read {
-            return Err(format!("wrote {wrote:?}, read {read:?}").into());
+            return Err(CheckError::Altered { wrote, read }.into());
         }
         if found.etag != written.etag {
-            return Err("it is in another state than the answer to the write said".into());
+            return Err(CheckError::EtagMismatch.into());
         }
         self.listed(false).await
     }
 
-    async fn delete(&mut self, href: &str) -> Result<(), Failure> {
-        let deleted = self.remote.delete(href).await;
-        deleted
-            .map_err(|it| format!("{}; delete {} there by hand", it.reason, self.event["title"]))?;
+    async fn delete(&mut self, href: &str) -> Result<(), DeliveryError> {
+        let title = self.event["title"].as_str().unwrap_or_default().to_owned();
+        self.remote
+            .delete(href)
+            .await
+            .map_err(|error| CheckError::NotDeleted { title, error: Box::new(error) })?;
         self.listed(true).await
     }
 
-    async fn listed(&mut self, as_deleted: bool) -> Result<(), Failure> {
+    async fn listed(&mut self, as_deleted: bool) -> Result<(), DeliveryError> {
         let (href, _) = self.there.clone().unwrap_or_default();
         let until = Instant::now() + LISTED_WITHIN;
         while Instant::now() < until {
@@ -118,8 +121,7 @@ impl Check<'_> {
             }
             tokio::time::sleep(LOOK_PAUSE).await;
         }
-        Err(format!("the list of changes doesn't tell of it within {} s", LISTED_WITHIN.as_secs())
-            .into())
+        Err(CheckError::NotListed(LISTED_WITHIN).into())
     }
 }
 
@@ -128,15 +130,14 @@ fn at(day: Date, weeks: i32, hour: i8) -> String {
     day.saturating_add(weeks.weeks()).at(hour, 0, 0, 0).to_string()
 }
 
-fn note(steps: &mut Steps, step: &str, outcome: Result<(), Failure>) -> Option<()> {
-    let outcome = outcome.map_err(|it| it.reason);
+fn note(steps: &mut Steps, step: &str, outcome: Result<(), DeliveryError>) -> Option<()> {
     steps.push((step.to_owned(), outcome.clone()));
     outcome.ok()
 }
 
 /// What people see of an event.
-fn occurrences(text: &str) -> Result<Vec<String>, String> {
-    let series = Series::new(Arc::new(event_in(text)?)).map_err(|it| it.to_string())?;
+fn occurrences(text: &str) -> Result<Vec<String>, EventError> {
+    let series = Series::new(Arc::new(event_in(text)?)).map_err(EventError::invalid)?;
     let all = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), 5).occurrences;
     let said = all.iter().map(|it| {
         let event = Value::Object(series.instance(it.recurrence_id));

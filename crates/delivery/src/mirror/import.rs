@@ -13,10 +13,11 @@ use futures::future::join_all;
 use tokio::sync::mpsc;
 
 use super::guard::{self, Deletion};
-use super::{KnownResource, Mirror, Receipt, check, disk_error, room};
+use super::{KnownResource, Mirror, Receipt, check, room};
 use crate::Report;
+use crate::error::{DeliveryError, ImportError, Retry};
 use crate::import::{Refusal, import};
-use crate::remote::{Changes, Failure, Resource, is_same};
+use crate::remote::{Changes, Resource, is_same};
 
 /// Resources that are asked for at a time, and taken over in one step of the core.
 const FETCHED_MAX: usize = 100;
@@ -54,7 +55,7 @@ pub(crate) struct Importer {
     /// What is to be taken over: the etag that was seen last, none if it was deleted.
     pending: BTreeMap<String, Option<String>>,
     /// What can't be, and why, until it is changed again.
-    refused: BTreeMap<String, (Option<String>, String)>,
+    refused: BTreeMap<String, (Option<String>, DeliveryError)>,
     /// The UIDs of events whose remote change awaits a decision.
     held: BTreeSet<String>,
     /// Recently imported deletions, as of the last check.
@@ -94,9 +95,12 @@ impl Importer {
                 Ok(()) => {
                     (if self.pending.is_empty() { every } else { RETRY_PAUSE }, self.refusals())
                 }
-                Err(Failure { reason, retry_after, .. }) => {
-                    let rest = Duration::from_micros(retry_after.unwrap_or(0)).min(REST_MAX);
-                    (every.max(rest), Some(reason))
+                Err(error) => {
+                    let pause = match error.retry() {
+                        Retry::After(delay) => every.max(delay.min(REST_MAX)),
+                        Retry::Backoff | Retry::Never => every,
+                    };
+                    (pause, Some(error.to_string()))
                 }
             };
             self.mirror.obstacle.set(&self.subscription.name, problem);
@@ -108,7 +112,7 @@ impl Importer {
     }
 
     /// See [`crate::Deliverer::resolve_held`].
-    pub(crate) async fn resolve_held(mut self, accept: bool) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn resolve_held(mut self, accept: bool) -> Result<Vec<String>, DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
         mirror.open(self.subscription.id).await?;
         let _turn = mirror.turn.write().await;
@@ -116,18 +120,18 @@ impl Importer {
         let mut failure = None;
         if accept {
             for uid in &self.held {
-                let reason = match self.accept(uid).await {
+                let error = match self.accept(uid).await {
                     Ok(true) => continue,
-                    Ok(false) => "a delivery is in progress; try again".to_owned(),
-                    Err(Refusal::Permanent(reason)) => reason,
-                    Err(Refusal::Temporary(reason)) => return Err(reason.into()),
+                    Ok(false) => ImportError::DeliveryInProgress.into(),
+                    Err(Refusal::Permanent(error)) => error,
+                    Err(Refusal::Temporary(error)) => return Err(error),
                 };
-                failure = Some(format!("{uid} is still held: {reason}"));
+                failure = Some(ImportError::StillHeld { uid: uid.clone(), error: Box::new(error) });
             }
             mirror.conflict.notify_one();
         }
         match failure {
-            Some(reason) => Err(reason.into()),
+            Some(error) => Err(error.into()),
             None => Ok(self.held.into_iter().collect()),
         }
     }
@@ -137,7 +141,7 @@ impl Importer {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
         let Some((Receipt { href, .. }, _)) = agreed else { return Ok(true) };
         let fetched = self.mirror.remote.fetch(std::slice::from_ref(&href)).await;
-        let fetched = fetched.map_err(|failure| Refusal::Temporary(failure.reason))?.pop();
+        let fetched = fetched.map_err(Refusal::Temporary)?.pop();
         let Some((_, found)) = fetched else { return Ok(false) };
         if let Some(found) = found.map_err(Refusal::Permanent)? {
             let event = self.event_in(&found.text).map_err(Refusal::Permanent)?;
@@ -165,22 +169,21 @@ impl Importer {
         receipts
     }
 
-    fn load_deletions(&mut self) -> Result<(), String> {
+    fn load_deletions(&mut self) -> Result<(), DeliveryError> {
         let (mut deletions, mut since) = (Vec::new(), guard::now() - guard::LONGEST_WINDOW_MS);
         all_agreed(&*self.mirror.disk, self.subscription.id, |_, agreed| {
             if let Some(Receipt { trail, .. }) = self.mirror.receipt(&agreed.receipt) {
                 deletions.extend(trail.deletion);
                 since = since.max(trail.resolved_at.unwrap_or(since));
             }
-        })
-        .map_err(disk_error)?;
+        })?;
         deletions.retain(|deletion| deletion.at > since);
         self.deletions = deletions;
         Ok(())
     }
 
     /// The event's receipt, if this resource would take the event back to an earlier version.
-    fn reverted_by(&self, uid: &str, found: &Resource) -> Result<Option<Receipt>, String> {
+    fn reverted_by(&self, uid: &str, found: &Resource) -> Result<Option<Receipt>, DeliveryError> {
         let receipt = self.mirror.agreed(self.subscription.id, uid)?.map(|(receipt, _)| receipt);
         Ok(receipt.filter(|receipt| {
             (receipt.trail.reverted || receipt.trail.contains(found))
@@ -223,7 +226,7 @@ impl Importer {
     }
 
     /// What is known to be there, from what was agreed.
-    fn load_known(&mut self) -> Result<(), String> {
+    fn load_known(&mut self) -> Result<(), DeliveryError> {
         let (mut known, mut held) = (BTreeMap::new(), BTreeSet::new());
         all_agreed(&*self.mirror.disk, self.subscription.id, |uid, agreed| {
             if let Some(receipt) = self.mirror.receipt(&agreed.receipt) {
@@ -236,8 +239,7 @@ impl Importer {
                     known.insert(href, KnownResource { uid: uid.to_owned(), etag });
                 }
             }
-        })
-        .map_err(disk_error)?;
+        })?;
         self.held = held;
         if !self.held.is_empty() {
             self.load_deletions()?;
@@ -250,7 +252,7 @@ impl Importer {
         Ok(())
     }
 
-    async fn poll(&mut self) -> Result<(), Failure> {
+    async fn poll(&mut self) -> Result<(), DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
         if !self.is_loaded {
             mirror.open(self.subscription.id).await?;
@@ -287,7 +289,7 @@ impl Importer {
             gone.extend(self.take_changed(hrefs, None).await?);
         }
         let _turn = mirror.turn.write().await;
-        Ok(self.take_gone(gone).await?)
+        self.take_gone(gone).await
     }
 
     /// Keeps in mind what of a list is news.
@@ -322,7 +324,7 @@ impl Importer {
         &mut self,
         hrefs: &[String],
         mut suspects: Option<&mut Suspects>,
-    ) -> Result<Vec<(String, KnownResource)>, Failure> {
+    ) -> Result<Vec<(String, KnownResource)>, DeliveryError> {
         let (mut read, mut gone) = (BTreeMap::new(), Vec::new());
         for (href, found) in self.mirror.remote.fetch(hrefs).await? {
             let known = self.mirror.known().get(&href).filter(|it| it.etag.is_some()).cloned();
@@ -374,7 +376,10 @@ impl Importer {
         Ok(gone)
     }
 
-    async fn take_gone(&mut self, mut gone: Vec<(String, KnownResource)>) -> Result<(), String> {
+    async fn take_gone(
+        &mut self,
+        mut gone: Vec<(String, KnownResource)>,
+    ) -> Result<(), DeliveryError> {
         let live = {
             // What was moved to another name, or written anew since, is not gone.
             let known = self.mirror.known();
@@ -408,7 +413,11 @@ impl Importer {
     }
 
     /// Keeps in mind what came of a resource: it stays pending if it has to wait.
-    fn settle(&mut self, href: String, outcome: Result<bool, Refusal>) -> Result<(), String> {
+    fn settle(
+        &mut self,
+        href: String,
+        outcome: Result<bool, Refusal>,
+    ) -> Result<(), DeliveryError> {
         match outcome {
             Ok(false) => {}
             Ok(true) => {
@@ -442,7 +451,9 @@ impl Importer {
         if let Some(old) = &moved_from
             && self.pending.get(old) != Some(&None)
         {
-            return Err(Refusal::Permanent(format!("{old} has the same UID, {uid:?}")));
+            return Err(Refusal::Permanent(
+                ImportError::DuplicateUid { href: old.clone(), uid }.into(),
+            ));
         }
         // It came in the place of another one.
         if let Some(other) = uid_at(&href).filter(|it| *it != uid)
@@ -519,7 +530,7 @@ impl Importer {
         Ok(is_taken)
     }
 
-    fn event_in(&self, text: &str) -> Result<Object, String> {
+    fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {
         let mut event = self.mirror.remote.event_in(text)?;
         if self.subscription.filter.room.is_some() {
             room::read(&mut event, &self.mirror.options.zone());

@@ -112,7 +112,9 @@ impl<'c> AsyncHttpClient<'c> for Web {
     type Future = Pin<Box<dyn Future<Output = io::Result<HttpResponse>> + Send + 'c>>;
 
     fn call(&'c self, request: HttpRequest) -> Self::Future {
-        Box::pin(async { self.0.fetch(request, ANSWER_BYTES_MAX).await.map_err(io::Error::other) })
+        Box::pin(async {
+            self.0.request(request, ANSWER_BYTES_MAX).await.map_err(io::Error::other)
+        })
     }
 }
 

@@ -85,12 +85,13 @@ async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<
     let texts: Vec<&str> = new.iter().map(|it| &*it.text).collect();
     let link = page.map(|page| format!("\nDecide here: {page}/#/today\n"));
     let text = texts.join("\n") + &link.unwrap_or_default();
-    match people.tell(&subject, text).await {
+    match people.send(&subject, text).await {
         Ok(()) => {
             let ids = waiting.iter().map(|it| it.id.clone()).collect();
             Told { ids, last: now }
         }
-        Err(problem) => {
+        Err(error) => {
+            let problem = error.to_string();
             tracing::warn!(system = %people.system, problem, "people can't be told what needs a decision");
             known
         }

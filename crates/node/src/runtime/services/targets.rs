@@ -38,13 +38,13 @@ impl Targets for TargetService {
 
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
         let deliverer = self.0.clone();
-        Box::pin(async move { Ok(deliverer.test(&subscription).await?) })
+        Box::pin(async move { Ok(deliverer.send_test(&subscription).await?) })
     }
 
     fn check(&self, subscription: Arc<Subscription>) -> Pending<Vec<CheckStep>> {
         let deliverer = self.0.clone();
         Box::pin(async move {
-            let steps = deliverer.check(subscription).await.into_iter();
+            let steps = deliverer.run_checks(subscription).await.into_iter();
             steps.map(|(step, result)| (step, result.map_err(ServiceError::from))).collect()
         })
     }

@@ -1,0 +1,227 @@
+//! Why an operation on an external system failed, and whether to retry it.
+//!
+//! Each message includes its causes, because it is stored and shown to operators as one line.
+#![expect(missing_docs, reason = "each variant's message documents it")]
+
+mod calendar;
+mod transport;
+
+use std::error::Error;
+use std::fmt;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use fasti_core::DiskError;
+use hyper::{StatusCode, Uri};
+
+pub use self::calendar::{CalendarError, CheckError, EventError, FeedError, ImportError};
+pub use self::transport::{BrokerError, FolderError, MailError};
+use crate::target::TargetError;
+
+/// An operation on an external system failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum DeliveryError {
+    #[error(transparent)]
+    Target(#[from] TargetError),
+    #[error(transparent)]
+    Address(#[from] AddressError),
+    #[error("{address}: {cause}")]
+    Connect { address: String, cause: Cause },
+    #[error("{address} can not be reached: {cause}")]
+    Unreachable { address: String, cause: Cause },
+    #[error("{0} has no address")]
+    NoAddress(String),
+    #[error("no answer within {} s", .0.as_secs())]
+    Timeout(Duration),
+    /// The request cannot be built.
+    #[error("{0}")]
+    Request(Cause),
+    /// The connection or the protocol failed.
+    #[error("{0}")]
+    Transport(Cause),
+    /// The response cannot be parsed.
+    #[error("{0}")]
+    Response(Cause),
+    /// An HTTP error, with the delay from its `Retry-After` header.
+    #[error("{response}")]
+    Status { response: ResponseSummary, retry_after: Option<Duration> },
+    /// A webhook ended its subscription with status 410.
+    #[error("{0}")]
+    Gone(ResponseSummary),
+    #[error(
+        "{status}: it points to {location}, which is not followed; subscribe with that URL if it is right"
+    )]
+    Redirect { status: StatusCode, location: String },
+    /// A conditional write failed. It succeeds once the remote change has been imported.
+    #[error("{0}: it was changed there, which is read first")]
+    Conflict(StatusCode),
+    #[error(transparent)]
+    OAuth(#[from] OAuthError),
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    #[error(transparent)]
+    Mail(#[from] MailError),
+    #[error(transparent)]
+    Folder(#[from] FolderError),
+    #[error(transparent)]
+    Calendar(#[from] CalendarError),
+    #[error(transparent)]
+    Feed(#[from] FeedError),
+    #[error(transparent)]
+    Event(#[from] EventError),
+    #[error(transparent)]
+    Import(#[from] ImportError),
+    #[error(transparent)]
+    Check(#[from] CheckError),
+    /// The node's own database cannot be read.
+    #[error("{0}")]
+    Disk(Cause),
+    /// The panic message may quote private text, so only the panic hook logs it.
+    #[error("internal error: the delivery panicked; see the node's log and report this bug")]
+    Panicked,
+}
+
+/// Whether and when to try a failed operation again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retry {
+    /// After the usual exponential backoff.
+    Backoff,
+    /// After the delay that the system asked for, which applies to all its deliveries.
+    After(Duration),
+    /// Never: the system accepts no more deliveries.
+    Never,
+}
+
+impl DeliveryError {
+    /// Whether and when to retry.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    ///
+    /// use fasti_delivery::{DeliveryError, Retry};
+    ///
+    /// assert_eq!(DeliveryError::Timeout(Duration::from_secs(15)).retry(), Retry::Backoff);
+    /// ```
+    pub fn retry(&self) -> Retry {
+        match self {
+            Self::Gone(_) => Retry::Never,
+            Self::Status { retry_after, .. } => retry_after.map_or(Retry::Backoff, Retry::After),
+            // These usually pass by themselves.
+            Self::Connect { .. }
+            | Self::Unreachable { .. }
+            | Self::NoAddress(_)
+            | Self::Timeout(_)
+            | Self::Transport(_)
+            | Self::Response(_)
+            | Self::Conflict(_)
+            | Self::Import(_)
+            | Self::Disk(_) => Retry::Backoff,
+            // These may need an operator's fix or an edit. `Never` would stop the whole subscription, and a retry
+            // delivers as soon as the cause is gone.
+            Self::Target(_)
+            | Self::Address(_)
+            | Self::Request(_)
+            | Self::Redirect { .. }
+            | Self::OAuth(_)
+            | Self::Broker(_)
+            | Self::Mail(_)
+            | Self::Folder(_)
+            | Self::Calendar(_)
+            | Self::Feed(_)
+            | Self::Event(_)
+            | Self::Check(_)
+            | Self::Panicked => Retry::Backoff,
+        }
+    }
+
+    pub(crate) fn request(error: impl Error + 'static) -> Self {
+        Self::Request(Cause::of(&error))
+    }
+
+    pub(crate) fn transport(error: impl Error + 'static) -> Self {
+        Self::Transport(Cause::of(&error))
+    }
+
+    pub(crate) fn response(error: impl fmt::Display) -> Self {
+        Self::Response(Cause(error.to_string()))
+    }
+
+    pub(crate) fn connect(address: &str, error: impl Error + 'static) -> Self {
+        Self::Connect { address: address.to_owned(), cause: Cause::of(&error) }
+    }
+}
+
+impl From<DiskError> for DeliveryError {
+    fn from(error: DiskError) -> Self {
+        Self::Disk(Cause::of(&error))
+    }
+}
+
+/// The node does not connect to this address. See [`Reach`](crate::Reach).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum AddressError {
+    #[error("{0} is no address that deliveries go to")]
+    Reserved(IpAddr),
+    #[error(
+        "{0} is a private address, and this node delivers to public ones alone (fasti run --public-targets-only)"
+    )]
+    Private(IpAddr),
+}
+
+/// The node has no valid access token.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum OAuthError {
+    #[error("no token from {endpoint}: {error}")]
+    Endpoint { endpoint: Box<Uri>, error: Box<DeliveryError> },
+    #[error("the answer has no access_token")]
+    MissingToken,
+    #[error("private_key can't sign")]
+    Signing,
+    #[error("it refuses a new token; is its scope right? {0}")]
+    Rejected(ResponseSummary),
+}
+
+/// An HTTP response's status, with an explanation or the start of its body.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResponseSummary {
+    pub status: StatusCode,
+    /// May be empty.
+    pub detail: String,
+}
+
+impl fmt::Display for ResponseSummary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.detail.as_str() {
+            "" => write!(f, "{}", self.status),
+            detail => write!(f, "{}: {detail}", self.status),
+        }
+    }
+}
+
+/// The message of a library's error. It keeps client libraries out of this crate's interface, and errors cloneable.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cause(String);
+
+impl Cause {
+    /// Joins the messages of an error and its sources.
+    pub(crate) fn of(error: &(dyn Error + 'static)) -> Self {
+        let mut messages = vec![error.to_string()];
+        for source in std::iter::successors(error.source(), |&error| error.source()) {
+            let message = source.to_string();
+            // Many errors already quote their source.
+            if !messages.last().is_some_and(|last| last.contains(&message)) {
+                messages.push(message);
+            }
+        }
+        Self(messages.join(": "))
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}

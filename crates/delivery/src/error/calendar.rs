@@ -1,0 +1,142 @@
+//! Errors of synced calendars, followed feeds and their events.
+
+use std::time::Duration;
+
+use fasti_core::CommandError;
+use hyper::StatusCode;
+use jiff::civil::DateTime;
+
+use super::DeliveryError;
+
+/// A CalDAV, Microsoft or Google calendar cannot be found, read or written.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum CalendarError {
+    #[error("404 Not Found: there is no calendar at {0}")]
+    NotFound(String),
+    #[error("{0} is no calendar")]
+    NotACalendar(String),
+    #[error("there is no such calendar, or it is not shared with this account")]
+    NotShared,
+    #[error("this account may only read the calendar: share it with \"Make changes to events\"")]
+    ReadOnly,
+    #[error("this account has no calendar: make one there first")]
+    NoCalendars,
+    #[error("say which calendar, with --option name=NAME: there are {0:?}")]
+    Ambiguous(Vec<String>),
+    #[error("{path} names no {property}: give the calendar's whole URL")]
+    MissingProperty { path: String, property: String },
+    #[error("{status} at {path}: give the calendar's whole URL")]
+    Discovery { status: StatusCode, path: String },
+    #[error("it sends on from one address to the next: give the calendar's whole URL")]
+    TooManyRedirects,
+    #[error("the calendars are at {0}: name that host, if you trust it")]
+    OtherHost(String),
+    #[error("an answer leads away from {origin}")]
+    ForeignLink { origin: String },
+    #[error("it has more than {max} events")]
+    TooManyEvents { max: usize },
+    #[error("the server's list has no end")]
+    EndlessList,
+    #[error("the answer is no whole calendar with an etag")]
+    IncompleteResource,
+    #[error("the answer is no whole object of JSON")]
+    IncompleteJson,
+    #[error("it is not there after it was written")]
+    MissingAfterWrite,
+    #[error("the series has no occurrence of {0} there")]
+    MissingOccurrence(DateTime),
+    #[error(
+        "a deleted occurrence of a meeting with guests can't be brought back there: make it an event of its own"
+    )]
+    DeletedOccurrence,
+}
+
+/// A followed iCalendar feed cannot be imported.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FeedError {
+    #[error("{status}: it is at {location} now: use that")]
+    Moved { status: StatusCode, location: String },
+    #[error("it is longer than {max} bytes")]
+    TooLarge { max: usize },
+    #[error("the answer is no whole calendar")]
+    Truncated,
+    #[error("it has more than {max} events")]
+    TooManyEvents { max: usize },
+    #[error(
+        "{gone} of {total} events are gone there at once: they stay here; to cancel them, remove the system and them"
+    )]
+    MassDeletion { gone: usize, total: usize },
+}
+
+/// An event cannot be converted to or from a remote calendar's format.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum EventError {
+    #[error("it has {bytes} bytes, and at most {max} are read")]
+    TooLarge { bytes: usize, max: usize },
+    /// The iCalendar or JSCalendar data is invalid.
+    #[error("{0}")]
+    Invalid(super::Cause),
+    #[error("expected one event or task with its occurrences, found {0}")]
+    Count(usize),
+    #[error("it has no time")]
+    NoTime,
+    #[error("it has no start, or no end")]
+    NoStartOrEnd,
+    #[error("one of its occurrences doesn't say which one it is")]
+    NoOccurrenceId,
+    #[error("it repeats in a way that is not understood")]
+    UnknownPattern,
+    #[error("it repeats in a way that is not understood: {0:.60}")]
+    UnknownRecurrenceLine(String),
+    #[error(
+        "it has a rule for exceptions, which this calendar has no words for: make two series of it"
+    )]
+    ExceptionRule,
+    #[error("Outlook has no pattern for how it repeats: make simpler series of it")]
+    NoOutlookPattern,
+}
+
+impl EventError {
+    pub(crate) fn invalid(error: impl std::fmt::Display) -> Self {
+        Self::Invalid(super::Cause(error.to_string()))
+    }
+}
+
+/// A remote change was not imported.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ImportError {
+    #[error("the node is not ready")]
+    NotReady,
+    #[error("{0}")]
+    Rejected(Box<CommandError>),
+    #[error("a delivery is in progress; try again")]
+    DeliveryInProgress,
+    #[error("{href} has the same UID, {uid:?}")]
+    DuplicateUid { href: String, uid: String },
+    #[error("{uid}: {error}")]
+    Event { uid: String, error: Box<DeliveryError> },
+    #[error("{uid} is still held: {error}")]
+    StillHeld { uid: String, error: Box<DeliveryError> },
+}
+
+/// A calendar server misbehaved during `fasti system check`.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum CheckError {
+    #[error("it was not kept")]
+    NotStored,
+    #[error("wrote {wrote:?}, read {read:?}")]
+    Altered { wrote: Vec<String>, read: Vec<String> },
+    #[error("it is in another state than the answer to the write said")]
+    EtagMismatch,
+    #[error("it was taken: what people write there may be lost")]
+    StaleWriteAccepted,
+    #[error("the list of changes doesn't tell of it within {} s", .0.as_secs())]
+    NotListed(Duration),
+    #[error("{error}; delete {title:?} there by hand")]
+    NotDeleted { title: String, error: Box<DeliveryError> },
+}

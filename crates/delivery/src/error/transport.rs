@@ -1,0 +1,104 @@
+//! Errors of message brokers, mail servers and folders.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::Cause;
+
+/// RabbitMQ, NATS or Kafka did not accept a message.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum BrokerError {
+    #[error("the routing key {0} is longer than AMQP allows: leave {{uid}} out of it")]
+    RoutingKeyTooLong(String),
+    #[error("there is no queue {0}: declare it, or subscribe with another routing_key")]
+    NoQueue(String),
+    #[error("no queue takes it: bind one to the exchange {exchange} for the routing key {key}")]
+    Unroutable { exchange: String, key: String },
+    #[error("the broker refuses it: a queue may be full, or have lost its leader")]
+    Nack,
+    #[error("the broker doesn't confirm")]
+    NoConfirms,
+    #[error("{reply}: check the password of {user}, and what the broker permits it")]
+    AmqpAccessRefused { reply: String, user: String },
+    #[error("{reply}: declare it, or subscribe with another name")]
+    AmqpNotFound { reply: String },
+    #[error("{reply}: check the vhost, the last part of the URL, and what {user} may")]
+    AmqpNotAllowed { reply: String, user: String },
+    #[error("{reply}")]
+    Amqp { code: u16, reply: String },
+    #[error(
+        "no stream takes {subject}: add one (nats stream add --subjects …), or enable JetStream"
+    )]
+    NoStream { subject: String },
+    #[error("the event is larger than the server's max_payload")]
+    PayloadTooLarge,
+    #[error("the connection broke before the stream confirmed it")]
+    Disconnected,
+    #[error("the server refuses the user or the password")]
+    NatsLogin,
+    #[error("there is no topic {0}: create it (kafka-topics.sh --create --topic {0} …)")]
+    NoTopic(String),
+    #[error("the user may not write to the topic {0}: permit it")]
+    TopicDenied(String),
+    #[error(
+        "the brokers refuse the log-in, that is user, password, or sasl, which is one of plain, \
+         scram-sha-256 and scram-sha-512: {0}"
+    )]
+    KafkaLogin(Cause),
+}
+
+/// Mail cannot be sent, or replies cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum MailError {
+    #[error("{host} didn't answer within {} s", timeout.as_secs())]
+    Timeout { host: String, timeout: Duration },
+    #[error("{0} has no TLS (STARTTLS), without which mail goes to this machine alone")]
+    SmtpWithoutTls(String),
+    #[error("{0}: without TLS answers are read on this machine alone: use imaps://")]
+    ImapWithoutTls(String),
+    #[error("the IMAP server sent no greeting")]
+    NoGreeting,
+    #[error("{address}: {cause}")]
+    RecipientDeferred { address: String, cause: Cause },
+    /// Addresses that the server rejected permanently, with its reasons.
+    #[error("{}", .0.iter().map(|(address, cause)| format!("{address}: {cause}")).collect::<Vec<_>>().join("; "))]
+    RecipientsRejected(Vec<(String, Cause)>),
+    #[error("{}: {cause}", path.display())]
+    Maildir { path: PathBuf, cause: Cause },
+}
+
+/// A folder of iCalendar files cannot be written.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum FolderError {
+    #[error("there is no folder {}: create it, or mount it", .0.display())]
+    Missing(PathBuf),
+    #[error("{} is no folder: subscribe with one", .0.display())]
+    NotADirectory(PathBuf),
+    #[error(
+        "{} was written by somebody else: give each office a folder of its own, or remove the file",
+        .0.display()
+    )]
+    ForeignFile(PathBuf),
+    #[error("{}: {cause}{}", path.display(), advice(*kind))]
+    Io { path: PathBuf, kind: io::ErrorKind, cause: Cause },
+}
+
+impl FolderError {
+    pub(crate) fn io(path: &Path) -> impl Fn(io::Error) -> Self {
+        |error| Self::Io { path: path.to_owned(), kind: error.kind(), cause: Cause::of(&error) }
+    }
+}
+
+fn advice(kind: io::ErrorKind) -> &'static str {
+    match kind {
+        io::ErrorKind::PermissionDenied => {
+            "; permit the user that the node runs as to write to the folder"
+        }
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "; make room",
+        _ => "",
+    }
+}
