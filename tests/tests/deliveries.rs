@@ -216,3 +216,30 @@ fn subscriptions_are_the_operator_s_and_keep_their_secrets() {
         "{numbers}"
     );
 }
+
+#[test]
+fn the_body_of_a_mail_delivery_is_the_invitation() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let denver = &cluster.nodes[0];
+    // A mail server that never greets, so the delivery stays pending.
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("smtp://{}", server.local_addr().unwrap());
+    let options = ["--option", "from=calendar@example.org", "--option", "to=ann@example.org"];
+    denver.call(&[&["system", "add", "M", &url], &options[..]].concat()).unwrap();
+    let shows = |event: Value, lines: &[&str]| {
+        denver.api().send("PUT", "/v1/events/a", &event).unwrap();
+        let body = denver.call(&["system", "deliveries", "M", "--event", "a", "--body"]).unwrap();
+        let body = body.replace('\r', "").replace("\n ", "");
+        assert!(body.starts_with("BEGIN:VCALENDAR"), "{body}");
+        for (property, address) in [("ORGANIZER", "calendar"), ("ATTENDEE", "ann")] {
+            let line = body.lines().find(|line| line.starts_with(property)).expect(&body);
+            assert!(line.ends_with(&format!(":mailto:{address}@example.org")), "{line}");
+        }
+        assert!(lines.iter().all(|line| body.lines().any(|found| found == *line)), "{body}");
+    };
+    // The methods of RFC 5546, sections 3.2.2 and 3.2.5.
+    let mut event = json!({ "title": "Audit", "start": "2099-04-01T09:00:00" });
+    shows(event.clone(), &["METHOD:REQUEST", "SUMMARY:Audit"]);
+    event["status"] = json!("cancelled");
+    shows(event, &["METHOD:CANCEL", "STATUS:CANCELLED"]);
+}

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use fasti_calendar::Kind;
 use fasti_core::Disk;
-use fasti_core::outbox::{self, Attempt, DeliveryState, SubscriptionId, Target};
+use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, SubscriptionId, Target};
 use jiff::Timestamp;
 use lettre::message::{Mailbox, Mailboxes};
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -232,6 +232,23 @@ impl Mail {
         })
     }
 
+    /// The calendar part of a delivery's message. It ignores earlier messages, which decide who gets a cancellation.
+    pub(crate) fn preview(&self, delivery: &Delivery) -> String {
+        let is_canceled = delivery.state == DeliveryState::Cancelled;
+        let method = if is_canceled { Method::Cancel } else { Method::Request };
+        let (to, now) = (self.recipients(delivery), Timestamp::now());
+        let sequence = invitation::sequence(Receipt::default().sequence, now);
+        Invitation { method, from: &self.from, to: &to, sequence, now }.calendar(delivery)
+    }
+
+    /// The configured recipients, or else the event's participants.
+    fn recipients(&self, delivery: &Delivery) -> Vec<Mailbox> {
+        match self.to.is_empty() {
+            true => invitation::participants(&delivery.event, &self.from),
+            false => self.to.clone(),
+        }
+    }
+
     async fn tell(&self, attempt: &Attempt) -> Result<Receipt, DeliveryError> {
         let delivery = &attempt.delivery;
         let receipt = self.receipt(attempt.subscription.id, &delivery.uid)?.0;
@@ -243,11 +260,7 @@ impl Mail {
         let now = Timestamp::now();
         let sequence = invitation::sequence(receipt.sequence, now);
         let invite = |method, to| Invitation { method, from: &self.from, to, sequence, now };
-        let to = match is_cancelled {
-            true => Vec::new(),
-            false if self.to.is_empty() => invitation::participants(&delivery.event, &self.from),
-            false => self.to.clone(),
-        };
+        let to = if is_cancelled { Vec::new() } else { self.recipients(delivery) };
         let is_in = |all: &[Mailbox], it: &String| all.iter().any(|to| to.email.to_string() == *it);
         let gone = receipt.to.iter().filter(|it| !is_in(&to, it));
         let gone: Vec<Mailbox> = gone.filter_map(|it| it.parse().ok()).collect();

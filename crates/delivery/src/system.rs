@@ -34,45 +34,75 @@ pub(crate) enum System {
     Folder(Folder),
 }
 
+/// The kinds of target. Only [`Kind::of`] maps URL schemes to them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Webhook,
+    Broker,
+    CalDav,
+    Google,
+    Microsoft,
+    Mail,
+    Feed,
+    Folder,
+}
+
+impl Kind {
+    fn of(target: &Target) -> Option<Self> {
+        Some(match target.scheme() {
+            _ if published::is_published(target) => Self::Feed,
+            "http" | "https" => Self::Webhook,
+            "amqp" | "amqps" | "nats" | "tls" | "kafka" | "kafka+tls" => Self::Broker,
+            "caldav" | "caldavs" => Self::CalDav,
+            "google" => Self::Google,
+            "microsoft" => Self::Microsoft,
+            "smtp" | "smtps" => Self::Mail,
+            "file" => Self::Folder,
+            _ => return None,
+        })
+    }
+}
+
 impl System {
     pub(crate) fn new(
         target: &Target,
         reach: Reach,
         disk: &Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
-        let is_webhook =
-            matches!(target.scheme(), "http" | "https") && !published::is_published(target);
-        if target.format() == Format::Plain && !is_webhook {
+        let kind = Kind::of(target);
+        if target.format() == Format::Plain && kind != Some(Kind::Webhook) {
             return Err(TargetError::new(
                 "format",
                 "the plain format is available only for webhooks",
             ));
         }
-        match target.scheme() {
-            _ if published::is_published(target) => {
+        match kind {
+            Some(Kind::Feed) => {
                 let published = Published::new(target, reach, Arc::clone(disk));
                 published.map(|it| Self::Published(Arc::new(it)))
             }
-            "http" | "https" => Webhook::new(target, reach).map(|it| Self::Webhook(Box::new(it))),
-            "amqp" | "amqps" | "nats" | "tls" | "kafka" | "kafka+tls" => {
-                Broker::new(target, reach).map(Self::Broker)
+            Some(Kind::Webhook) => {
+                Webhook::new(target, reach).map(|it| Self::Webhook(Box::new(it)))
             }
-            scheme @ ("caldav" | "caldavs" | "google" | "microsoft") => {
+            Some(Kind::Broker) => Broker::new(target, reach).map(Self::Broker),
+            Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
                 let (url, options) = (&target.url, Options::of(target)?);
-                let remote: Box<dyn Remote> = match scheme {
-                    "google" => Box::new(Cloud::new(Google::new(url, &options, reach)?, &options)),
-                    "microsoft" => {
+                let remote: Box<dyn Remote> = match kind {
+                    Kind::Google => {
+                        Box::new(Cloud::new(Google::new(url, &options, reach)?, &options))
+                    }
+                    Kind::Microsoft => {
                         Box::new(Cloud::new(Microsoft::new(url, &options, reach)?, &options))
                     }
                     _ => Box::new(CalDav::new(url, &options, reach)?),
                 };
                 Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
             }
-            "smtp" | "smtps" => {
+            Some(Kind::Mail) => {
                 Mail::new(target, reach, Arc::clone(disk)).map(|it| Self::Mail(Arc::new(it)))
             }
-            "file" => Folder::new(target, reach).map(Self::Folder),
-            _ => Err(TargetError::url(format!(
+            Some(Kind::Folder) => Folder::new(target, reach).map(Self::Folder),
+            None => Err(TargetError::url(format!(
                 "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), \
                  {} (Kafka), {}, {} or {} (a calendar), {} (one that is only read), {} (mailboxes) or {} (a folder)",
                 example::RABBITMQ,
@@ -180,14 +210,21 @@ pub fn is_read_only(target: &Target) -> bool {
     published::is_published(target)
 }
 
-/// A delivery as it is sent to a target: the type of its content, and that.
+/// The content type and body that a target receives for a delivery. For mail, this is the message's calendar part.
 pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
-    match target.scheme() {
-        "caldav" | "caldavs" | "google" | "microsoft" => {
+    match Kind::of(target) {
+        Some(Kind::CalDav | Kind::Google | Kind::Microsoft) => {
             ("text/calendar", mirror::written(delivery))
         }
-        "file" => ("text/calendar", folder::written(delivery)),
-        _ => (envelope::content_type(target.format()), envelope::body(target.format(), delivery)),
+        Some(Kind::Folder) => ("text/calendar", folder::written(delivery)),
+        Some(Kind::Mail) => match Mail::new(target, Reach::Any, no_disk()) {
+            Ok(mail) => ("text/calendar", mail.preview(delivery)),
+            Err(error) => ("text/plain", format!("nothing is sent: {error}")),
+        },
+        Some(Kind::Webhook | Kind::Broker) => {
+            (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
+        }
+        Some(Kind::Feed) | None => ("text/plain", "nothing is sent to this target".into()),
     }
 }
 

@@ -66,7 +66,7 @@ impl Invitation<'_> {
     }
 
     /// The event for calendar programs, with who is asked.
-    fn calendar(&self, delivery: &Delivery) -> String {
+    pub(super) fn calendar(&self, delivery: &Delivery) -> String {
         let mut event = content(delivery, self.to);
         let address = format!("mailto:{}", self.from.email);
         event.insert("replyTo".into(), json!({ "imip": address }));
