@@ -256,6 +256,15 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_combined_node_is_reachable_through_both_interfaces() {
+        let (handle, _core) = Handle::new(Arc::new(Nobody));
+        let (node, services) = (handle.node(), handle.services());
+        assert_eq!([node.office(), services.network.office()], [OfficeId([0; 32]); 2]);
+        assert_eq!(node.back_up().unwrap_err(), "nobody has anything");
+        assert_eq!(services.backups.stream().unwrap_err().to_string(), "nobody has anything");
+    }
+
     #[tokio::test]
     async fn a_caller_learns_that_the_core_is_gone() {
         let (handle, mut core) = Handle::new(Arc::new(Nobody));
