@@ -198,7 +198,7 @@ mod tests {
 
         let public = Tunnel::open(Reach::Public).await.unwrap();
         assert_eq!(ask(&public, &public.key, here).await.unwrap().1, FAILED);
-        assert!(public.problem().unwrap().contains("private address"));
+        assert!(public.problem().unwrap().to_string().contains("private address"));
         assert_eq!(ask(&public, "another", here).await.unwrap().1, FAILED);
     }
 }
