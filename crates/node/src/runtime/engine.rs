@@ -123,7 +123,10 @@ impl Engine {
                 let due = self.io.clock.at(self.core.next_due().0);
                 runtime.block_on(self.next(due))
             });
-            if let Err(error) = self.turn(wakeup, &mut going)
+            let result = self.turn(wakeup, &mut going);
+            // This makes a starting node ready. Before its first step, the network would refuse every ticket.
+            self.io.services.addresses.set_own(&self.addresses);
+            if let Err(error) = result
                 && !self.start_again(&error)
             {
                 return;
@@ -258,7 +261,6 @@ impl Engine {
         match event {
             net::Event::Listening { addresses } => {
                 self.addresses = addresses.iter().map(ToString::to_string).collect();
-                self.io.services.addresses.set_own(&self.addresses);
                 Some(Input::Listening(self.addresses.clone()))
             }
             net::Event::Connected { peer, address, dialled } => {
@@ -356,7 +358,10 @@ impl Engine {
                 // It is tried again, or read again.
                 Wakeup::Report(_) => {}
                 // Frames are lost; comparing frontiers makes up for it.
-                Wakeup::Event(event) => drop(self.event(event)),
+                Wakeup::Event(event) => {
+                    self.event(event);
+                    self.io.services.addresses.set_own(&self.addresses);
+                }
                 Wakeup::Stop => return false,
                 Wakeup::Due => match self.open_again() {
                     Ok(()) => break,

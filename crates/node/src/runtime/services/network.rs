@@ -28,7 +28,9 @@ impl Addresses {
     }
 
     pub(crate) fn set_own(&self, addresses: &[String]) {
-        self.own.send_replace(addresses.to_vec());
+        if *self.own.borrow() != addresses {
+            self.own.send_replace(addresses.to_vec());
+        }
     }
 
     pub(crate) async fn wait_until_listening(&self) {
