@@ -33,7 +33,8 @@ fn assert_cleaned_up(office: &Node) {
     assert_eq!(office.api().get("/v1/events/visit").unwrap()["title"], "Checkup");
     let status = office.api().get("/v1/status").unwrap();
     assert_eq!((&status["level"]["active"], &status["deferred"]), (&json!(2), &json!(0)));
-    assert!(office.call(&["audit"]).unwrap().contains("[\"old\"]"));
+    // By default the command shows seven days, and the fixture ages.
+    assert!(office.call(&["audit", "--from", "2020-01-01"]).unwrap().contains("[\"old\"]"));
 }
 
 #[test]
@@ -71,7 +72,9 @@ fn previous_release_keeps_private_events_until_it_upgrades() {
 
     core.call(&["member", "activate-level", "2", "--force", "--yes"]).unwrap();
     assert!(core.call(&ERASE_PERSON).unwrap().contains("Pending offices: Denver"));
-    wait_for("the request", || Ok(denver.api().get("/v1/status")?["deferred"] == 2)).unwrap();
+    // The activation and the request. Core's own result becomes a third entry at any moment.
+    let has_request = || Ok(denver.api().get("/v1/status")?["deferred"].as_u64() >= Some(2));
+    wait_for("the request", has_request).unwrap();
     assert!(denver.api().event("old").unwrap().is_some());
     upgrade(&mut cluster.nodes[1]);
     assert_cleaned_up(&cluster.nodes[1]);
