@@ -80,7 +80,9 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "delivery",
         &[
-            "target report reach envelope",
+            "target report envelope",
+            "error",
+            "reach outcome",
             "address tls import",
             "http",
             "oauth",
@@ -118,7 +120,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "main",
         ],
     ),
-    ("node", &["args", "folder", "daemon cli cluster", "demo", "main"]),
+    ("node", &["folder", "runtime", "embed", "args", "daemon cli cluster", "demo", "main"]),
 ];
 
 /// Uses that break the rule, and may only become fewer: from which module, of which.

@@ -1,0 +1,30 @@
+//! A running node: the engine, its services and its background tasks. [`crate::embed`] is the public interface.
+//!
+//! ```text
+//!  api ──requests──►
+//!                    engine (core, store) ──► effects: replies, pushes, chunks, deliveries
+//!  net ───events───►
+//! ```
+//!
+//! The engine has its own thread. The API, the network and deliveries are tasks on the node's own Tokio runtime,
+//! so they all end with the node.
+
+mod certificate;
+mod chunks;
+pub(crate) mod config;
+mod effects;
+mod engine;
+pub(crate) mod error;
+mod http;
+mod joins;
+mod keeper;
+mod membership;
+mod node;
+mod notices;
+mod open;
+mod renewal;
+mod services;
+mod successor;
+mod system_log;
+
+pub(crate) use node::{SPAN_TARGET, Started, spawn};
