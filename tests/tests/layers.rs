@@ -39,17 +39,19 @@ const LAYERS: &[(&str, &[&str])] = &[
             "disk",
             "error",
             "log",
-            "events",
-            "approvals",
-            "booking",
+            "actor events",
+            "approvals collection domain",
+            "approval booking",
             "retention",
             "statement",
             "membership",
-            "systems",
+            "replica systems",
             "model",
-            "notice",
+            "notice present",
             "state",
-            "ledger",
+            "rules",
+            "derive interpret",
+            "transaction",
             "evidence",
             "command",
             "step",
@@ -236,5 +238,17 @@ fn modules_use_what_stands_below_them() {
                 );
             }
         }
+    }
+}
+
+/// `statement` names the calendar's types because it defines the wire format, and these modules see only it.
+#[test]
+fn replication_knows_nothing_about_calendars() {
+    let calendar = ["approvals", "booking", "events", "present", "retention", "rules", "state"];
+    let modules = modules(Path::new("../core/src"));
+    for module in ["log", "membership", "replica", "gossip"] {
+        let (code, used) = (&modules[module], uses(&modules[module]));
+        assert!(calendar.iter().all(|name| !used.contains(*name)), "{module} uses {used:?}");
+        assert!(!code.contains("fasti_calendar"), "{module} uses fasti_calendar");
     }
 }

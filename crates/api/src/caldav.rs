@@ -21,7 +21,6 @@ mod properties;
 mod reports;
 mod request;
 mod rsvp;
-mod schedule;
 mod sync;
 mod token;
 mod view;

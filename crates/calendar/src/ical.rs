@@ -64,10 +64,34 @@ pub fn read(file: &[u8]) -> Contents {
 
 /// Reads a file event by event, without holding all of them at once: `take` gets each event or task with the line
 /// where it begins, and says whether to go on. Gives what could not be read.
-pub fn read_each(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Vec<Problem> {
-    let (components, bad) = lines::components(file);
+pub fn read_each(file: &[u8], take: impl FnMut(usize, Object) -> bool) -> Vec<Problem> {
+    let (components, problems) = parse(file);
+    read_components(&components, problems, take)
+}
+
+/// Parses a file's syntax. Returns its top-level components, and the lines that are invalid.
+pub fn parse(file: &[u8]) -> (Vec<Component>, Vec<Problem>) {
+    let (components, invalid) = lines::components(file);
+    let problems = invalid.into_iter().map(|line| Problem { line: line.at, reason: line.reason });
+    (components, problems.collect())
+}
+
+/// Like [`read`], for components from [`parse`], which the caller may have inspected or changed.
+pub fn read_parsed(components: &[Component]) -> Contents {
+    let mut events = Vec::new();
+    let problems = read_components(components, Vec::new(), |line, event| {
+        events.push((line, event));
+        true
+    });
+    Contents { events, problems }
+}
+
+fn read_components(
+    components: &[Component],
+    mut problems: Vec<Problem>,
+    mut take: impl FnMut(usize, Object) -> bool,
+) -> Vec<Problem> {
     let problem = |line, reason| Problem { line, reason };
-    let mut problems: Vec<_> = bad.into_iter().map(|it| problem(it.at, it.reason)).collect();
     // Some files hold the components without a calendar around them.
     let inside: Vec<&Component> = components
         .iter()

@@ -158,9 +158,9 @@ pub(crate) struct Policy {
 /// What was said of all policies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Approvals {
-    pub(crate) policies: BTreeMap<String, Policy>,
+    policies: BTreeMap<String, Policy>,
     /// All that was said of that, whether it counts or not.
-    pub(crate) four_eyes: BTreeMap<Index, FourEyes>,
+    four_eyes: BTreeMap<Index, FourEyes>,
     /// Policies that were decided on since that was asked, or of which something else stands.
     decided: BTreeSet<String>,
 }
@@ -169,6 +169,18 @@ impl Approvals {
     /// Whether anything was said of this policy.
     pub(crate) fn knows(&self, uid: &str) -> bool {
         self.policies.contains_key(uid)
+    }
+
+    pub(crate) fn policy(&self, uid: &str) -> Option<&Policy> {
+        self.policies.get(uid)
+    }
+
+    pub(crate) fn policies(&self) -> impl Iterator<Item = (&String, &Policy)> {
+        self.policies.iter()
+    }
+
+    pub(crate) fn set_four_eyes(&mut self, at: Index, setting: FourEyes) {
+        self.four_eyes.insert(at, setting);
     }
 
     /// Whether policies take four eyes: unless all that admins said last is that they don't.
@@ -276,5 +288,3 @@ impl Policy {
         all.insert(at, said);
     }
 }
-
-// ---- Commands ----

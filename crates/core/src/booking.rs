@@ -1,12 +1,12 @@
 //! Bookings of resources. `docs/protocol.md` has the rule.
 //!
 //! - Each resource has one owner at a time (`tenures`): what it writes are the *operations* on it. Who else books asks, and
-//!   the owner's node grants it (`ledger::write`).
+//!   the owner's node grants it (`handlers::claims`).
 //! - Operations have one order (`fold`). A claim is held if there is room beside those held before it (`held`), and then
 //!   it is settled.
 //!
 //! All of it follows from the entries that are held and count, and not from their order of arrival. Leaves to `roster`
-//! who is a member, and to `ledger` which entries count.
+//! who is a member, and to `replica` which entries count.
 
 mod fold;
 mod held;
@@ -62,7 +62,7 @@ pub(crate) struct Bookings {
     /// Events of whose bookings something else has become.
     changed: BTreeSet<String>,
     /// Events that were edited since their bookings were looked at.
-    pub(crate) unfollowed: BTreeSet<String>,
+    unfollowed: BTreeSet<String>,
 }
 
 impl Bookings {
@@ -184,6 +184,15 @@ impl Bookings {
         if self.by_uid.contains_key(uid) {
             self.unfollowed.insert(uid.to_owned());
         }
+    }
+
+    pub(crate) fn mark_followed(&mut self, uid: &str) {
+        self.unfollowed.remove(uid);
+    }
+
+    /// The booked events that were edited since the last call.
+    pub(crate) fn take_unfollowed(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.unfollowed)
     }
 
     /// On which resources an event has bookings.

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 pub use self::once::{IdempotencyKey, Once};
 pub use crate::approvals::FourEyes;
-pub use crate::error::{CommandError, Condition, Object, Written};
+pub use crate::error::{CollectionError, CommandError, Condition, Object, Written};
+use crate::events::calendar_object::CalendarObject;
 use crate::events::place::Place;
 use crate::events::policy::PolicyEvent;
 use crate::evidence::Evidence;
@@ -154,6 +155,43 @@ requests! {
             uid: String,
             /// When to write at all.
             condition: Condition,
+        } for Office;
+        /// Write a calendar object resource, as a CalDAV PUT does.
+        PutObject {
+            /// Its calendar and name.
+            place: Place,
+            /// The request's body.
+            object: Box<CalendarObject>,
+            /// The precondition, with the ETag of the event itself: see [`crate::reader::Item::etag_of_event`].
+            condition: Condition,
+            /// The value of `If-Schedule-Tag-Match`.
+            schedule_tag: Option<String>,
+            /// Used only if the event has attendees.
+            scheduling: SchedulingContext,
+        } for Office;
+        /// Cancel a calendar object resource and remove it from its calendar, as a CalDAV DELETE does.
+        DeleteObject {
+            /// Its calendar and name.
+            place: Place,
+            /// The precondition.
+            condition: Condition,
+            /// The value of `If-Schedule-Tag-Match`.
+            schedule_tag: Option<String>,
+        } for Office;
+        /// Move or copy a calendar object resource, as a CalDAV MOVE or COPY does.
+        MoveObject {
+            /// The source.
+            from: Place,
+            /// The destination.
+            to: Place,
+            /// Whether the source stays.
+            is_copy: bool,
+            /// Whether to replace an event at the destination.
+            overwrite: bool,
+            /// The precondition on the source.
+            condition: Condition,
+            /// The value of `If-Schedule-Tag-Match`.
+            schedule_tag: Option<String>,
         } for Office;
         /// Say what a calendar is called, its color and the like.
         EditCalendar {
@@ -576,6 +614,17 @@ pub struct Save {
     pub place: Place,
     /// When to write at all. What was taken out of its calendar is absent.
     pub condition: Condition,
+}
+
+/// What scheduling needs to know about the users of this office.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SchedulingContext {
+    /// The name of the user who uploads the event.
+    pub user: String,
+    /// The names of all users.
+    pub users: Arc<[String]>,
+    /// The IANA time zone in which a floating event books its resources.
+    pub zone: String,
 }
 
 /// Which events to list.

@@ -27,6 +27,18 @@ pub enum Condition {
     Matches(Vec<String>),
 }
 
+impl Condition {
+    /// Whether it holds for an event with this ETag, or for an absent one.
+    pub(crate) fn holds(&self, etag: Option<&String>) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Exists => etag.is_some(),
+            Self::Absent => etag.is_none(),
+            Self::Matches(etags) => etag.is_some_and(|etag| etags.contains(etag)),
+        }
+    }
+}
+
 /// The result of a write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Written {
@@ -181,6 +193,31 @@ pub enum CommandError {
         /// The members' names.
         offices: Vec<String>,
     },
+    /// A precondition of a calendar collection failed.
+    #[error(transparent)]
+    Collection(#[from] CollectionError),
+}
+
+/// The CalDAV preconditions that depend on a calendar's contents (RFC 4791, section 5.3.2.1).
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CollectionError {
+    /// The calendar does not exist.
+    #[error("there is no calendar {0:?}: create it first, with MKCALENDAR")]
+    UnknownCalendar(String),
+    /// The calendar does not accept this iCalendar component.
+    #[error("this calendar does not accept {0} components")]
+    UnsupportedComponent(&'static str),
+    /// The UID is in use under another name, or the name is in use for another UID.
+    #[error("a UID has one address in a calendar, and an address one UID")]
+    UidConflict {
+        /// The calendar of the existing event.
+        calendar: String,
+        /// The existing event's name in it.
+        name: String,
+    },
+    /// The source and the destination are the same.
+    #[error("the destination must differ from the source")]
+    SameAddress,
 }
 
 /// Those who may do what not everybody may.
@@ -208,6 +245,10 @@ impl fmt::Display for Who {
             Self::Others => "others",
         })
     }
+}
+
+pub(crate) fn invalid(path: &str, problem: impl Into<String>) -> CommandError {
+    CommandError::Invalid { path: path.into(), problem: problem.into() }
 }
 
 pub(crate) fn only(who: Who, what: &str) -> CommandError {

@@ -1,6 +1,6 @@
 //! How entries and notices get around: pushing what is new (`push`), passing it on (`forward`), comparing frontiers (here),
 //! fetching what is missing (`fetch`), saying what we hold (`notices`). It never decides what an entry counts for:
-//! that is `ledger`'s.
+//! that is `replica`'s.
 //!
 //! The state for each linked peer is small: since when it has known as much as we do, which
 //! notices it has seen, and with whom it is not linked. One fetch runs at a time.
@@ -30,8 +30,8 @@ use crate::gossip::message::{Message, Part};
 use crate::gossip::overlay::{MESH_MAX, Overlay};
 use crate::gossip::pending::Pending;
 use crate::ids::{LogId, OfficeId};
-use crate::ledger::Ledger;
 use crate::log::graph::{Index, Line};
+use crate::replica::{Replica, StateMachine};
 use crate::step::Effect;
 use crate::time::{Instant, Now, Rng, SECOND};
 
@@ -141,6 +141,7 @@ pub(crate) struct Gossip {
     addresses: Vec<String>,
     version: String,
     effects: Vec<Effect>,
+    alarms: Vec<String>,
 }
 
 impl Gossip {
@@ -176,6 +177,7 @@ impl Gossip {
             addresses: Vec::new(),
             version,
             effects: Vec::new(),
+            alarms: Vec::new(),
         }
     }
 
@@ -191,29 +193,29 @@ impl Gossip {
     }
 
     /// How many entries a peer brings that we don't hold yet, as far as it said.
-    pub(crate) fn awaited(&self, ledger: &Ledger) -> u64 {
+    pub(crate) fn awaited(&self, replica: &Replica) -> u64 {
         let from = match (&self.fetch, self.present) {
             (Some(fetch), _) => fetch.from,
             (None, Present::Asked(at, _)) => at,
             _ => return 0,
         };
         let offered = self.peers.get(&from).map_or(0, |peer| peer.offered_at);
-        offered.saturating_sub(u64::from(ledger.graph.len()))
+        offered.saturating_sub(u64::from(replica.graph().len()))
     }
 
     /// Whether somebody was seen to hold no entries of ours that we lack, and nobody else offers any.
-    pub(crate) fn heard_of_ourselves(&self, ledger: &Ledger) -> bool {
-        let own = ledger.office();
+    pub(crate) fn heard_of_ourselves(&self, replica: &Replica) -> bool {
+        let own = replica.office();
         let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
         self.heard_of_ourselves
             && !offers
-                .any(|line| line.log.author == own && ledger.graph.index(&line.hash).is_none())
+                .any(|line| line.log.author == own && replica.graph().index(&line.hash).is_none())
     }
 
     /// It is later now.
-    pub(crate) fn turn(&mut self, ledger: &mut Ledger, now: Now) {
+    pub(crate) fn turn(&mut self, replica: &Replica, now: Now) {
         if self.clocks.turn(now) && !self.peers.is_empty() {
-            self.hello(ledger, self.peers.keys().copied().collect());
+            self.hello(replica, self.peers.keys().copied().collect());
         }
     }
 
@@ -233,6 +235,15 @@ impl Gossip {
         linked.or_else(|| self.last_seen.get(office).copied().max(self.latest.last_heard(office)))
     }
 
+    pub(crate) fn take_alarms(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.alarms)
+    }
+
+    /// Whether this machine's clock is too far from those of its peers to date an entry.
+    pub(crate) fn clock_stops_writes(&self) -> bool {
+        self.clocks.view().is_some_and(|clock| clock.stops)
+    }
+
     pub(crate) fn take_effects(&mut self) -> Vec<Effect> {
         std::mem::take(&mut self.effects)
     }
@@ -248,33 +259,33 @@ impl Gossip {
 
     // ---- Links ----
 
-    pub(crate) fn connected(&mut self, ledger: &mut Ledger, now: Now, peer: OfficeId) {
-        if ledger.roster().removed().contains_key(&peer) {
+    pub(crate) fn connected(&mut self, replica: &mut Replica, now: Now, peer: OfficeId) {
+        if replica.roster().removed().contains_key(&peer) {
             return;
         }
         let state = self.peers.entry(peer).or_default();
         state.last_seen = now.wall;
         // It may have what nobody else had.
-        ledger.erasures.asked = 0;
-        self.hello(ledger, vec![peer]);
-        self.notices_soon(ledger, now);
+        replica.retry_missing_bodies();
+        self.hello(replica, vec![peer]);
+        self.notices_soon(replica, now);
     }
 
-    pub(crate) fn disconnected(&mut self, ledger: &mut Ledger, now: Now, peer: OfficeId) {
+    pub(crate) fn disconnected(&mut self, replica: &Replica, now: Now, peer: OfficeId) {
         self.clocks.forget(&peer);
         if let Some(state) = self.peers.remove(&peer) {
             self.last_seen.insert(peer, state.last_seen);
             // Others are told, and what it should have passed on to us may be missing.
-            self.notices_soon(ledger, now);
-            self.compare_with_next(ledger);
+            self.notices_soon(replica, now);
+            self.compare_with_next(replica);
         }
         if matches!(self.present, Present::Asked(at, _) if at == peer) {
             self.present = Present::Unknown;
-            self.fetch_next(ledger, now);
+            self.fetch_next(replica, now);
         }
         if self.fetch.as_ref().is_some_and(|fetch| fetch.from == peer) {
             self.fetch = None;
-            self.fetch_next(ledger, now);
+            self.fetch_next(replica, now);
         }
     }
 
@@ -292,18 +303,18 @@ impl Gossip {
     }
 
     /// Frames to this peer were dropped: compare.
-    pub(crate) fn congested(&mut self, ledger: &mut Ledger, peer: OfficeId) {
+    pub(crate) fn congested(&mut self, replica: &Replica, peer: OfficeId) {
         if let Some(state) = self.peers.get_mut(&peer) {
             state.told = None;
-            self.hello(ledger, vec![peer]);
+            self.hello(replica, vec![peer]);
         }
     }
 
-    fn hello(&mut self, ledger: &mut Ledger, to: Vec<OfficeId>) {
+    fn hello(&mut self, replica: &Replica, to: Vec<OfficeId>) {
         let hello = Message::Hello {
             boot: self.boot,
             time: self.clocks.wall(),
-            frontier: ledger.graph.digest(),
+            frontier: replica.graph().digest(),
             notices: self.latest.digest(),
         };
         self.effects.push(Effect::Push { to, frame: hello.encode() });
@@ -311,57 +322,60 @@ impl Gossip {
 
     // ---- Messages ----
 
+    /// Returns the events of a preview, as UID and JSON, if the message is one that was requested.
     pub(crate) fn received(
         &mut self,
-        ledger: &mut Ledger,
+        replica: &mut Replica,
+        state: &mut dyn StateMachine,
         now: Now,
         from: OfficeId,
         message: Message,
-    ) {
-        let Some(peer) = self.peers.get_mut(&from) else { return };
+    ) -> Option<Vec<(String, String)>> {
+        let peer = self.peers.get_mut(&from)?;
         peer.last_seen = now.wall;
         match message {
             Message::Hello { boot, time, frontier, notices } => {
                 self.note_boot(from, boot);
-                if ledger.roster().member(&from).is_some() && self.clocks.heard(from, time) {
+                if replica.roster().member(&from).is_some() && self.clocks.heard(from, time) {
                     // It has forgotten what it knew of ours.
-                    self.hello(ledger, vec![from]);
+                    self.hello(replica, vec![from]);
                 }
-                self.compare(ledger, from, frontier);
-                self.compare_notices(ledger, now, from, notices);
+                self.compare(replica, from, frontier);
+                self.compare_notices(replica, now, from, notices);
             }
             Message::Frontier { boot, ask, entries, part, lines } => {
                 self.note_boot(from, boot);
-                self.offered(ledger, now, from, entries, part, lines);
+                self.offered(replica, now, from, entries, part, lines);
                 let told = self.peers.get(&from).and_then(|peer| peer.told);
-                if ask && part.last && told != Some(ledger.graph.len()) {
-                    self.tell(ledger, from, false);
+                if ask && part.last && told != Some(replica.graph().len()) {
+                    self.tell(replica, from, false);
                 }
             }
             Message::Push(bundle) => {
-                self.take(ledger, now, from, bundle);
+                self.take(replica, state, now, from, bundle);
             }
             Message::Want { fetch, entries, part, from: ranges } => {
-                let held = |(log, _): &(LogId, u64)| ledger.graph.length(log) > 0;
+                let held = |(log, _): &(LogId, u64)| replica.graph().length(log) > 0;
                 if peer.wants.add(part, ranges.into_iter().filter(held)) {
                     let ranges = std::mem::take(&mut peer.wants).list;
                     let end = Index::try_from(entries).unwrap_or(Index::MAX);
-                    let wanted = ledger.graph.wanted(&ranges, end);
+                    let wanted = replica.graph().wanted(&ranges, end);
                     self.effects.push(Effect::Serve { to: from, fetch, wanted });
                 }
             }
             Message::Chunk { fetch, last, bundle } => {
-                self.chunk(ledger, now, from, fetch, last, bundle);
+                self.chunk(replica, state, now, from, (fetch, last), bundle);
             }
             Message::Notices { unlinked, notices } => {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
-                self.take_notices(ledger, now, from, notices);
+                self.take_notices(replica, now, from, notices);
             }
             Message::AskPresent { from: since } => self.asked_for_present(from, since),
             Message::Present { last, events } => {
-                self.told_present(ledger, now, from, last, events);
+                return self.told_present(replica, now, from, last).then_some(events);
             }
         }
+        None
     }
 
     fn note_boot(&mut self, from: OfficeId, boot: u64) {
@@ -374,24 +388,24 @@ impl Gossip {
         }
     }
 
-    fn compare(&mut self, ledger: &mut Ledger, from: OfficeId, frontier: crate::ids::Digest) {
-        if frontier == ledger.graph.digest() {
+    fn compare(&mut self, replica: &Replica, from: OfficeId, frontier: crate::ids::Digest) {
+        if frontier == replica.graph().digest() {
             self.heard_of_ourselves = true;
             if let Some(peer) = self.peers.get_mut(&from) {
-                peer.base = ledger.graph.len();
+                peer.base = replica.graph().len();
                 peer.offers = Parts::default();
             }
         } else {
-            self.tell(ledger, from, true);
+            self.tell(replica, from, true);
         }
     }
 
     /// Sends what of our frontier the peer may not know.
-    fn tell(&mut self, ledger: &Ledger, to: OfficeId, ask: bool) {
+    fn tell(&mut self, replica: &Replica, to: OfficeId, ask: bool) {
         let Some(peer) = self.peers.get_mut(&to) else { return };
-        peer.told = Some(ledger.graph.len());
-        let lines = ledger.graph.lines_since(peer.base);
-        let entries = u64::from(ledger.graph.len());
+        peer.told = Some(replica.graph().len());
+        let lines = replica.graph().lines_since(peer.base);
+        let entries = u64::from(replica.graph().len());
         let boot = self.boot;
         let parts = Part::cut(&lines).map(|(part, lines)| Message::Frontier {
             boot,
@@ -422,15 +436,15 @@ impl Gossip {
             .unwrap_or((self.heartbeat_due, "heartbeat"))
     }
 
-    pub(crate) fn tick(&mut self, ledger: &mut Ledger, now: Now) {
+    pub(crate) fn tick(&mut self, replica: &mut Replica, now: Now) {
         let is_due = |due: Option<Instant>| due.is_some_and(|due| due <= now.monotonic);
         if is_due(Some(self.heartbeat_due)) {
-            self.heartbeat(ledger, now);
+            self.heartbeat(replica, now);
         }
         let due = self.gaps.extract_if(.., |_, due| *due <= now.monotonic);
         for (from, _) in due.collect::<Vec<_>>() {
             if self.peers.contains_key(&from) {
-                self.hello(ledger, vec![from]);
+                self.hello(replica, vec![from]);
             } else if self.gaps.is_empty() {
                 self.pending.clear();
             }
@@ -438,40 +452,40 @@ impl Gossip {
         if let Some(fetch) = &self.fetch
             && fetch.deadline <= now.monotonic
         {
-            self.fetch_late(ledger, now);
+            self.fetch_late(replica, now);
         }
         if is_due(self.present_due().map(|(due, _)| due)) {
             self.present = Present::Known;
-            self.fetch_next(ledger, now);
+            self.fetch_next(replica, now);
         }
         if is_due(self.fetch_pause().map(|(due, _)| due)) {
-            self.fetch_next(ledger, now);
+            self.fetch_next(replica, now);
         }
         if is_due(self.notices_due) {
             self.notices_due = None;
-            self.flush_notices(ledger, now);
+            self.flush_notices(replica, now);
         }
     }
 
-    fn heartbeat(&mut self, ledger: &mut Ledger, now: Now) {
+    fn heartbeat(&mut self, replica: &mut Replica, now: Now) {
         let jitter = self.rng.below(HEARTBEAT / 5);
         self.heartbeat_due = now.monotonic.after(HEARTBEAT - HEARTBEAT / 10 + jitter);
-        self.seek_links(ledger);
-        self.compare_with_next(ledger);
-        self.ask_for_bodies(ledger);
+        self.seek_links(replica);
+        self.compare_with_next(replica);
+        self.ask_for_bodies(replica);
         // What nobody has is waited for no longer, and the rest is held.
-        self.note_progress(ledger, now);
+        self.note_progress(replica, now);
     }
 
     /// Compares frontiers with one of the peers, in turn.
-    fn compare_with_next(&mut self, ledger: &mut Ledger) {
+    fn compare_with_next(&mut self, replica: &Replica) {
         let after = self.heartbeat_last.and_then(|last| {
             self.peers.range((std::ops::Bound::Excluded(last), std::ops::Bound::Unbounded)).next()
         });
         let next = after.or_else(|| self.peers.iter().next()).map(|(office, _)| *office);
         self.heartbeat_last = next;
         if let Some(peer) = next {
-            self.hello(ledger, vec![peer]);
+            self.hello(replica, vec![peer]);
         }
     }
 }

@@ -1,20 +1,21 @@
-//! What people and programs ask to be written.
+//! The commands that write, as functions over a [`Transaction`](crate::transaction::Transaction).
 
-pub mod approval;
-pub(crate) mod calendar;
-pub mod collection;
-pub(crate) mod conflict;
-mod erase;
+pub(crate) mod approvals;
+pub(crate) mod bookings;
+pub(crate) mod caldav;
+pub(crate) mod claims;
+pub(crate) mod conflicts;
+pub(crate) mod erase;
 pub(crate) mod erase_person;
-mod expiry;
-pub(crate) mod follow;
+pub(crate) mod events;
+pub(crate) mod found;
 pub(crate) mod import;
-mod invite;
-pub(crate) mod keep;
+mod invitations;
 pub(crate) mod levels;
 pub(crate) mod members;
 pub(crate) mod plan;
-pub(crate) mod reserve;
-mod split;
+pub(crate) mod resources;
+pub(crate) mod retention;
+pub(crate) mod split;
 pub(crate) mod sweep;
 pub(crate) mod undo;

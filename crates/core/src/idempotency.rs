@@ -10,13 +10,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::actor::Actor;
 use crate::command::{Answer, IdempotencyKey, Reply};
 use crate::disk::{Pages, Table};
 use crate::error::{CommandError, Written};
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, ResourceId};
-use crate::ledger::Ledger;
 use crate::outbox::Outbox;
+use crate::replica::Replica;
+use crate::state::CalendarState;
 use crate::systems::SubscriptionId;
 use crate::time::{Instant, Now, SECOND};
 use crate::views;
@@ -65,33 +67,37 @@ impl Created {
     /// The reply to a retry: the original write, or the created object in its current state.
     pub(crate) fn reply(
         self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         gossip: &Gossip,
         outbox: &Outbox,
+        actor: &Actor,
         time: i64,
     ) -> Reply {
-        ledger.bookings.refresh(&ledger.graph);
         Ok(match self {
             // `created` is not serialized, and keys guard only requests that create.
             Self::Event(written) => {
                 Answer::Written(Written { created: true, replayed: true, ..written })
             }
-            Self::Resource(id) => Answer::Resource(views::bookings::resource(ledger, &id)?),
+            Self::Resource(id) => {
+                Answer::Resource(views::bookings::resource(log, calendars, actor, &id)?)
+            }
             Self::Bookings(None) => Answer::Booked(Vec::new()),
             Self::Bookings(Some((uid, resource))) => {
-                Answer::Booked(views::bookings::of_event(ledger, &uid, resource))
+                Answer::Booked(views::bookings::of_event(log, calendars, actor, &uid, resource))
             }
             Self::Subscription(id) => {
                 let found = outbox.subscriptions().into_iter().find(|view| view.id == id);
                 Answer::Subscription(found.ok_or(CommandError::AlreadyProcessed)?)
             }
             Self::Erasure(entry) => {
-                let at = ledger.graph.index(&entry).ok_or(CommandError::AlreadyProcessed)?;
-                Answer::Erased(ledger.erasure(gossip, at, time))
+                let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
+                Answer::Erased(views::erasures::one(log, calendars, gossip, at, time))
             }
             Self::Parts(uids) => {
-                let [old, new] =
-                    uids.map(|uid| ledger.event(&uid).ok_or(CommandError::AlreadyProcessed));
+                let [old, new] = uids.map(|uid| {
+                    views::event(log, calendars, &uid).map_err(|_| CommandError::AlreadyProcessed)
+                });
                 Answer::Parts([old?, new?])
             }
             Self::Opaque => return Err(CommandError::AlreadyProcessed),

@@ -10,7 +10,8 @@
 mod answers;
 mod delivery;
 mod finality;
-pub(crate) mod origin;
+mod keys;
+mod origin;
 mod progress;
 pub(crate) mod reach;
 mod rows;
@@ -27,17 +28,19 @@ use self::progress::Progress;
 pub(crate) use self::rows::{Row, Stored};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 pub(crate) use self::selection::Concern;
-use self::selection::{Selector, cursor_at};
-use crate::disk::Pages;
+use self::selection::Selector;
+use crate::disk::{DiskError, Pages, Write};
 use crate::error::CommandError;
 use crate::events::place::is_calendar;
 use crate::events::policy::PolicyKind;
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, LogId, ResourceId};
-use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::{Appended, ImportEdit};
 use crate::mutation::{Mutation, is};
+use crate::replica::Replica;
+use crate::rules::history;
+use crate::state::CalendarState;
 use crate::systems::owed::{Breaker, GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
 pub(crate) use crate::systems::status::name_of;
 pub use crate::systems::{
@@ -101,6 +104,7 @@ struct Line {
 }
 
 pub(crate) struct Outbox {
+    pages: Pages,
     lines: BTreeMap<SubscriptionId, Line>,
     /// The number of entries before this step.
     entries: Index,
@@ -202,9 +206,10 @@ impl Line {
 }
 
 impl Outbox {
-    pub(crate) fn new(stored: Stored, entries: Index, seed: u64, now: Now) -> Self {
+    pub(crate) fn new(stored: Stored, pages: Pages, entries: Index, seed: u64, now: Now) -> Self {
         let line = |it: Subscription| (it.id, Line::new(it));
         let mut outbox = Self {
+            pages,
             lines: stored.subscriptions.into_iter().map(line).collect(),
             entries,
             version: stored.version,
@@ -236,16 +241,17 @@ impl Outbox {
         }
     }
 
-    /// Takes what was appended in a step, and gives what is to be tried.
+    /// Takes a step's changes and the policies decided in it, and returns the attempts to start. Bookings must be refreshed.
     pub(crate) fn advance(
         &mut self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         gossip: &Gossip,
         now: Now,
-        appended: &[Appended],
+        (appended, decided): (&[Appended], &BTreeSet<String>),
+        is_paused: bool,
     ) -> Vec<Attempt> {
-        let decided = ledger.approvals.take_decided();
-        let entries = std::mem::replace(&mut self.entries, ledger.graph.len());
+        let entries = std::mem::replace(&mut self.entries, log.graph().len());
         if self.lines.is_empty() {
             return Vec::new();
         }
@@ -253,17 +259,17 @@ impl Outbox {
             for (id, line) in &self.lines {
                 let backlog = line.subscription.backlog.as_ref();
                 let wants_all = backlog.is_some_and(|backlog| backlog.since == i64::MIN);
-                Progress(*id).begin(&mut ledger.pages, if wants_all { 0 } else { entries });
+                Progress(*id).begin(&mut self.pages, if wants_all { 0 } else { entries });
             }
         }
         // What others hear of systems says how far it goes.
         self.news |= !appended.is_empty();
-        self.take_changes(ledger, now, appended, &decided);
+        self.take_changes(log, calendars, now, appended, decided);
         if self.watch_due.is_some_and(|due| due <= now.monotonic) {
-            self.look_again(ledger, gossip, now);
+            self.look_again(log, calendars, gossip, now);
         }
-        self.take_backlogs(ledger, gossip, now);
-        if ledger.catching_up {
+        self.take_backlogs(log, calendars, gossip, now);
+        if is_paused {
             // Time spent waiting must not expire deliveries before their first attempt.
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             return Vec::new();
@@ -272,12 +278,13 @@ impl Outbox {
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             self.sweep(now);
         }
-        self.launch(ledger, now)
+        self.launch(log, calendars, now)
     }
 
     fn take_changes(
         &mut self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         now: Now,
         appended: &[Appended],
         decided: &BTreeSet<String>,
@@ -288,37 +295,42 @@ impl Outbox {
         let uids = appended.iter().flat_map(|it| &it.uids).filter(|uid| !is_calendar(uid));
         let uids: BTreeSet<String> = uids.cloned().collect();
         self.acknowledged(now);
-        let finality = Finality::of_new(ledger, &uids);
+        let finality = Finality::of_new(log, calendars, &uids);
         for uid in &uids {
-            let state = finality.of(ledger, uid);
+            let state = finality.of(log, calendars, uid);
             // What becomes of bookings concerns those as well who want nothing but what is approved.
             let before = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
             let decided = decided.contains(uid) || finality.is_booked(uid) && state != before;
-            self.tell(ledger, now, uid, state, decided);
+            self.tell(log, calendars, now, uid, state, decided);
         }
     }
 
     /// Looks whether events that were not final have become so.
-    fn look_again(&mut self, ledger: &mut Ledger, gossip: &Gossip, now: Now) {
+    fn look_again(&mut self, log: &Replica, calendars: &CalendarState, gossip: &Gossip, now: Now) {
         self.watch_due = None;
         self.watch_pause = now.monotonic.after(WATCH_PAUSE);
         let uids: BTreeSet<String> = self.watched.keys().cloned().collect();
-        ledger.bookings.refresh(&ledger.graph);
-        let finality = self.look_at(ledger, gossip, &uids);
+        let finality = self.look_at(log, calendars, gossip, &uids);
         for (uid, before) in self.watched.clone() {
-            let state = finality.of(ledger, &uid);
+            let state = finality.of(log, calendars, &uid);
             if state != before {
-                self.tell(ledger, now, &uid, state, true);
+                self.tell(log, calendars, now, &uid, state, true);
             }
         }
     }
 
     /// Finds how final events are, and remembers it.
-    fn look_at(&mut self, ledger: &Ledger, gossip: &Gossip, uids: &BTreeSet<String>) -> Finality {
-        let finality = Finality::of_all(ledger, gossip, &self.held, uids);
-        for (log, seq) in finality.news(ledger, &self.held) {
-            self.held.insert(log, seq);
-            self.writes.push(Row::Held(log, seq));
+    fn look_at(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        gossip: &Gossip,
+        uids: &BTreeSet<String>,
+    ) -> Finality {
+        let finality = Finality::of_all(log, calendars, gossip, &self.held, uids);
+        for (id, seq) in finality.news(log, &self.held) {
+            self.held.insert(id, seq);
+            self.writes.push(Row::Held(id, seq));
         }
         finality
     }
@@ -326,13 +338,14 @@ impl Outbox {
     /// An event has a new state: it is owed to all who want it.
     fn tell(
         &mut self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         now: Now,
         uid: &str,
         state: DeliveryState,
         decided: bool,
     ) {
-        let current = Current::of(ledger, uid, state);
+        let current = Current::of(log, calendars, uid, state);
         let selector = Selector::new(&current, decided);
         let version = self.next_version(now);
         let mut wanted = false;
@@ -340,12 +353,12 @@ impl Outbox {
             // The call in flight already covers everything that this plain subscription wants.
             if let Some(cursor) = line.slots.get(uid).and_then(|slot| slot.flying.as_ref()?.cursor)
                 && line.subscription.target.format() == Format::Plain
-                && selector.select_from(ledger, &line.subscription, || cursor).is_none()
+                && selector.select_from(&self.pages, &line.subscription, || cursor).is_none()
             {
                 continue;
             }
             let before = line.slots.get(uid).map(|slot| &slot.owed);
-            let mut owed = match (selector.select(ledger, &line.subscription), before) {
+            let mut owed = match (selector.select(&self.pages, &line.subscription), before) {
                 (Some(kind), _) => Owed::new(version, kind, now.wall),
                 // What made it due still does, and its newest state is told.
                 (None, Some(before)) => {
@@ -354,7 +367,7 @@ impl Outbox {
                 (None, None) => continue,
             };
             owed.since = before.map_or(owed.since, |before| before.since);
-            if !note_revision(ledger, &line.subscription, &current) {
+            if !note_revision(&mut self.pages, &line.subscription, &current) {
                 continue;
             }
             wanted = true;
@@ -388,32 +401,38 @@ impl Outbox {
     }
 
     /// Makes some more of the events that were there before the subscription owed.
-    fn take_backlogs(&mut self, ledger: &mut Ledger, gossip: &Gossip, now: Now) {
+    fn take_backlogs(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        gossip: &Gossip,
+        now: Now,
+    ) {
         let ids: Vec<SubscriptionId> =
             self.lines.iter().filter(|it| it.1.wants_backlog()).map(|it| *it.0).collect();
         for id in ids {
             let Some(line) = self.lines.get_mut(&id) else { continue };
             let Some(backlog) = line.subscription.backlog.clone() else { continue };
-            let uids: BTreeSet<String> = ledger.events_after(&backlog.after, BACKLOG_STEP);
-            ledger.bookings.refresh(&ledger.graph);
-            let finality = self.look_at(ledger, gossip, &uids);
+            let uids: BTreeSet<String> =
+                calendars.projection().events_after(&backlog.after, BACKLOG_STEP);
+            let finality = self.look_at(log, calendars, gossip, &uids);
             for uid in &uids {
                 // As others were told, until all are told that it is more final now.
                 let watched = self.watched.get(uid).copied();
-                let state = watched.unwrap_or_else(|| finality.of(ledger, uid));
-                let current = Current::of(ledger, uid, state);
+                let state = watched.unwrap_or_else(|| finality.of(log, calendars, uid));
+                let current = Current::of(log, calendars, uid, state);
                 let line = &self.lines[&id];
-                if current.changed_at(ledger, &line.subscription.filter) < backlog.since
+                if current.changed_at(&line.subscription.filter) < backlog.since
                     || line.slots.contains_key(uid)
                 {
                     continue;
                 }
-                let cursor = || cursor_at(ledger, uid, backlog.since);
+                let cursor = || current.cursor_at(backlog.since);
                 if Selector::new(&current, true)
-                    .select_from(ledger, &line.subscription, cursor)
+                    .select_from(&self.pages, &line.subscription, cursor)
                     .is_some()
                 {
-                    self.owe(ledger, id, &current, backlog.since, now);
+                    self.owe(id, &current, backlog.since, now);
                 }
             }
             let Some(line) = self.lines.get_mut(&id) else { continue };
@@ -425,22 +444,15 @@ impl Outbox {
     }
 
     /// Queues an event for one subscription, as if it had missed the changes since this time.
-    fn owe(
-        &mut self,
-        ledger: &mut Ledger,
-        id: SubscriptionId,
-        current: &Current,
-        since: i64,
-        now: Now,
-    ) {
+    fn owe(&mut self, id: SubscriptionId, current: &Current<'_>, since: i64, now: Now) {
         let Some(Line { subscription, .. }) = self.lines.get(&id) else { return };
         let uid = current.uid.as_str();
         if current.tracks_history(&subscription.filter) {
-            let cursor = cursor_at(ledger, uid, since);
-            Progress(id).set_cursor(&mut ledger.pages, uid, cursor);
+            let cursor = current.cursor_at(since);
+            Progress(id).set_cursor(&mut self.pages, uid, cursor);
         }
-        note_revision(ledger, subscription, current);
-        let selected = Selector::new(current, true).select(ledger, subscription);
+        note_revision(&mut self.pages, subscription, current);
+        let selected = Selector::new(current, true).select(&self.pages, subscription);
         let kind = selected.unwrap_or_else(|| current.kind_for(&subscription.filter));
         self.version = self.next_version(now);
         let owed = Owed::new(self.version, kind, now.wall);
@@ -486,21 +498,22 @@ impl Outbox {
         }
     }
 
-    fn launch(&mut self, ledger: &mut Ledger, now: Now) -> Vec<Attempt> {
+    fn launch(&mut self, log: &Replica, calendars: &CalendarState, now: Now) -> Vec<Attempt> {
         let mut attempts = Vec::new();
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
-                if origin::must_keep_copy(ledger, line.subscription.id, &uid) {
+                if origin::must_keep_copy(log, calendars, &self.pages, line.subscription.id, &uid) {
                     line.take(&uid);
                     self.writes.push(Row::Owed(line.subscription.id, uid, None));
                     continue;
                 }
                 let state = self.watched.get(&uid).copied().unwrap_or(DeliveryState::Settled);
-                let current = Current::of(ledger, &uid, state);
+                let current = Current::of(log, calendars, &uid, state);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let (selected, resume) = Selector::new(&current, true).next(ledger, &subscription);
-                let delivery = current.delivery(ledger, &subscription, &slot.owed, selected);
+                let (selected, resume) =
+                    Selector::new(&current, true).next(&self.pages, &subscription);
+                let delivery = current.delivery(&subscription, &slot.owed, selected);
                 let number = self.rng.next();
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.
                 let is_last = delivery.state != DeliveryState::Tentative
@@ -509,12 +522,13 @@ impl Outbox {
                 line.launch(
                     number,
                     &delivery,
-                    resume.or_else(|| advances.then(|| ledger.graph.len())),
+                    resume.or_else(|| advances.then(|| log.graph().len())),
                     resume.is_some(),
                 );
                 // What was approved is not what was said last, and nobody keeps what was known then.
                 let is_latest = !subscription.filter.approved || current.is_approved_as_is();
-                let heads = if is_latest { ledger.latest_of(&uid) } else { Vec::new() };
+                let heads =
+                    if is_latest { history::heads(log, calendars, &uid) } else { Vec::new() };
                 attempts.push(Attempt { number, subscription, delivery, heads });
             }
         }
@@ -522,7 +536,7 @@ impl Outbox {
     }
 
     /// Takes what came of an attempt.
-    pub(crate) fn tried(&mut self, pages: &mut Pages, now: Now, tried: Tried) {
+    pub(crate) fn tried(&mut self, now: Now, tried: Tried) {
         let Tried { number, subscription: id, uid, heads, outcome } = tried;
         let next_version = self.next_version(now);
         let Some(line) = self.lines.get_mut(&id) else { return };
@@ -544,14 +558,14 @@ impl Outbox {
                 line.problem.clear();
                 line.confirmed += 1;
                 if let Some(cursor) = cursor {
-                    Progress(id).set_cursor(pages, &uid, cursor);
+                    Progress(id).set_cursor(&mut self.pages, &uid, cursor);
                 }
                 let attempts = owed.attempts + 1;
                 let applied = applied.map(|it| shortened(it, PROBLEM_BYTES_MAX));
                 let row = Confirmed { version, kind, state, at: now.wall, attempts, applied };
                 self.writes.push(Row::Confirmed(id, uid.clone(), row));
                 if !receipt.is_empty() {
-                    origin::record(pages, id, &uid, true);
+                    origin::record(&mut self.pages, id, &uid, true);
                     let agreed = Agreed { heads, receipt };
                     self.writes.push(Row::Agreed(id, uid.clone(), agreed));
                 }
@@ -607,12 +621,22 @@ impl Outbox {
         Ok(line.slots.get(uid).is_none_or(|slot| slot.flying.is_none()))
     }
 
+    /// Whether a subscription mails invitations to the attendees of events.
+    pub(crate) fn mails_invitations(&self) -> bool {
+        self.lines.values().any(|line| {
+            let Target { url, options } = &line.subscription.target;
+            let options: serde_json::Value = serde_json::from_str(options).unwrap_or_default();
+            url.starts_with("smtp") && options.get("to").is_none()
+        })
+    }
+
     /// The resource whose calendar a system is.
     pub(crate) fn room(&self, subscription: SubscriptionId) -> Option<ResourceId> {
         self.lines.get(&subscription)?.subscription.filter.room
     }
 
     pub(crate) fn imported(&mut self, it: ImportEdit, heads: Vec<EntryHash>) {
+        origin::record(&mut self.pages, it.subscription, &it.uid, false);
         let agreed = Agreed { heads, receipt: it.receipt };
         self.writes.push(Row::Agreed(it.subscription, it.uid, agreed));
     }
@@ -643,24 +667,32 @@ impl Outbox {
     }
 
     /// Stores what has changed.
-    pub(crate) fn save(&mut self, pages: &mut Pages) {
+    pub(crate) fn save(&mut self) {
         self.news |= !self.writes.is_empty();
         let of_them = |it: &Row| matches!(it, Row::Subscription(_) | Row::Unsubscribed(_));
         self.changed |= self.writes.iter().any(of_them);
-        std::mem::take(&mut self.writes).into_iter().for_each(|row| row.put(pages));
+        std::mem::take(&mut self.writes).into_iter().for_each(|row| row.put(&mut self.pages));
+    }
+
+    pub(crate) fn pages(&self) -> &Pages {
+        &self.pages
+    }
+
+    /// The rows to commit.
+    pub(crate) fn take_writes(&mut self) -> Result<Vec<Write>, DiskError> {
+        self.pages.take()
     }
 }
 
 /// Records the revision that is queued for a plain subscription. Returns false if it is a repeat.
-fn note_revision(ledger: &mut Ledger, subscription: &Subscription, current: &Current) -> bool {
+fn note_revision(pages: &mut Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
     if subscription.target.format() != Format::Plain {
         return true;
     }
-    let (progress, revision) =
-        (Progress(subscription.id), current.revision(ledger, &subscription.filter));
-    let is_new = progress.revision(&ledger.pages, &current.uid) != Some(revision);
+    let (progress, revision) = (Progress(subscription.id), current.revision(&subscription.filter));
+    let is_new = progress.revision(pages, &current.uid) != Some(revision);
     if is_new {
-        progress.set_revision(&mut ledger.pages, &current.uid, revision);
+        progress.set_revision(pages, &current.uid, revision);
     }
     is_new
 }

@@ -2,9 +2,10 @@
 //! one state of the disk, if that is what the reader was given.
 
 mod collections;
-mod present;
+mod preview;
 mod records;
 mod search;
+mod times;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,19 +13,22 @@ use std::sync::Arc;
 use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Span, Zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use self::times::times_of;
 use crate::command::{AgendaQuery, EventsQuery};
 use crate::disk::{Disk, DiskError, Table, decoded, read};
 use crate::error::{CommandError, Object};
-use crate::events::event;
 use crate::events::place::is_calendar;
-use crate::ids::OfficeId;
+use crate::events::privacy::Privacy;
+use crate::events::schedule::Schedule;
 use crate::model::{AgendaView, Appended, EventText, EventView, OccurrenceView};
+use crate::present::{self as presentation, Audience, Presented};
+use crate::state::private::Overlay;
 use crate::state::rows::{Stored, UNDATED, time_key, time_of};
 
 pub use collections::{Item, ItemHead, News};
-pub use present::present;
+pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX};
 
 /// Most events on one page.
@@ -45,12 +49,33 @@ impl Reader<'_> {
         read(self.0, Table::Views, uid.as_bytes())
     }
 
+    /// The version of a stored event that an audience sees.
+    fn presented(
+        &self,
+        uid: &str,
+        stored: Stored,
+        audience: Audience,
+    ) -> Result<Option<Presented>, DiskError> {
+        let mut versions = stored.into_versions(uid);
+        if audience.is_external() {
+            let overlay: Option<Overlay> = read(self.0, Table::Own, uid.as_bytes())?;
+            versions = versions
+                .with_local_privacy(overlay.map_or(Privacy::Public, |overlay| overlay.privacy()));
+        }
+        Ok(presentation::present(versions, audience))
+    }
+
+    /// An event as this office sees it, unparsed.
+    fn text_view(&self, uid: &str) -> Result<Option<EventView<EventText>>, DiskError> {
+        Ok(self.stored(uid)?.and_then(|stored| view(uid, stored)))
+    }
+
     /// An event as it stands.
     ///
     /// # Errors
     /// [`DiskError`]; likewise for all that follow.
     pub fn event(&self, uid: &str) -> Result<Option<EventView>, DiskError> {
-        Ok(self.stored(uid)?.map(|it| view(uid, it).read()))
+        Ok(self.text_view(uid)?.map(|view| view.read()))
     }
 
     /// A page of events by uid, and whether there are more.
@@ -76,8 +101,9 @@ impl Reader<'_> {
                     return false;
                 }
             };
+            let Some(view) = view else { return true };
             if from.is_some() || to.is_some() {
-                let span = event::local_span(&view.event.object());
+                let span = Schedule::of(&view.event.object()).local_span();
                 let Some((start, end)) = span else { return true };
                 let over = from.is_some_and(|from| end <= from && start < from);
                 if over || to.is_some_and(|to| start >= to) {
@@ -107,8 +133,8 @@ impl Reader<'_> {
     ) -> Result<Vec<Vec<String>>, DiskError> {
         let mut found = vec![Vec::new(); addresses.len()];
         for uid in self.near(range)? {
-            let stored = self.stored(&uid)?.filter(|it| it.event.contains("participants"));
-            let Some(text) = stored.map(|it| it.event.to_lowercase()) else { continue };
+            let view = self.text_view(&uid)?.filter(|view| view.event.0.contains("participants"));
+            let Some(text) = view.map(|view| view.event.0.to_lowercase()) else { continue };
             for (_, uids) in addresses.iter().zip(&mut found).filter(|it| text.contains(it.0)) {
                 uids.push(uid.clone());
             }
@@ -169,17 +195,17 @@ impl Reader<'_> {
             if first > agenda.end().as_second() {
                 continue;
             }
-            let Some(stored) = self.stored(&uid)? else { continue };
-            let Ok(series) = Series::new(Arc::new(stored.times())) else { continue };
+            let Some(view) = self.text_view(&uid)? else { continue };
+            let Ok(series) = Series::new(Arc::new(times_of(&view.event))) else { continue };
             // A journal is about a day, and takes none of it.
             if Kind::of(series.event()) == Kind::Journal || !agenda.add(&uid, &series) {
                 continue;
             }
             let (is_recurring, is_of_days) = (series.is_recurring(), is_of_days(series.event()));
             // Most ranges have few events: they needn't be read again.
-            at_hand += stored.event.len();
-            let stored = (at_hand <= ANSWER_BYTES_MAX).then_some(stored);
-            known.insert(uid, Known { is_recurring, is_of_days, stored });
+            at_hand += view.event.0.len();
+            let view = (at_hand <= ANSWER_BYTES_MAX).then_some(view);
+            known.insert(uid, Known { is_recurring, is_of_days, view });
         }
         let page = agenda.finish();
         // Only now it is known which events are told. Long ones get half of the room, so that they leave some to all others.
@@ -190,13 +216,13 @@ impl Reader<'_> {
             if events.contains_key(uid) || left_out.contains(uid) {
                 continue;
             }
-            let Some(Known { is_recurring, is_of_days, stored }) = known.remove(uid) else {
+            let Some(Known { is_recurring, is_of_days, view }) = known.remove(uid) else {
                 continue;
             };
-            let Some(stored) = stored.map_or_else(|| self.stored(uid), |it| Ok(Some(it)))? else {
+            let Some(view) = view.map_or_else(|| self.text_view(uid), |it| Ok(Some(it)))? else {
                 continue;
             };
-            let size = stored.event.len();
+            let size = view.event.0.len();
             if size > LONG_BYTES && of_long + size > ANSWER_BYTES_MAX / 2 {
                 left_out.insert(uid);
                 continue;
@@ -207,11 +233,7 @@ impl Reader<'_> {
             }
             bytes += size;
             of_long += if size > LONG_BYTES { size } else { 0 };
-            let Stored { etag, office, event, .. } = stored;
-            events.insert(
-                uid,
-                Near { etag, office, text: EventText(event), is_recurring, is_of_days },
-            );
+            events.insert(uid, Near { view, is_recurring, is_of_days });
         }
         let items = &page.items[..end];
         let mut more = page.is_partial || end < page.items.len() || !left_out.is_empty();
@@ -226,13 +248,11 @@ impl Reader<'_> {
             }
             occurrences.push(event.occurrence(item, override_, &zone));
         }
-        let view = |(uid, it): (&str, Near)| EventView {
-            uid: uid.to_owned(),
-            etag: it.etag,
-            office: it.office,
-            event: it.text,
-        };
-        Ok(AgendaView { events: events.into_iter().map(view).collect(), occurrences, more })
+        Ok(AgendaView {
+            events: events.into_values().map(|near| near.view).collect(),
+            occurrences,
+            more,
+        })
     }
 
     // ---- Changes ----
@@ -257,36 +277,35 @@ impl Reader<'_> {
         let mut events = Vec::new();
         for uid in change.uids.iter().filter(|uid| !is_calendar(uid)) {
             let stored = self.stored(uid)?.filter(|it| it.number == change.number);
-            events.extend(stored.map(|it| view(uid, it).read()));
+            events.extend(stored.and_then(|stored| view(uid, stored)).map(|view| view.read()));
         }
         Ok(events)
     }
 }
 
-fn view(uid: &str, stored: Stored) -> EventView<EventText> {
-    let Stored { etag, office, event, .. } = stored;
-    EventView { uid: uid.to_owned(), etag, office, event: EventText(event) }
+/// A stored event as this office sees it.
+fn view(uid: &str, stored: Stored) -> Option<EventView<EventText>> {
+    presentation::present(stored.into_versions(uid), Audience::Office)
+        .map(Presented::into_text_view)
 }
 
 /// An event that takes place in a range, before it is known whether it is told.
 struct Known {
     is_recurring: bool,
     is_of_days: bool,
-    stored: Option<Stored>,
+    view: Option<EventView<EventText>>,
 }
 
 /// Of an event that takes place in a range, what is told of it and its occurrences.
 struct Near {
-    etag: String,
-    office: Option<OfficeId>,
-    text: EventText,
+    view: EventView<EventText>,
     is_recurring: bool,
     is_of_days: bool,
 }
 
 /// A day is the same day everywhere.
 fn is_of_days(event: &Object) -> bool {
-    event.get("showWithoutTime").is_some_and(|it| *it == Value::Bool(true))
+    Schedule::of(event).is_all_day()
 }
 
 impl Near {
@@ -332,7 +351,8 @@ fn changed_by_overrides(
     for (uid, places) in places {
         let mut share = room / left;
         left -= 1;
-        let series = events.get(uid).and_then(|it| Series::new(Arc::new(it.text.object())).ok());
+        let series =
+            events.get(uid).and_then(|it| Series::new(Arc::new(it.view.event.object())).ok());
         let Some(series) = series else { continue };
         for at in places {
             let event = series.instance(items[at].occurrence.recurrence_id);

@@ -8,19 +8,23 @@ pub mod proof;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
-use crate::error::{CommandError, Condition, Object};
-use crate::events::policy;
+use crate::error::CommandError;
+use crate::events::parsed::Event;
+use crate::events::{event, policy};
 use crate::evidence::{Evidence, Question};
 use crate::gossip::latest::LatestNotices;
-use crate::handlers::approval;
 use crate::ids::{EntryHash, OfficeId};
-use crate::ledger::Ledger;
 use crate::log::graph::{Clock, Graph, Index};
 use crate::model::{
-    AsOf, ErasedView, HolderView, PolicyReport, PolicyView, ReportView, SignatureView, WrittenView,
+    AsOf, ErasedView, EventView, HolderView, PolicyReport, PolicyView, ReportView, SignatureView,
+    WrittenView,
 };
 use crate::notice::{SignedNotice, Topic};
+use crate::present::{Audience, Content, Versions, present};
+use crate::replica::Replica;
 use crate::report::dates::{Bounds, Writers};
+use crate::rules::{history, policies};
+use crate::state::CalendarState;
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
 /// gives us to check must not fill our memory.
@@ -37,11 +41,11 @@ struct Cut {
 }
 
 impl Cut {
-    fn new(ledger: &Ledger, as_of: &AsOf, made: i64) -> Result<Self, CommandError> {
-        let graph = &ledger.graph;
+    fn new(log: &Replica, as_of: &AsOf, made: i64) -> Result<Self, CommandError> {
+        let graph = log.graph();
         let inside = match as_of {
             AsOf::Now => graph.now(),
-            AsOf::Time(until) => dates::there_by(ledger, *until, made),
+            AsOf::Time(until) => dates::there_by(log, *until, made),
             AsOf::Entries(heads) => {
                 let find = |hash| {
                     graph.index(hash).ok_or_else(|| CommandError::Invalid {
@@ -84,77 +88,87 @@ impl Cut {
 
 /// Answers at once where it can.
 pub(crate) fn report(
-    ledger: &mut Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     latest: &LatestNotices,
     query: ReportQuery,
     now: i64,
 ) -> Result<Reported, CommandError> {
     let ReportQuery { policy, as_of, after } = query;
-    let (mut cut, question) = look(ledger, EvidenceQuery { policy, as_of }, now)?;
+    let (mut cut, question) = look(log, calendars, EvidenceQuery { policy, as_of }, now)?;
     let after = after.map(|(heads, uid)| {
-        cut = cut.clone().again(&ledger.graph, &heads);
+        cut = cut.clone().again(log.graph(), &heads);
         uid
     });
-    if stands_alone(ledger, &cut) {
+    if stands_alone(log, &cut) {
         let some = Some((after.unwrap_or_default(), POLICIES_AT_ONCE));
-        view(ledger, latest, &cut, &question, some).map(Reported::Report)
+        view(log, calendars, latest, &cut, &question, some).map(Reported::Report)
     } else {
-        Ok(Reported::Evidence(Box::new(gather(ledger, latest, cut, question))))
+        Ok(Reported::Evidence(Box::new(gather(log, calendars, latest, cut, question))))
     }
 }
 
 /// Gives all that a report follows from, but the entries themselves, which are on the disk.
 pub(crate) fn evidence(
-    ledger: &mut Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     latest: &LatestNotices,
     query: EvidenceQuery,
     now: i64,
 ) -> Result<Box<Evidence>, CommandError> {
-    let (cut, question) = look(ledger, query, now)?;
+    let (cut, question) = look(log, calendars, query, now)?;
     if cut.heads.is_empty() {
         let problem = "nothing was written by then: not even the network was founded".into();
         return Err(CommandError::Invalid { path: "as_of".into(), problem });
     }
-    Ok(Box::new(gather(ledger, latest, cut, question)))
+    Ok(Box::new(gather(log, calendars, latest, cut, question)))
 }
 
 /// The report of a ledger that holds what a question is about and nothing else.
 pub(crate) fn report_of_all(
-    ledger: &mut Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     latest: &LatestNotices,
     question: &Question,
 ) -> Result<ReportView, CommandError> {
-    let cut = Cut::of(&ledger.graph, ledger.graph.now(), &question.as_of);
-    view(ledger, latest, &cut, question, None)
+    let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
+    view(log, calendars, latest, &cut, question, None)
 }
 
 fn look(
-    ledger: &mut Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     query: EvidenceQuery,
     now: i64,
 ) -> Result<(Cut, Question), CommandError> {
     let EvidenceQuery { policy, as_of } = query;
     // Who asks for a policy that there never was has mistyped it.
     if let Some(id) = &policy {
-        ledger.policy_event(id, &Condition::Always)?;
+        policies::find(log, calendars, id)?;
     }
-    let cut = Cut::new(ledger, &as_of, now)?;
-    let office = ledger.office();
+    let cut = Cut::new(log, &as_of, now)?;
+    let office = log.office();
     let question = Question {
-        network: ledger.network,
+        network: log.network(),
         office,
-        name: ledger.name_of(&office),
-        version: ledger.level().tag(env!("CARGO_PKG_VERSION")),
+        name: log.name_of(&office),
+        version: log.levels().active().tag(env!("CARGO_PKG_VERSION")),
         made: now,
         policy,
         as_of,
-        heads: cut.hashes(&ledger.graph),
+        heads: cut.hashes(log.graph()),
         notices: [0; 32],
     };
     Ok((cut, question))
 }
 
-fn gather(ledger: &Ledger, latest: &LatestNotices, cut: Cut, question: Question) -> Evidence {
+fn gather(
+    log: &Replica,
+    calendars: &CalendarState,
+    latest: &LatestNotices,
+    cut: Cut,
+    question: Question,
+) -> Evidence {
     let counts = |notice: &&SignedNotice| {
         let at = i64::try_from(notice.counter).unwrap_or(i64::MAX);
         notice.topic == Topic::Acknowledgement && cut.until.is_some_and(|until| at <= until)
@@ -164,20 +178,21 @@ fn gather(ledger: &Ledger, latest: &LatestNotices, cut: Cut, question: Question)
     notices.sort_by_key(|notice| notice.office);
     // Who asks for one policy gets nobody else's events.
     let of_it = |uid: &String| {
-        let said = ledger.approvals.policies.get(uid).into_iter().flat_map(|it| it.all.keys());
-        let past = ledger.events.past(&ledger.pages, &ledger.events.about(uid));
+        let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| it.all.keys());
+        let past = history::entries(calendars, uid);
         said.copied().chain(past).collect::<Vec<_>>()
     };
     let policy = question.policy.as_deref();
-    let bodies = policy.map(|id| uids(ledger, &cut, Some(id)).iter().flat_map(of_it).collect());
-    let place = (cut.inside, ledger.graph.len());
-    Evidence::new(question, place, bodies, notices, &ledger.writer.signer)
+    let bodies =
+        policy.map(|id| uids(log, calendars, &cut, Some(id)).iter().flat_map(of_it).collect());
+    let place = (cut.inside, log.graph().len());
+    Evidence::new(question, place, bodies, notices, &log.writer().signer)
 }
 
 /// Whether these entries count for the same here as where nothing else is held. Else a removal cuts some of them off,
 /// or an office has another name.
-fn stands_alone(ledger: &Ledger, cut: &Cut) -> bool {
-    let (graph, roster) = (&ledger.graph, ledger.roster());
+fn stands_alone(log: &Replica, cut: &Cut) -> bool {
+    let (graph, roster) = (log.graph(), log.roster());
     let has = |at: Index| cut.has(graph, at);
     let offices = roster.offices().filter_map(|office| roster.known(office));
     offices.into_iter().all(|member| {
@@ -188,14 +203,15 @@ fn stands_alone(ledger: &Ledger, cut: &Cut) -> bool {
 
 /// With all policies, or with `some`: those after a uid, at most so many.
 fn view(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     latest: &LatestNotices,
     cut: &Cut,
     question: &Question,
     some: Option<(String, usize)>,
 ) -> Result<ReportView, CommandError> {
-    let uids = uids(ledger, cut, question.policy.as_deref());
-    let offices = offices(ledger, cut);
+    let uids = uids(log, calendars, cut, question.policy.as_deref());
+    let offices = offices(log, cut);
     if uids.len().saturating_mul(offices.len()) > HOLDERS_MAX {
         let problem = format!(
             "a report on {} policies in {} offices is too large; ask for one policy after the other",
@@ -205,23 +221,25 @@ fn view(
         return Err(CommandError::Invalid { path: "policy".into(), problem });
     }
     let (after, limit) = some.unwrap_or((String::new(), usize::MAX));
-    let has = |at| cut.has(&ledger.graph, at);
-    let writers = Writers::of(ledger);
+    let has = |at| cut.has(log.graph(), at);
+    let writers = Writers::of(log);
     let dated = |by: &mut SignatureView| {
-        let Some(at) = ledger.graph.index(&by.entry) else { return };
-        let bounds = Bounds::of(&ledger.graph, &writers, &cut.inside, question.made, at);
+        let Some(at) = log.graph().index(&by.entry) else { return };
+        let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
     let policies = uids.into_iter().filter(|uid| *uid > after).filter_map(|uid| {
-        let event = crate::events::event::unflatten(&ledger.flat_at(&uid, has)?);
-        let mut report = policy(ledger, latest, cut, &offices, &uid, &event);
+        let event = event::unflatten(&history::fields_at(log, calendars, &uid, has)?);
+        let versions = Versions::new(&uid, event::etag(&event), None, Content::Parsed(event));
+        let event = present(versions, Audience::Report)?.into_view();
+        let mut report = policy(log, calendars, latest, cut, &offices, event);
         let PolicyReport { policy: PolicyView { approved, proposed, .. }, written, .. } =
             &mut report;
         let versions = approved.iter_mut().chain(proposed).flat_map(|it| &mut it.by);
         versions.chain(written.iter_mut().map(|it| &mut it.by)).for_each(dated);
         Some(report)
     });
-    let mut erased = erased(ledger, cut);
+    let mut erased = erased(log, cut);
     erased.iter_mut().for_each(|it| dated(&mut it.by));
     Ok(ReportView {
         network: question.network,
@@ -229,84 +247,100 @@ fn view(
         name: question.name.clone(),
         made: question.made,
         as_of: question.as_of.clone(),
-        heads: cut.hashes(&ledger.graph),
+        heads: cut.hashes(log.graph()),
         policies: policies.take(limit).collect(),
         erased,
     })
 }
 
 /// Who erased something by then.
-fn erased(ledger: &Ledger, cut: &Cut) -> Vec<ErasedView> {
-    let counts = |at: &&Index| ledger.counts(**at) && cut.has(&ledger.graph, **at);
+fn erased(log: &Replica, cut: &Cut) -> Vec<ErasedView> {
+    let counts = |at: &&Index| log.is_accepted(**at) && cut.has(log.graph(), **at);
     let view = |at: &Index| {
-        let events = ledger.count_erased(*at);
-        ErasedView { by: ledger.signature(*at), events }
+        let events = history::count_erased(log, *at);
+        ErasedView { by: history::signature(log, *at), events }
     };
-    let mut all: Vec<ErasedView> = ledger.erasures.all.iter().filter(counts).map(view).collect();
+    let mut all: Vec<ErasedView> = log.erasures().all().iter().filter(counts).map(view).collect();
     all.sort_by_key(|it| (it.by.time, it.by.entry));
     all
 }
 
 /// The policies that there may have been then: all, or one by its number or uid.
-fn uids(ledger: &Ledger, cut: &Cut, policy: Option<&str>) -> BTreeSet<String> {
-    let has = |at| cut.has(&ledger.graph, at);
+fn uids(
+    log: &Replica,
+    calendars: &CalendarState,
+    cut: &Cut,
+    policy: Option<&str>,
+) -> BTreeSet<String> {
+    let has = |at| cut.has(log.graph(), at);
     match policy {
         Some(id) => {
             let mut named = [policy::uid(id), id.to_owned()].into_iter();
-            named.find(|uid| ledger.flat_at(uid, has).is_some()).into_iter().collect()
+            named
+                .find(|uid| history::fields_at(log, calendars, uid, has).is_some())
+                .into_iter()
+                .collect()
         }
-        None => ledger.policy_uids(&has),
+        None => policies::uids(log, calendars, &has),
     }
 }
 
 /// Who were members then.
-fn offices(ledger: &Ledger, cut: &Cut) -> Vec<OfficeId> {
-    let roster = &ledger.roster();
+fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
+    let roster = log.roster();
     let all = roster.members().iter().chain(roster.removed());
     let was_member = all.filter(|(_, member)| {
-        let has = |at| cut.has(&ledger.graph, at);
+        let has = |at| cut.has(log.graph(), at);
         member.admissions().any(has) && !member.removals.values().any(|it| has(it.at))
     });
     was_member.map(|(office, _)| *office).collect()
 }
 
 fn policy(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     latest: &LatestNotices,
     cut: &Cut,
     offices: &[OfficeId],
-    uid: &str,
-    event: &Object,
+    EventView { uid, etag, event, .. }: EventView,
 ) -> PolicyReport {
-    let current = approval::content(event);
-    let view = ledger.policy_as_of(uid, &current, event, &|at| cut.has(&ledger.graph, at));
+    let (uid, includes) = (uid.as_str(), |at| cut.has(log.graph(), at));
+    let view = policies::state_at(log, calendars, uid, &Event::new(event), &etag, &includes);
     // Of several versions that were approved at once the first is told of here; `disputed` says so.
     let approved = view.approved.first().and_then(|it| it.by.first());
-    let entry = approved.and_then(|by| ledger.graph.index(&by.entry));
+    let entry = approved.and_then(|by| log.graph().index(&by.entry));
     let (written, entry) = match entry {
-        Some(at) => (written(ledger, uid, &ledger.graph.node(at).parents), Some(at)),
+        Some(at) => (written(log, calendars, uid, &log.graph().node(at).parents), Some(at)),
         // Of what nobody approved: as it was last.
         None => {
-            let edits = ledger.history_of(uid).into_iter().filter(|at| cut.has(&ledger.graph, *at));
-            let by_time = |at: &Index| (ledger.graph.node(*at).time, ledger.graph.node(*at).hash);
-            (written(ledger, uid, &cut.heads), edits.max_by_key(by_time))
+            let edits = history::edits(log, calendars, uid)
+                .into_iter()
+                .filter(|at| cut.has(log.graph(), *at));
+            let by_time = |at: &Index| (log.graph().node(*at).time, log.graph().node(*at).hash);
+            (written(log, calendars, uid, &cut.heads), edits.max_by_key(by_time))
         }
     };
-    let holders = entry.map(|at| holders(ledger, latest, cut, offices, at)).unwrap_or_default();
+    let holders = entry.map(|at| holders(log, latest, cut, offices, at)).unwrap_or_default();
     PolicyReport { policy: view, written, holders }
 }
 
 /// Who wrote what of the event as it stood below an entry: the fields by the entry that wrote each.
-fn written(ledger: &Ledger, uid: &str, under: &[Index]) -> Vec<WrittenView> {
-    let fields =
-        ledger.fields_at(uid, |at| ledger.graph.is_ancestor(at, under)).unwrap_or_default();
+fn written(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    under: &[Index],
+) -> Vec<WrittenView> {
+    let fields = history::values_at(log, calendars, uid, |at| log.graph().is_ancestor(at, under))
+        .unwrap_or_default();
     let mut found: BTreeMap<Index, Vec<String>> = BTreeMap::new();
     for (path, written) in fields {
-        if let Some(at) = ledger.graph.index_by_prefix(&written.by) {
+        if let Some(at) = log.graph().index_by_prefix(&written.by) {
             found.entry(at).or_default().push(path);
         }
     }
-    let view = |(at, fields)| WrittenView { by: ledger.signature(at), fields, decision: None };
+    let view =
+        |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
     let mut written: Vec<WrittenView> = found.into_iter().map(view).collect();
     // Nodes hold entries in the order in which they came.
     written.sort_by_key(|it| (it.by.time, it.by.entry));
@@ -315,13 +349,13 @@ fn written(ledger: &Ledger, uid: &str, under: &[Index]) -> Vec<WrittenView> {
 
 /// Which offices held an entry, and since when that is known of each: by what it wrote upon it, or said that it held.
 fn holders(
-    ledger: &Ledger,
+    log: &Replica,
     latest: &LatestNotices,
     cut: &Cut,
     offices: &[OfficeId],
     entry: Index,
 ) -> Vec<HolderView> {
-    let graph = &ledger.graph;
+    let graph = log.graph();
     let view = |office: &OfficeId| {
         let notice = latest.about(office, Topic::Acknowledgement);
         let said = notice.and_then(|notice| {
@@ -336,7 +370,7 @@ fn holders(
         let wrote = wrote.map(|at| (graph.node(at).time, graph.node(at).hash)).min();
         HolderView {
             office: *office,
-            name: ledger.name_of(office),
+            name: log.name_of(office),
             since: wrote.map(|it| it.0).or(said),
             entry: wrote.map(|it| it.1),
         }

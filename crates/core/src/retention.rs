@@ -1,5 +1,5 @@
 //! How long calendars are kept, and what must not go meanwhile: a fold over what admins say. What nobody said anything of is
-//! kept for ever. Leaves to `edit` to look for what has been kept long enough.
+//! kept for ever. Leaves to `handlers::sweep` to look for what has been kept long enough.
 
 pub mod cleanup;
 
@@ -21,9 +21,6 @@ pub(crate) const MONTHS_MAX: u16 = 1200;
 
 /// Longest reason of a hold in bytes.
 pub(crate) const HOLD_BYTES_MAX: usize = 200;
-
-/// The `person` of an erasure that retention wrote.
-pub(crate) const EXPIRY_ACTOR: &str = "fasti:retention";
 
 /// What is kept.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -107,13 +104,13 @@ impl Rules {
 pub(crate) struct Retention {
     said: BTreeMap<Kept, BTreeMap<Index, Keep>>,
     /// Whether something was said since somebody looked.
-    pub(crate) is_new: bool,
+    is_new: bool,
     /// Whether a request or an erasure arrived since the last sweep.
-    pub(crate) needs_sweep: bool,
-    pub(crate) expiry_requests: BTreeMap<About, Vec<Index>>,
-    pub(crate) person_requests: BTreeMap<Index, HashedNames>,
+    needs_sweep: bool,
+    expiry_requests: BTreeMap<About, Vec<Index>>,
+    person_requests: BTreeMap<Index, HashedNames>,
     /// For each person request, the entries that answer it and their counts of remaining events.
-    pub(crate) completions: BTreeMap<EntryHash, BTreeMap<Index, u64>>,
+    completions: BTreeMap<EntryHash, BTreeMap<Index, u64>>,
 }
 
 impl Retention {
@@ -135,6 +132,40 @@ impl Retention {
                 self.completions.entry(result.request).or_default().insert(at, result.remaining);
             }
         }
+    }
+
+    pub(crate) fn note_rules_changed(&mut self) {
+        self.is_new = true;
+    }
+
+    pub(crate) fn request_sweep(&mut self) {
+        self.needs_sweep = true;
+    }
+
+    pub(crate) fn has_news(&self) -> bool {
+        self.is_new || self.needs_sweep
+    }
+
+    /// Whether the rules changed, and whether a sweep was requested, since the last call.
+    pub(crate) fn take_news(&mut self) -> (bool, bool) {
+        (std::mem::take(&mut self.is_new), std::mem::take(&mut self.needs_sweep))
+    }
+
+    /// The entries that request the expiry of a private event.
+    pub(crate) fn expiry_requests(&self, event: &About) -> &[Index] {
+        self.expiry_requests.get(event).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn person_requests(&self) -> impl Iterator<Item = (Index, &HashedNames)> {
+        self.person_requests.iter().map(|(at, names)| (*at, names))
+    }
+
+    /// The entries that answer a person request, with their counts of remaining events.
+    pub(crate) fn completions(
+        &self,
+        request: &EntryHash,
+    ) -> impl Iterator<Item = (Index, u64)> + use<'_> {
+        self.completions.get(request).into_iter().flatten().map(|(at, count)| (*at, *count))
     }
 
     /// The entries of all [`Keep`] statements.

@@ -12,6 +12,7 @@ use crate::events::event::{self, Leaf};
 use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::level::{Activate, Feature};
 use crate::log::entry::{About, Link, Signature, Signer, Verifier};
+use crate::log::graph::{Graph, Index};
 use crate::retention::Keep;
 use crate::retention::cleanup::{Cleanup, PERSON_ERASURE, PRIVATE_EXPIRY};
 
@@ -221,7 +222,7 @@ pub(crate) const ACTIVATE: u16 = 18;
 /// The newest kind that this version knows.
 pub(crate) const NEWEST: u16 = 21;
 
-/// The feature of each kind above [`ACTIVATE`]. Until its level is active, the ledger refuses to write the kind and
+/// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
 pub(crate) const GATED_KINDS: &[(u16, Feature)] =
     &[(19, PRIVATE_EXPIRY), (20, PERSON_ERASURE), (21, PERSON_ERASURE)];
@@ -310,6 +311,69 @@ impl Statement {
             Self::Approval(it) => Some(it.uid()),
             Self::Reservation(Reservation::Book(it)) => Some(&it.uid),
             _ => None,
+        }
+    }
+
+    /// A stored entry's statement, unless it is erased, malformed or of an unknown kind.
+    pub(crate) fn read(graph: &Graph, at: Index) -> Option<Self> {
+        Self::decode(graph.node(at).kind, &graph.body(at)?.statement).ok()
+    }
+
+    /// The value for the `about` field of its entry.
+    pub(crate) fn subject(&self, network: &NetworkId) -> About {
+        self.event().map(|uid| About::event(network, uid)).unwrap_or_default()
+    }
+
+    /// The number of CRDT operations that it takes.
+    pub(crate) fn operations(&self) -> u32 {
+        if let Self::Edit(edit) = self { edit.fields.len() as u32 } else { 0 }
+    }
+
+    /// Whether an erasure of its subject rejects it.
+    pub(crate) fn is_void_after_erasure(&self) -> bool {
+        matches!(self, Self::Edit(_) | Self::Approval(_))
+    }
+
+    /// Whether its content is canonical and within the limits. The roster checks statements about
+    /// membership, and `booking` checks reservations.
+    pub(crate) fn is_well_formed(&self) -> bool {
+        match self {
+            Self::Edit(edit) => edit.is_sound(),
+            Self::Approval(approval) => approval.is_sound(),
+            Self::Review(review) => review.is_sound(),
+            Self::Erase(erase) => erase.is_sound(),
+            Self::Keep(keep) => keep.is_sound(),
+            Self::Cleanup(cleanup) => cleanup.is_sound(),
+            Self::Found(_)
+            | Self::Invite(_)
+            | Self::Admit(_)
+            | Self::Remove(_)
+            | Self::Succeed(_)
+            | Self::Reservation(_)
+            | Self::FourEyes(_)
+            | Self::Activate(_) => true,
+        }
+    }
+
+    /// Its author needs one of these roles. The roster has further rules for membership.
+    pub(crate) fn authorized_roles(&self) -> &'static [Role] {
+        match self {
+            Self::Approval(Approval::Approve(_)) => &[Role::Approver],
+            Self::Found(_)
+            | Self::Invite(_)
+            | Self::Review(_)
+            | Self::Erase(_)
+            | Self::Keep(_)
+            | Self::FourEyes(_)
+            | Self::Activate(_)
+            | Self::Cleanup(Cleanup::ErasePerson(_)) => &[Role::Admin],
+            Self::Admit(_)
+            | Self::Remove(_)
+            | Self::Succeed(_)
+            | Self::Edit(_)
+            | Self::Approval(_)
+            | Self::Reservation(_)
+            | Self::Cleanup(_) => &[Role::Admin, Role::Approver, Role::Office],
         }
     }
 

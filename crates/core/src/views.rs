@@ -1,55 +1,80 @@
-//! What a node answers: events, conflicts, members, status. Pure functions of the ledger and of who is
-//! linked, so that equal frontiers give equal answers.
+//! The responses to queries. They are functions of the log, the calendar state and the connected
+//! peers, so equal frontiers give equal responses.
 
 pub(crate) mod bookings;
+mod choices;
 pub(crate) mod conflicts;
+pub(crate) mod erasures;
 pub(crate) mod levels;
+pub(crate) mod policies;
 pub(crate) mod systems;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::actor::Actor;
 use crate::approvals::What;
+use crate::error::CommandError;
+use crate::events::parsed::Event;
 use crate::gossip::Gossip;
-use crate::ledger::{Ledger, utc};
+use crate::ids::OfficeId;
 use crate::level::Level;
 use crate::log::graph::Index;
 use crate::membership::roster::Member;
 use crate::model::{
-    Act, Decision, Deliveries, FormerMemberView, KeptView, MemberView, StatusView, WrittenView,
+    Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
+    WrittenView,
 };
 use crate::notice::{SignedNotice, Topic};
 use crate::person::PersonRole;
-use crate::statement::Statement;
+use crate::present::{Audience, Presented, present};
+use crate::replica::Replica;
+use crate::rules::{history, permissions};
+use crate::state::CalendarState;
+use crate::state::working_copy::utc;
+use crate::statement::{Role, Statement};
 
 /// Most events on one page.
 pub(crate) const PAGE_MAX: usize = 1000;
 
-/// An event's title, for people.
-pub(crate) fn title(ledger: &Ledger, uid: &str) -> String {
-    let title = ledger.event(uid).and_then(|mut it| it.event.shift_remove("title"));
-    title.and_then(|it| Some(it.as_str()?.to_owned())).unwrap_or_default()
+/// An event as this office's users see it, including the writes of this step.
+pub(crate) fn event(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+) -> Result<EventView, CommandError> {
+    let presented =
+        calendars.event(log, uid).and_then(|copy| present(copy.into_versions(), Audience::Office));
+    presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
+}
+
+/// An event's title, or an empty string.
+pub(crate) fn title(log: &Replica, calendars: &CalendarState, uid: &str) -> String {
+    event(log, calendars, uid)
+        .map(|view| Event::new(view.event).title().to_owned())
+        .unwrap_or_default()
 }
 
 /// The latest edits of an event, and what was said of it as a policy, by when they were written, and whether there are more;
 /// none if there is no such event.
 pub(crate) fn history(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     uid: &str,
     limit: usize,
 ) -> Option<(Vec<WrittenView>, bool)> {
-    let said = ledger.approvals.policies.get(uid).into_iter().flat_map(|it| &it.said);
+    let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| &it.said);
     let decisions = said.map(|(at, said)| (*at, Some(decision(&said.what))));
-    let edits = ledger.history_of(uid).into_iter().map(|at| (at, None));
+    let edits = history::edits(log, calendars, uid).into_iter().map(|at| (at, None));
     let all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
     let first = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
     let edits = all.into_iter().skip(first).map(|(at, decision)| {
-        let set = match ledger.statement(at) {
+        let set = match log.statement(at) {
             Some(Statement::Edit(edit)) => edit.fields,
             _ => Vec::new(),
         };
         let set = set.into_iter().filter(|it| it.1.is_some());
         let fields = set.map(|it| it.0).collect();
-        WrittenView { by: ledger.signature(at), fields, decision }
+        WrittenView { by: history::signature(log, at), fields, decision }
     });
     let mut edits: Vec<WrittenView> = edits.collect();
     // Nodes hold entries in the order in which they came.
@@ -67,8 +92,8 @@ fn decision(what: &What) -> Decision {
 }
 
 /// Those who were members, by their keys.
-pub(crate) fn former_members(ledger: &Ledger) -> Vec<FormerMemberView> {
-    let former = ledger.roster().removed().iter().filter_map(|(office, member)| {
+pub(crate) fn former_members(log: &Replica) -> Vec<FormerMemberView> {
+    let former = log.roster().removed().iter().filter_map(|(office, member)| {
         member.admissions().next()?;
         let removal = member.removal()?;
         Some(FormerMemberView {
@@ -76,37 +101,48 @@ pub(crate) fn former_members(ledger: &Ledger) -> Vec<FormerMemberView> {
             name: member.name.clone(),
             roles: member.roles.clone(),
             removed_by: removal.by,
-            removed_by_name: ledger.name_of(&removal.by),
+            removed_by_name: log.name_of(&removal.by),
             removed: removal.time,
-            cut: ledger.cut_of(*office),
+            cut: cut_off(log, *office),
         })
     });
     former.collect()
 }
 
+/// The number of an office's entries that its removal cut off. Includes those that are rejected
+/// anyway, because a node without their bodies cannot tell.
+fn cut_off(log: &Replica, office: OfficeId) -> u64 {
+    let is_cut =
+        |at: &Index| !log.is_accepted(*at) && log.roster().is_cut(log.graph(), &office, *at);
+    log.graph().entries_of(office).filter(is_cut).count() as u64
+}
+
+/// A description of this office's removal, if the log has one.
+pub(crate) fn own_removal(log: &Replica) -> Option<String> {
+    Some(was_removed(log, log.roster().removed().get(&log.office())?))
+}
+
 /// How an office came to be no member, in a sentence for people.
-pub(crate) fn was_removed(ledger: &Ledger, member: &Member) -> String {
+pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     let Some(removal) = member.removal() else { return String::new() };
     let when = utc(removal.time);
     let when = when.as_str().unwrap_or_default();
-    let (who, by) = (&member.name, ledger.name_of(&removal.by));
+    let (who, by) = (&member.name, log.name_of(&removal.by));
     format!(
         "{who} was removed from the network by {by} on {when}; to come back it needs a new ticket, and a \
          new folder to join in"
     )
 }
 
-pub(crate) fn members(ledger: &mut Ledger, gossip: &Gossip, wall: i64) -> Vec<MemberView> {
-    let digest = ledger.graph.digest();
-    let heads: BTreeSet<_> = ledger.graph.heads().into_iter().collect();
-    let own = ledger.office();
-    let ledger = &*ledger;
+pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) -> Vec<MemberView> {
+    let digest = log.graph().digest();
+    let heads: BTreeSet<_> = log.graph().heads().into_iter().collect();
+    let own = log.office();
     let behind = |acked: BTreeSet<Index>| {
-        let held: u32 = ledger.graph.clock(acked).into_values().sum();
-        u64::from(ledger.graph.len() - held)
+        let held: u32 = log.graph().clock(acked).into_values().sum();
+        u64::from(log.graph().len() - held)
     };
-    ledger
-        .roster()
+    log.roster()
         .members()
         .iter()
         .map(|(office, member)| {
@@ -124,9 +160,9 @@ pub(crate) fn members(ledger: &mut Ledger, gossip: &Gossip, wall: i64) -> Vec<Me
                     0
                 }
                 Some(ack) => {
-                    behind(ack.heads.iter().filter_map(|head| ledger.graph.index(head)).collect())
+                    behind(ack.heads.iter().filter_map(|head| log.graph().index(head)).collect())
                 }
-                None => u64::from(ledger.graph.len()),
+                None => u64::from(log.graph().len()),
             };
             let presence =
                 gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
@@ -134,8 +170,12 @@ pub(crate) fn members(ledger: &mut Ledger, gossip: &Gossip, wall: i64) -> Vec<Me
                 Some(it) => (it.addresses, Some(Level::untag(&it.version).0.to_owned())),
                 None => (Vec::new(), None),
             };
-            let is_admin = ledger.check_admin("").is_ok();
-            let may = ledger.acts([(Act::Remove, PersonRole::Operator, is_admin != this)]);
+            let is_admin = log.has_role(Role::Admin);
+            let may = permissions::actions(
+                log,
+                actor,
+                [(Act::Remove, PersonRole::Operator, is_admin != this)],
+            );
             MemberView {
                 may,
                 office: *office,
@@ -155,39 +195,40 @@ pub(crate) fn members(ledger: &mut Ledger, gossip: &Gossip, wall: i64) -> Vec<Me
 }
 
 pub(crate) fn status(
-    ledger: &mut Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     gossip: &Gossip,
+    actor: &Actor,
     wall: i64,
-    deliveries: Deliveries,
-    kept: Vec<KeptView>,
+    (deliveries, kept): (Deliveries, Vec<KeptView>),
 ) -> StatusView {
-    let members = members(ledger, gossip, wall);
-    let office = ledger.office();
-    let [conflicts, to_decide] = ledger.conflicts_open();
+    let members = members(log, gossip, actor, wall);
+    let office = log.office();
+    let [conflicts, to_decide] = conflicts::count(log, calendars, actor);
     StatusView {
         office,
-        name: ledger.name_of(&office),
-        network: ledger.network,
-        frontier: ledger.graph.digest(),
-        events: ledger.events.count,
-        entries: u64::from(ledger.graph.len()),
-        awaited: gossip.awaited(ledger),
-        merging: ledger.merging(),
-        missing: ledger.erasures.missing.len() as u64,
-        unverified: ledger.unverified,
+        name: log.name_of(&office),
+        network: log.network(),
+        frontier: log.graph().digest(),
+        events: calendars.projection().count(),
+        entries: u64::from(log.graph().len()),
+        awaited: gossip.awaited(log),
+        merging: calendars.merge_queue().count(),
+        missing: log.erasures().missing().len() as u64,
+        unverified: calendars.projection().unverified(),
         kept,
-        four_eyes: ledger.approvals.take_four_eyes(&ledger.graph),
-        level: levels::view(ledger, gossip),
+        four_eyes: calendars.approvals().take_four_eyes(log.graph()),
+        level: levels::view(log, gossip),
         clock: gossip.clocks.view(),
         peers: gossip.peers().collect(),
         members,
         conflicts,
         to_decide,
-        deferred: ledger.graph.deferred.len() as u64,
-        rejected: ledger.graph.rejected,
-        forks: ledger.graph.forks().map(|it| it.0).collect::<BTreeSet<_>>().len() as u64,
-        elsewhere: ledger.writer.elsewhere,
-        systems: systems::systems(ledger, gossip),
+        deferred: log.graph().deferred.len() as u64,
+        rejected: log.graph().rejected,
+        forks: log.graph().forks().map(|it| it.0).collect::<BTreeSet<_>>().len() as u64,
+        elsewhere: log.writer().elsewhere,
+        systems: systems::systems(log, gossip),
         deliveries,
     }
 }

@@ -4,6 +4,8 @@
 use crate::common;
 #[path = "collection/invited.rs"]
 mod invited;
+#[path = "collection/objects.rs"]
+mod objects;
 
 use common::World;
 use fasti_calendar::ical;

@@ -6,12 +6,12 @@ use crate::common;
 use std::collections::BTreeSet;
 
 use common::{World, signer};
-use fasti_core::collection::Place;
+use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
-    ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, Discard,
-    EditCalendar, EditResource, Erase, ErasePerson, FourEyes, ImportEdit, KeepEdit, NewResource,
-    Object, Patch, Propose, Put, RIGHTS, RequestPersonErasure, Resolve, ResourceEdit, Restore,
-    Right, Save, Undo, Withdraw,
+    ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject,
+    Discard, EditCalendar, EditResource, Erase, ErasePerson, FourEyes, ImportEdit, KeepEdit,
+    MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS, RequestPersonErasure,
+    Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext, Undo, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -32,7 +32,28 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
     let terms = Terms { capacity: 1, before: 0, after: 0 };
     let description = Description { name: by.to_string(), kind: ResourceKind::Room, terms };
     let key = signer(200);
+    let place = |name: &str| Place { calendar: "default".into(), name: name.into() };
+    let body = b"BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nUID:c\r\nDTSTART:20300401T090000\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
     vec![
+        PutObject {
+            place: place("c"),
+            object: Box::new(CalendarObject::parse(body).unwrap()),
+            condition: condition.clone(),
+            schedule_tag: None,
+            scheduling: SchedulingContext { user: none(), users: [].into(), zone: "UTC".into() },
+        }
+        .into(),
+        DeleteObject { place: place("none"), condition: condition.clone(), schedule_tag: None }
+            .into(),
+        MoveObject {
+            from: place("none"),
+            to: place("d"),
+            is_copy: false,
+            overwrite: true,
+            condition: condition.clone(),
+            schedule_tag: None,
+        }
+        .into(),
         PolicyEvent::from_json(publication).unwrap().into(),
         Put { uid: "a".into(), event: event.clone(), condition: condition.clone() }.into(),
         Patch { uid: "a".into(), patch: event.clone(), condition: condition.clone() }.into(),

@@ -6,6 +6,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Kind;
 use fasti_core::CommandError;
+use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
 use fasti_core::command::{Condition, Discard, EditCalendar, Object};
 use fasti_core::policy::POLICIES;
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED, error};
 use super::path::Target;
-use super::properties::{COMPONENTS, DEAD, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
+use super::properties::{DEAD, ORDER, TIME_ZONE, TRANSPARENCY, dead_key};
 use super::reports::zone_in;
 use super::request::{Asked, Refusal, names_of, prefers};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Element, Name};

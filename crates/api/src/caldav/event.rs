@@ -3,19 +3,15 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
-use fasti_calendar::{Kind, Series, ical};
+use fasti_calendar::{Kind, Series};
 use fasti_core::collection::Place;
 use fasti_core::command::{Object, Rsvp};
-use fasti_core::event;
 use fasti_core::reader::Item;
-use serde_json::json;
+use fasti_core::scheduling;
 
 use super::path::Target;
 use super::rsvp;
 use crate::listing;
-
-/// Lines that apps write anew whenever they save.
-const STAMPS: [&str; 3] = ["#DTSTAMP", "#LAST-MODIFIED", "#CREATED"];
 
 pub(crate) struct Event {
     /// Its uid here.
@@ -46,16 +42,6 @@ impl Event {
         Target::Object(self.place.calendar.clone(), self.place.name.clone())
     }
 
-    /// The entity tag without what resources answer: the one that the core knows.
-    pub(crate) fn own_etag(&self) -> String {
-        Item::etag_of_event(&self.etag).to_owned()
-    }
-
-    /// The UID that apps know it by.
-    pub(crate) fn known_as(&self) -> &str {
-        self.member("uid").unwrap_or(&self.uid)
-    }
-
     /// In iCalendar.
     pub(crate) fn text(&self) -> &str {
         self.text.get_or_init(|| rsvp::written(&self.object, &self.rsvps))
@@ -63,16 +49,7 @@ impl Event {
 
     /// The schedule tag of an event that has an organizer, in quotes: it changes with all but people's answers (RFC 6638, 3.2.10).
     pub(crate) fn schedule_tag(&self) -> Option<String> {
-        self.object.get("replyTo")?;
-        let mut fields = event::flatten(&self.object).ok()?;
-        fields.retain(|path, leaf| match path.starts_with(ical::KEPT) {
-            // Lines that no other field stands for.
-            true => leaf.to_json()[1] == json!([]) && !STAMPS.iter().any(|it| path.ends_with(it)),
-            false => !["participationStatus", "expectReply", "sequence", "updated"]
-                .iter()
-                .any(|it| path.ends_with(it)),
-        });
-        Some(format!("\"{}\"", event::etag(&event::unflatten(&fields))))
+        scheduling::schedule_tag(&self.object)
     }
 
     /// A message about it.

@@ -2,12 +2,13 @@
 //! They are the invitations that the person has yet to answer, and the answers to their own. Only which were deleted is kept.
 
 use fasti_calendar::ical::{Component, Line, components_of};
+use fasti_core::domain::Status;
+use fasti_core::scheduling::{COMMENT, STATUS, attendees, is_left_to_server, organizer};
 use fasti_core::{DiskError, Reader, address};
 use jiff::Timestamp;
 use sha2::{Digest as _, Sha256};
 
 use super::event::Event;
-use super::rsvp::{COMMENT, STATUS, attendees, is_left_to_server, organizer};
 
 /// What an answer repeats of the event (RFC 5546, section 3.2.3).
 const REPEATED: [&str; 9] = [
@@ -63,7 +64,7 @@ fn about(
     let Some(event) = reader.item_of(uid)?.map(Event::from) else { return Ok(Vec::new()) };
     let last = event.series().and_then(|it| it.last_second());
     if last.is_some_and(|it| it < Timestamp::now().as_second())
-        || event.member("status") == Some("cancelled")
+        || Status::of(&event.object) == Status::Canceled
     {
         return Ok(Vec::new());
     }

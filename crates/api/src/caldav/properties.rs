@@ -3,6 +3,7 @@
 
 use axum::http::StatusCode;
 use fasti_calendar::Kind;
+use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::DEFAULT_CALENDAR;
 use fasti_core::entry::BODY_BYTES_MAX;
 use jiff::Timestamp;
@@ -23,8 +24,6 @@ pub(crate) const DEAD: &str = "fasti:properties";
 pub(crate) const ORDER: &str = "fasti:order";
 /// Its time zone, in iCalendar.
 pub(crate) const TIME_ZONE: &str = "fasti:timeZone";
-/// Which components it was made for.
-pub(crate) const COMPONENTS: &str = "fasti:components";
 /// Whether it takes time: `transparent` or `opaque`.
 pub(crate) const TRANSPARENCY: &str = "fasti:transparency";
 

@@ -1,18 +1,12 @@
 //! The answers of resources, in the ATTENDEE lines of an event (RFC 6638, section 3.2.9). They are laid over what goes out, and
-//! taken off what comes in: so they never become an edit.
+//! the core takes them off what comes in: so they never become an edit.
 
 use fasti_calendar::Object;
-use fasti_calendar::ical::{self, Component, Line};
+use fasti_calendar::ical::{self, Line};
 use fasti_core::address;
 use fasti_core::command::{Attendance, Rsvp};
 use fasti_core::resource::ResourceKind;
-
-/// Why somebody answered so, where Google and Evolution have it.
-pub(crate) const COMMENT: &str = "X-RESPONSE-COMMENT";
-pub(crate) const STATUS: &str = "SCHEDULE-STATUS";
-
-/// The parameters that are a resource's to say.
-const PARAMS: [&str; 6] = ["CN", "CUTYPE", "PARTSTAT", STATUS, COMMENT, "RSVP"];
+use fasti_core::scheduling::{RESOURCE_PARAMS, attendees};
 
 /// An event in iCalendar, with these answers.
 pub(crate) fn written(event: &Object, rsvps: &[Rsvp]) -> String {
@@ -31,25 +25,6 @@ pub(crate) fn written(event: &Object, rsvps: &[Rsvp]) -> String {
         }
     }
     calendar.text()
-}
-
-/// Takes an answer off a resource's line.
-pub(crate) fn take_off(line: &mut Line) {
-    PARAMS.iter().for_each(|name| line.set(name, ""));
-}
-
-pub(crate) fn attendees(component: &mut Component) -> impl Iterator<Item = &mut Line> {
-    component.lines.iter_mut().filter(|it| it.name == "ATTENDEE")
-}
-
-/// Its address.
-pub(crate) fn organizer(component: &Component) -> Option<String> {
-    component.line("ORGANIZER").map(|it| address::in_uri(&it.value))
-}
-
-/// Whether the app doesn't invite an attendee by itself (RFC 6638, section 7.1).
-pub(crate) fn is_left_to_server(attendee: &Line) -> bool {
-    attendee.param("SCHEDULE-AGENT").is_none_or(|it| it.eq_ignore_ascii_case("SERVER"))
 }
 
 /// RFC 5545, section 3.2.3.
@@ -75,7 +50,8 @@ fn lay_over(line: &mut Line, rsvp: &Rsvp) {
         rsvp.resource.as_ref().map_or((&rsvp.address, ""), |it| (&it.0, user_type(it.1)));
     // Few apps show a comment, and all show a name.
     let name = if why.is_empty() { name.clone() } else { format!("{name} ({why})") };
-    for (param, value) in PARAMS.into_iter().zip([&*name, kind, answer, status, &*why, ""]) {
+    for (param, value) in RESOURCE_PARAMS.into_iter().zip([&*name, kind, answer, status, &*why, ""])
+    {
         line.set(param, value);
     }
 }

@@ -186,6 +186,8 @@ impl From<CommandError> for Problem {
             CommandError::IdempotencyKeyReused => {
                 (StatusCode::UNPROCESSABLE_ENTITY, "idempotency-key-reused")
             }
+            // Only CalDAV requests can fail this way, and they respond in XML.
+            CommandError::Collection(_) => (StatusCode::FORBIDDEN, "not-allowed"),
             CommandError::AlreadyProcessed => (StatusCode::CONFLICT, "already-processed"),
         };
         let problem = Self { hint: hint(&error), ..Self::new(status, name, error.to_string()) };
@@ -250,7 +252,8 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::AlreadyProcessed => {
             "secrets are shown only once; remove what the first request created, then use a new key"
         }
-        CommandError::Invalid { .. }
+        CommandError::Collection(_)
+        | CommandError::Invalid { .. }
         | CommandError::NotAllowed(_)
         | CommandError::Unavailable(_) => return None,
     })

@@ -15,8 +15,8 @@ use crate::log::graph::{Graph, Index};
 use crate::log::row::Header;
 use crate::model::BookingState;
 use crate::mutation::{Mutation, make};
+use crate::rules::bookings::state;
 use crate::time::Rng;
-use crate::views::bookings::state;
 
 /// A set of entries, by their place in the world.
 type Mask = u32;

@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Number, Value};
 use sha2::{Digest as _, Sha256};
 
-use crate::error::{CommandError, Object};
+use crate::error::{CommandError, Object, invalid};
 use crate::events::property;
+use crate::events::schedule::Schedule;
+use crate::events::status::Status;
 
 /// Longest uid in bytes: the recommendation of RFC 7986 for UIDs.
 pub const UID_BYTES_MAX: usize = 255;
@@ -52,6 +54,10 @@ impl Leaf {
         }
     }
 
+    pub(crate) fn as_str(&self) -> Option<&str> {
+        if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
     /// Whether it is one of the values that [`flatten`] gives.
     pub(crate) fn is_sound(&self) -> bool {
         match self {
@@ -74,10 +80,6 @@ pub type Flat = BTreeMap<String, Leaf>;
 
 /// What to write: fields with their new values, or `None` for those that go.
 pub type FieldEdits = BTreeMap<String, Option<Leaf>>;
-
-fn invalid(path: &str, problem: impl Into<String>) -> CommandError {
-    CommandError::Invalid { path: path.into(), problem: problem.into() }
-}
 
 fn join(prefix: &str, key: &str) -> String {
     let mut path = String::with_capacity(prefix.len() + 1 + key.len());
@@ -167,7 +169,7 @@ fn repeated_bytes(event: &Object) -> usize {
     // Leaving out the status lets users cancel or delete a series that is already too large.
     let repeated = event.iter().filter(|(name, _)| {
         !name.starts_with("fasti:")
-            && !is_status(name)
+            && !Status::FIELDS.contains(&name.as_str())
             && !matches!(
                 name.as_str(),
                 "recurrenceOverrides" | "timeZones" | "uid" | "created" | "updated"
@@ -245,32 +247,9 @@ pub(crate) fn is_path(path: &str) -> bool {
         && (is_plain || !path.chars().any(char::is_control))
 }
 
-/// The fields that say how an event, or a task, stands.
-pub(crate) const STATUSES: [&str; 2] = ["status", "progress"];
-
-/// Which of them an event has.
-pub(crate) fn status_of(event: &Object) -> &'static str {
-    let is_task = event.get("@type").is_some_and(|it| it == "Task");
-    STATUSES[usize::from(is_task)]
-}
-
-pub(crate) fn is_status(path: &str) -> bool {
-    STATUSES.contains(&path)
-}
-
-/// Whether an event is cancelled.
-pub(crate) fn takes_no_place(event: &Object) -> bool {
-    event.get(status_of(event)).is_some_and(|status| status == "cancelled")
-}
-
 /// Whether a field only says how the event was written in another program.
 pub(crate) fn is_kept(path: &str) -> bool {
     path.starts_with("fasti:icalendar/")
-}
-
-/// Whether a status says that an event doesn't take place.
-pub(crate) fn is_cancelled(status: &Leaf) -> bool {
-    matches!(status, Leaf::Text(text) if text == "cancelled")
 }
 
 /// Whether a text can name an event.
@@ -312,6 +291,22 @@ pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -
 pub fn etag(event: &Object) -> String {
     let hash = Sha256::digest(serde_json::to_vec(&SortedObject(event)).unwrap_or_default());
     hex::encode(&hash[..8])
+}
+
+/// The fields after these edits.
+pub(crate) fn edited(mut fields: Flat, edits: &FieldEdits) -> Flat {
+    for (path, leaf) in edits {
+        match leaf {
+            Some(leaf) => fields.insert(path.clone(), leaf.clone()),
+            None => fields.remove(path),
+        };
+    }
+    fields
+}
+
+/// Whether the fields include those of the edit that created the event.
+pub(crate) fn is_created(fields: &Flat) -> bool {
+    fields.contains_key("@type")
 }
 
 /// The edits that make `present` into `wanted`.
@@ -575,13 +570,5 @@ fn is_duration(value: &Value) -> bool {
 /// When an event starts and ends, on its own clock; of a task, when it starts or is due. For listing by date;
 /// recurrences count once.
 pub fn local_span(event: &Object) -> Option<(DateTime, DateTime)> {
-    let start = event.get("start").or_else(|| event.get("due"))?;
-    let start: DateTime = start.as_str()?.parse().ok()?;
-    let end = event
-        .get("duration")
-        .and_then(Value::as_str)
-        .and_then(|text| text.parse::<jiff::Span>().ok())
-        .and_then(|span| start.checked_add(span).ok())
-        .unwrap_or(start);
-    Some((start, end))
+    Schedule::of(event).local_span()
 }

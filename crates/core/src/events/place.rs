@@ -5,7 +5,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::{CommandError, Object};
 use crate::events::event::{self, UID_BYTES_MAX};
-use crate::events::zone::ZONE;
+use crate::events::schedule::ZONE;
+use crate::events::status::Status;
 
 /// The calendar of events that name none.
 pub const DEFAULT_CALENDAR: &str = "default";
@@ -48,6 +49,9 @@ pub(crate) const KNOWN_AS: &str = "fasti:uid";
 /// Members that say where an event is, and not what.
 pub(crate) const PLACING: [&str; 4] = [CALENDAR, NAME, REMOVED, KNOWN_AS];
 
+/// The property of a calendar that lists the iCalendar components that it accepts.
+pub const COMPONENTS: &str = "fasti:components";
+
 /// Uids of calendars begin so.
 pub(crate) const CALENDAR_UIDS: &str = "fasti:calendar/";
 
@@ -67,7 +71,8 @@ impl Place {
     /// Of an event; none if it was taken out of its calendar.
     pub fn of(uid: &str, event: &Object) -> Option<Self> {
         let text = |name: &str| event.get(name).and_then(Value::as_str);
-        let is_removed = event.get(REMOVED) == Some(&json!(true)) && event::takes_no_place(event);
+        let is_removed =
+            event.get(REMOVED) == Some(&json!(true)) && Status::of(event) == Status::Canceled;
         if is_removed || is_calendar(uid) {
             return None;
         }

@@ -11,56 +11,16 @@ use serde_json::{Value, json};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
 pub(crate) use self::payload::{is_verbatim, payload, published};
-use crate::error::{CommandError, Condition, Object};
+use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::place::NAME;
+use crate::events::policy_terms::Policy;
+pub use crate::events::policy_terms::PolicyKind;
 
 /// The calendar that policies are in.
 pub const POLICIES: &str = "policies";
 
 /// The end date that databases use for "no end".
 const NO_END: &str = "9999-12-31";
-
-/// What happened to the policy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PolicyKind {
-    /// It begins on a day. Makes the event, or moves it.
-    Start,
-    /// Something about it changed.
-    Update,
-    /// It ends on a day.
-    End,
-    /// It won't take place.
-    Cancel,
-}
-
-impl PolicyKind {
-    pub(crate) const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
-
-    /// As publishers write it.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Start => "policy_start",
-            Self::Update => "policy_update",
-            Self::End => "policy_end",
-            Self::Cancel => "policy_cancel",
-        }
-    }
-}
-
-impl std::str::FromStr for PolicyKind {
-    type Err = CommandError;
-
-    fn from_str(text: &str) -> Result<Self, CommandError> {
-        Self::ALL.into_iter().find(|kind| kind.as_str() == text).ok_or_else(|| {
-            invalid(
-                "type",
-                format!(
-                    "{text:?} is not one of policy_start, policy_update, policy_end, policy_cancel"
-                ),
-            )
-        })
-    }
-}
 
 /// A publication about a policy.
 #[derive(Clone, Debug, PartialEq)]
@@ -96,27 +56,30 @@ impl PolicyEvent {
     /// [`CommandError::Invalid`] naming the field.
     pub fn from_json(value: Value) -> Result<Self, CommandError> {
         let Value::Object(mut envelope) = value else {
-            return Err(invalid("", "expected a JSON object with \"type\" and \"payload\"".into()));
+            return Err(invalid("", "expected a JSON object with \"type\" and \"payload\""));
         };
         let is_cloud_event = envelope.contains_key("specversion");
         if is_cloud_event {
             if envelope.get("specversion") != Some(&json!("1.0")) {
-                return Err(invalid("specversion", "only CloudEvents 1.0 are understood".into()));
+                return Err(invalid("specversion", "only CloudEvents 1.0 are understood"));
             }
             for required in ["id", "source"] {
                 let text = envelope.get(required).and_then(Value::as_str);
                 if text.is_none_or(str::is_empty) {
-                    return Err(invalid(required, "CloudEvents require a non-empty string".into()));
+                    return Err(invalid(required, "CloudEvents require a non-empty string"));
                 }
             }
         }
         let payload_key = if is_cloud_event { "data" } else { "payload" };
         let kind = match envelope.get("type") {
             Some(Value::String(kind)) => kind.parse()?,
-            _ => return Err(invalid("type", "missing; for example \"policy_start\"".into())),
+            _ => return Err(invalid("type", "missing; for example \"policy_start\"")),
         };
         let Some(Value::Object(payload)) = envelope.remove(payload_key) else {
-            return Err(invalid(payload_key, "expected an object such as {\"policy_id\": \"YSP-2024\", \"start_date\": \"2024-04-01\"}".into()));
+            return Err(invalid(
+                payload_key,
+                "expected an object such as {\"policy_id\": \"YSP-2024\", \"start_date\": \"2024-04-01\"}",
+            ));
         };
         Self::new(kind, payload).map_err(|error| match error {
             CommandError::Invalid { path, problem } => {
@@ -159,7 +122,7 @@ impl PolicyEvent {
                     ),
                 ));
             }
-            None => return Err(invalid("policy_id", "missing; for example \"YSP-2024\"".into())),
+            None => return Err(invalid("policy_id", "missing; for example \"YSP-2024\"")),
         };
         let start = take_date(&mut payload, "start_date")?;
         let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
@@ -171,18 +134,18 @@ impl PolicyEvent {
         let title = match payload.shift_remove("title") {
             None | Some(Value::Null) => None,
             Some(Value::String(title)) => Some(title),
-            Some(_) => return Err(invalid("title", "expected a string".into())),
+            Some(_) => return Err(invalid("title", "expected a string")),
         };
         if kind == PolicyKind::Start && start.is_none() {
             return Err(invalid(
                 "start_date",
-                "missing: a policy_start needs the day, such as \"2024-04-01\"".into(),
+                "missing: a policy_start needs the day, such as \"2024-04-01\"",
             ));
         }
         if kind == PolicyKind::End && end.is_none() && !open_ended {
             return Err(invalid(
                 "end_date",
-                "missing: a policy_end needs the day, such as \"2024-12-31\"".into(),
+                "missing: a policy_end needs the day, such as \"2024-12-31\"",
             ));
         }
         if let (Some(start), Some(end)) = (start, end)
@@ -242,13 +205,9 @@ impl PolicyEvent {
                 }
             }
         }
-        let known = |field: &str| {
-            present
-                .and_then(|event| event.get("fasti:policy")?.get(field)?.as_str())
-                .and_then(|day| day.parse::<Date>().ok())
-        };
-        let start = self.start.or_else(|| known("start"));
-        let end = self.end.or_else(|| known("end").filter(|_| !self.open_ended));
+        let known = present.and_then(Policy::of);
+        let start = self.start.or_else(|| known.as_ref()?.start());
+        let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
         let mut policy = Object::new();
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
@@ -270,7 +229,7 @@ impl PolicyEvent {
         if !self.verbatim.is_empty() {
             policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
         }
-        patch.insert("fasti:policy".into(), Value::Object(policy));
+        patch.insert(Policy::FIELD.into(), Value::Object(policy));
         let status = if self.kind == PolicyKind::Cancel { "cancelled" } else { "confirmed" };
         // An update of a cancelled policy doesn't bring it back: only a new start does.
         if matches!(self.kind, PolicyKind::Start | PolicyKind::Cancel) {
@@ -305,9 +264,5 @@ fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandE
 }
 
 fn not_a_date(field: &str) -> CommandError {
-    invalid(field, "expected a day that exists, as YYYY-MM-DD".into())
-}
-
-fn invalid(path: &str, problem: String) -> CommandError {
-    CommandError::Invalid { path: path.into(), problem }
+    invalid(field, "expected a day that exists, as YYYY-MM-DD")
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Gossip;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
+use crate::replica::Replica;
 use crate::time::{Instant, SECOND};
 
 /// How long to wait for the remaining neighbors, because the first peer may be behind too.
@@ -22,13 +22,13 @@ pub(crate) struct CatchUp {
 
 impl CatchUp {
     /// Records progress and returns whether the node has caught up.
-    pub(crate) fn advance(&mut self, gossip: &Gossip, ledger: &Ledger, now: Instant) -> bool {
-        if ledger.is_member() && ledger.roster().members().len() == 1 {
-            return !ledger.owes_refolds();
+    pub(crate) fn advance(&mut self, gossip: &Gossip, replica: &Replica, now: Instant) -> bool {
+        if replica.is_member() && replica.roster().members().len() == 1 {
+            return true;
         }
         let mut is_fetching = false;
         for (office, peer) in &gossip.peers {
-            if peer.offers.list.iter().any(|line| ledger.graph.index(&line.hash).is_none()) {
+            if peer.offers.list.iter().any(|line| replica.graph().index(&line.hash).is_none()) {
                 is_fetching |= !self.synced.contains(office) && peer.failures < FAILURES_MAX;
             } else if peer.offers.whole || peer.base > 0 {
                 if self.synced.is_empty() {
@@ -40,7 +40,7 @@ impl CatchUp {
         self.grace_ends.take_if(|end| *end <= now);
         let has_waited =
             self.grace_ends.is_none() || gossip.overlay.neighbours.is_subset(&self.synced);
-        !self.synced.is_empty() && has_waited && !is_fetching && !ledger.owes_refolds()
+        !self.synced.is_empty() && has_waited && !is_fetching
     }
 
     pub(crate) fn next_due(&self) -> Option<Instant> {

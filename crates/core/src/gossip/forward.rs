@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::{Gossip, Peer};
 use crate::gossip::overlay::{RINGS, distance};
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
+use crate::replica::Replica;
 
 /// In large networks an office that lacks so many of its neighbours may lack all who push to it.
 const UNLINKED_MAX: usize = RINGS as usize;
@@ -67,13 +67,13 @@ impl Gossip {
 
     /// In a large network, an office that can't be linked with its neighbours looks for others: those who let it in, as it
     /// could reach them once, and while these are few, some by lot.
-    pub(super) fn seek_links(&mut self, ledger: &Ledger) {
+    pub(super) fn seek_links(&mut self, replica: &Replica) {
         let mut found = BTreeSet::new();
         if !self.overlay.mesh && self.unlinked().len() >= UNLINKED_MAX {
             let known = |it: &OfficeId| self.is_connected(it) || self.last_seen.contains_key(it);
             found.extend(self.substitutes.iter().copied().filter(known));
-            found.extend(sponsors(ledger));
-            let members: Vec<OfficeId> = ledger.roster().members().keys().copied().collect();
+            found.extend(sponsors(replica));
+            let members: Vec<OfficeId> = replica.roster().members().keys().copied().collect();
             if self.peers.len() < LINKS_MIN {
                 let lots = (0..UNLINKED_MAX).map(|_| self.rng.below(members.len() as u64));
                 found.extend(lots.filter_map(|lot| members.get(lot as usize)));
@@ -86,11 +86,11 @@ impl Gossip {
 }
 
 /// Who let this office in, who let that one in, and so on to the founder.
-fn sponsors(ledger: &Ledger) -> BTreeSet<OfficeId> {
+fn sponsors(replica: &Replica) -> BTreeSet<OfficeId> {
     let mut found = BTreeSet::new();
-    let mut office = ledger.office();
-    while let Some(at) = ledger.roster().known(&office).and_then(|it| it.admissions().next()) {
-        office = ledger.graph.author(at);
+    let mut office = replica.office();
+    while let Some(at) = replica.roster().known(&office).and_then(|it| it.admissions().next()) {
+        office = replica.graph().author(at);
         if !found.insert(office) {
             break;
         }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Gossip;
 use crate::ids::{LogId, OfficeId};
-use crate::ledger::Ledger;
 use crate::log::graph::{Clock, Graph, Index};
 use crate::mutation::{Mutation, is};
 use crate::notice::{ACK_HEADS_MAX, Acknowledgement, SignedNotice, Topic};
+use crate::replica::Replica;
 use crate::statement::{Role, Statement};
 
 /// A removed admin that was heard of no more for so long won't object: milliseconds. What it then brings back is asked for.
@@ -17,9 +17,9 @@ const OBJECTION: i64 = 30 * 86_400_000;
 const ADMIN_SILENCE_MAX: i64 = 2 * 86_400_000;
 
 /// The other offices that write.
-pub(crate) fn others(ledger: &Ledger) -> impl Iterator<Item = &OfficeId> {
-    let own = ledger.office();
-    let members = ledger.roster().members().iter();
+pub(crate) fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
+    let own = replica.office();
+    let members = replica.roster().members().iter();
     members
         .filter(move |(office, it)| **office != own && it.roles != [Role::Auditor])
         .map(|it| it.0)
@@ -51,12 +51,12 @@ impl Gossip {
     /// may have removed others before it heard of that.
     fn objectors<'a>(
         &self,
-        ledger: &'a Ledger,
+        replica: &'a Replica,
         erasures: &BTreeSet<Index>,
         wall: i64,
     ) -> BTreeMap<&'a OfficeId, BTreeSet<Index>> {
-        let graph = &ledger.graph;
-        let statements = ledger.membership.statements().iter();
+        let graph = replica.graph();
+        let statements = replica.membership().statements().iter();
         let removals = statements.filter(|it| matches!(it.1, Statement::Remove(_))).map(|it| it.0);
         let removals: Vec<Index> = removals.collect();
         let unaware = |office: &'a OfficeId, removals: &[Index]| {
@@ -65,47 +65,55 @@ impl Gossip {
             let is_unknown = |at: &&Index| !knows_removals || !graph.is_in(**at, &known);
             (office, erasures.iter().filter(is_unknown).copied().collect())
         };
-        let contenders = ledger.roster().contenders();
+        let contenders = replica.roster().contenders();
         let contenders = contenders.filter(|it| it.1 > wall.saturating_sub(OBJECTION));
-        let members = others(ledger).map(|office| unaware(office, &removals));
+        let members = others(replica).map(|office| unaware(office, &removals));
         members.chain(contenders.map(|it| unaware(it.0, &[]))).collect()
     }
 
     /// Whether this node should know of every legal hold: all admins are reachable, and no entries are outstanding.
-    pub(crate) fn is_current_with_admins(&self, ledger: &Ledger, wall: i64) -> bool {
-        if others(ledger).next().is_none() {
-            return ledger.is_member();
+    pub(crate) fn is_current_with_admins(
+        &self,
+        replica: &Replica,
+        has_previews: bool,
+        wall: i64,
+    ) -> bool {
+        if others(replica).next().is_none() {
+            return replica.is_member();
         }
         let is_reachable = |office: &OfficeId| {
-            *office == ledger.office()
+            *office == replica.office()
                 || self.is_in_touch(office)
                 || !self.overlay.mesh
                     && self.last_seen(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
         };
-        let mut members = ledger.roster().members().iter();
+        let mut members = replica.roster().members().iter();
         let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
         self.heard_of_ourselves
             && !self.peers.is_empty()
-            && ledger.unverified == 0
-            && ledger.graph.deferred.is_empty()
+            && !has_previews
+            && replica.graph().deferred.is_empty()
             && members.all(|(office, member)| {
                 !member.roles.contains(&Role::Admin) || is_reachable(office)
             })
-            && offers.all(|line| ledger.graph.index(&line.hash).is_some())
+            && offers.all(|line| replica.graph().index(&line.hash).is_some())
     }
 
     /// The offices that have yet to hear of an erasure.
-    pub(crate) fn unaware_of(&self, ledger: &Ledger, erasure: Index, wall: i64) -> Vec<OfficeId> {
-        let all = self.objectors(ledger, &BTreeSet::from([erasure]), wall);
+    pub(crate) fn unaware_of(&self, replica: &Replica, erasure: Index, wall: i64) -> Vec<OfficeId> {
+        let all = self.objectors(replica, &BTreeSet::from([erasure]), wall);
         all.into_iter().filter(|it| !it.1.is_empty()).map(|it| *it.0).collect()
     }
 
-    /// The erasures that nobody can make void any more, and that are not finished.
-    pub(crate) fn settled_erasures(&self, ledger: &Ledger, wall: i64) -> BTreeSet<Index> {
-        let mut open = ledger.erasures.open.clone();
-        open.retain(|at| !ledger.erasures.held.contains_key(at));
+    /// Those of the open erasures that can no longer become void.
+    pub(crate) fn settled_erasures(
+        &self,
+        replica: &Replica,
+        mut open: BTreeSet<Index>,
+        wall: i64,
+    ) -> BTreeSet<Index> {
         if !is(Mutation::DestroyAtOnce) {
-            for unaware in self.objectors(ledger, &open, wall).into_values() {
+            for unaware in self.objectors(replica, &open, wall).into_values() {
                 open.retain(|at| !unaware.contains(at));
             }
         }

@@ -6,8 +6,8 @@ use super::Gossip;
 use crate::gossip::latest::Posted;
 use crate::gossip::message::Message;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
 use crate::notice::{ACK_HEADS_MAX, Acknowledgement, Presence, SignedNotice, Topic};
+use crate::replica::Replica;
 use crate::step::Effect;
 use crate::systems::Systems;
 use crate::time::{MILLISECOND, Now, SECOND};
@@ -29,10 +29,10 @@ const NOTICES_PER_FRAME: usize = 200;
 
 impl Gossip {
     /// Notices go out together, a little later.
-    pub(crate) fn notices_soon(&mut self, ledger: &Ledger, now: Now) {
+    pub(crate) fn notices_soon(&mut self, replica: &Replica, now: Now) {
         let delay = match self.overlay.mesh {
             true => NOTICE_DELAY,
-            false => NOTICE_DELAY_PER_MEMBER * ledger.roster().members().len() as u64,
+            false => NOTICE_DELAY_PER_MEMBER * replica.roster().members().len() as u64,
         };
         if self.notices_due.is_none() {
             let from = now.monotonic.max(self.notices_pause);
@@ -41,63 +41,63 @@ impl Gossip {
     }
 
     /// Says where we can be reached, if that is new.
-    pub(crate) fn listening(&mut self, ledger: &Ledger, now: Now, addresses: Vec<String>) {
+    pub(crate) fn listening(&mut self, replica: &Replica, now: Now, addresses: Vec<String>) {
         self.addresses = addresses;
-        self.say_presence(ledger, now);
-        self.notices_soon(ledger, now);
+        self.say_presence(replica, now);
+        self.notices_soon(replica, now);
     }
 
-    fn say_presence(&mut self, ledger: &Ledger, now: Now) {
+    fn say_presence(&mut self, replica: &Replica, now: Now) {
         let presence = Presence {
             addresses: self.addresses.iter().take(16).map(|it| bare(it)).collect(),
-            rules: ledger.rules(),
-            version: ledger.supported_level().tag(&self.version),
+            rules: replica.rules(),
+            version: replica.levels().supported().tag(&self.version),
         };
         let held =
-            self.latest.about(&ledger.office(), Topic::Presence).and_then(SignedNotice::presence);
+            self.latest.about(&replica.office(), Topic::Presence).and_then(SignedNotice::presence);
         if held.as_ref() != Some(&presence) {
-            self.latest.say(&ledger.writer.signer, Topic::Presence, &presence, now.wall);
+            self.latest.say(&replica.writer().signer, Topic::Presence, &presence, now.wall);
         }
     }
 
     /// Says how the external systems fare, if that is new.
-    pub(crate) fn say_systems(&mut self, ledger: &Ledger, now: Now, systems: &Systems) {
+    pub(crate) fn say_systems(&mut self, replica: &Replica, now: Now, systems: &Systems) {
         let held =
-            self.latest.about(&ledger.office(), Topic::Systems).and_then(SignedNotice::systems);
+            self.latest.about(&replica.office(), Topic::Systems).and_then(SignedNotice::systems);
         let is_new = held.as_ref() != Some(systems);
         // Who never had any says nothing.
-        if is_new && (held.is_some() || !systems.systems.is_empty()) && ledger.is_member() {
-            self.latest.say(&ledger.writer.signer, Topic::Systems, systems, now.wall);
-            self.notices_soon(ledger, now);
+        if is_new && (held.is_some() || !systems.systems.is_empty()) && replica.is_member() {
+            self.latest.say(&replica.writer().signer, Topic::Systems, systems, now.wall);
+            self.notices_soon(replica, now);
         }
     }
 
-    fn acknowledge(&mut self, ledger: &mut Ledger, now: Now) {
-        let held = ledger.graph.len();
+    fn acknowledge(&mut self, replica: &Replica, now: Now) {
+        let held = replica.graph().len();
         // Whoever lacks what an entry says doesn't hold it.
-        let is_whole = !ledger.erasures.awaits_bodies(ledger.roster().members().len());
-        if self.acknowledged == Some(held) || !ledger.is_member() || !is_whole {
+        let is_whole = !replica.erasures().awaits_bodies(replica.roster().members().len());
+        if self.acknowledged == Some(held) || !replica.is_member() || !is_whole {
             return;
         }
         self.acknowledged = Some(held);
-        let digest = ledger.graph.digest();
-        let own = ledger.writer.own;
-        let seq = own.and_then(|log| ledger.graph.last(&log)).map_or(0, |node| node.seq);
-        let mut heads = ledger.graph.heads();
+        let digest = replica.graph().digest();
+        let own = replica.writer().own;
+        let seq = own.and_then(|log| replica.graph().last(&log)).map_or(0, |node| node.seq);
+        let mut heads = replica.graph().heads();
         heads.truncate(ACK_HEADS_MAX);
         let incarnation = own.map_or(crate::ids::Incarnation(0), |log| log.incarnation);
-        let understands = ledger.graph.deferred.is_empty();
+        let understands = replica.graph().deferred.is_empty();
         let statement = Acknowledgement { incarnation, seq, understands, digest, heads };
-        let said = self.latest.about(&ledger.office(), Topic::Acknowledgement);
+        let said = self.latest.about(&replica.office(), Topic::Acknowledgement);
         if said.and_then(SignedNotice::acknowledgement).as_ref() == Some(&statement) {
             return;
         }
-        self.latest.say(&ledger.writer.signer, Topic::Acknowledgement, &statement, now.wall);
+        self.latest.say(&replica.writer().signer, Topic::Acknowledgement, &statement, now.wall);
     }
 
     pub(super) fn take_notices(
         &mut self,
-        ledger: &mut Ledger,
+        replica: &Replica,
         now: Now,
         from: OfficeId,
         notices: Vec<SignedNotice>,
@@ -113,9 +113,9 @@ impl Gossip {
             notices.into_iter().map(|notice| ((notice.office, notice.topic), notice)).collect()
         };
         for notice in latest.into_values() {
-            if ledger.roster().member(&notice.office).is_some() {
-                let is_own = notice.office == ledger.office();
-                let is_new = self.latest.learn(notice, from, now.wall, &*ledger.verifier);
+            if replica.roster().member(&notice.office).is_some() {
+                let is_own = notice.office == replica.office();
+                let is_new = self.latest.learn(notice, from, now.wall, replica.context().verifier);
                 learnt |= is_new;
                 own |= is_new && is_own;
             }
@@ -124,10 +124,10 @@ impl Gossip {
             // We said it before our disk was restored, and may not hold any more what it says: we say what is so now,
             // and over it.
             self.acknowledged = None;
-            self.acknowledge(ledger, now);
-            self.say_presence(ledger, now);
+            self.acknowledge(replica, now);
+            self.say_presence(replica, now);
             self.heard_own = true;
-            self.notices_soon(ledger, now);
+            self.notices_soon(replica, now);
         }
         if !learnt {
             return;
@@ -140,13 +140,13 @@ impl Gossip {
             peer.notices_seen = self.latest.version();
         }
         if !self.onward(&from).is_empty() {
-            self.notices_soon(ledger, now);
+            self.notices_soon(replica, now);
         }
     }
 
     pub(super) fn compare_notices(
         &mut self,
-        ledger: &mut Ledger,
+        replica: &Replica,
         now: Now,
         from: OfficeId,
         theirs: [u8; 16],
@@ -169,7 +169,7 @@ impl Gossip {
             let all = self.latest.since(0).map(|it| it.version).collect();
             self.send_notices(vec![from], all);
             // If we are the one that lacks something, it has to find that out as well, and we may greet it seldom: among many.
-            self.hello(ledger, vec![from]);
+            self.hello(replica, vec![from]);
         } else if self.overlay.mesh {
             // Each office tells what it acknowledged: if all told all, whoever comes back would get each of
             // them many times. But where a third one is, it may know from nobody else; nor what those said with whom it is
@@ -185,7 +185,7 @@ impl Gossip {
             let wanted = self.latest.since(0).filter(wanted).map(|it| it.version).collect();
             self.send_notices(vec![from], wanted);
         } else {
-            self.notices_soon(ledger, now);
+            self.notices_soon(replica, now);
         }
     }
 
@@ -213,8 +213,8 @@ impl Gossip {
         }
     }
 
-    pub(super) fn flush_notices(&mut self, ledger: &mut Ledger, now: Now) {
-        self.acknowledge(ledger, now);
+    pub(super) fn flush_notices(&mut self, replica: &Replica, now: Now) {
+        self.acknowledge(replica, now);
         self.notices_pause = now.monotonic.after(NOTICE_PAUSE);
         let audience = self.audience();
         let unlinked = self.unlinked();
@@ -251,9 +251,9 @@ impl Gossip {
     }
 
     /// What we hold may have changed since we last said what we hold.
-    pub(crate) fn note_progress(&mut self, ledger: &Ledger, now: Now) {
-        if self.acknowledged != Some(ledger.graph.len()) {
-            self.notices_soon(ledger, now);
+    pub(crate) fn note_progress(&mut self, replica: &Replica, now: Now) {
+        if self.acknowledged != Some(replica.graph().len()) {
+            self.notices_soon(replica, now);
         }
     }
 }

@@ -1,10 +1,10 @@
 //! The present first: whoever is new asks one peer what takes place from now on, and shows that as the peer has it while the
-//! log comes that proves it. See `ledger`'s `unverified`.
+//! log comes that proves it. See `derive::preview`.
 
 use super::{Due, Gossip};
 use crate::gossip::message::Message;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
+use crate::replica::Replica;
 use crate::step::Effect;
 use crate::time::{Instant, Now, SECOND};
 
@@ -26,9 +26,9 @@ pub(super) enum Present {
 
 impl Gossip {
     /// Whether the log has to wait for the present, which is asked for first.
-    pub(super) fn looks_first(&mut self, ledger: &Ledger, now: Now, at: OfficeId) -> bool {
+    pub(super) fn looks_first(&mut self, replica: &Replica, now: Now, at: OfficeId) -> bool {
         match self.present {
-            Present::Unknown if ledger.graph.len() == 0 => {
+            Present::Unknown if replica.graph().len() == 0 => {
                 self.present = Present::Asked(at, now.monotonic.after(PATIENCE));
                 let ask = Message::AskPresent { from: now.wall.div_euclid(1000) - BACK };
                 self.effects.push(Effect::Push { to: vec![at], frame: ask.encode() });
@@ -55,22 +55,22 @@ impl Gossip {
         }
     }
 
+    /// Returns whether this preview was requested and is still of use.
     pub(super) fn told_present(
         &mut self,
-        ledger: &mut Ledger,
+        replica: &Replica,
         now: Now,
         from: OfficeId,
         last: bool,
-        events: Vec<(String, String)>,
-    ) {
+    ) -> bool {
         let is_awaited = matches!(self.present, Present::Asked(at, _) if at == from);
-        if !is_awaited || ledger.graph.len() > 0 {
-            return;
+        if !is_awaited || replica.graph().len() > 0 {
+            return false;
         }
-        ledger.show_unverified(events);
         if last {
             self.present = Present::Known;
-            self.fetch_next(ledger, now);
+            self.fetch_next(replica, now);
         }
+        true
     }
 }

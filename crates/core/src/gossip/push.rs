@@ -4,8 +4,8 @@
 use super::Gossip;
 use crate::gossip::message::Message;
 use crate::ids::{EntryHash, OfficeId};
-use crate::ledger::{Ledger, Refused, Taken};
 use crate::log::entry::{Bundle, Run};
+use crate::replica::{Refused, Replica, RunCost, StateMachine};
 use crate::step::Effect;
 use crate::time::{Instant, MILLISECOND, Now, SECOND};
 
@@ -51,7 +51,7 @@ impl Allowance {
 
 impl Gossip {
     /// Whether more is taken from a peer now. If not, what it sends is not looked at, and asked for again later.
-    pub(super) fn affords(&mut self, ledger: &mut Ledger, now: Now, from: OfficeId) -> bool {
+    pub(super) fn affords(&mut self, replica: &Replica, now: Now, from: OfficeId) -> bool {
         let checked = self.taken.get_mut(&from).map(|it| it.check(now.monotonic));
         let Some(Err(until)) = checked else { return true };
         if let Some(peer) = self.peers.get_mut(&from) {
@@ -60,15 +60,15 @@ impl Gossip {
         let what = format!(
             "{} writes faster than others can be asked to store: of what it wrote the rest comes bit by bit; if it is not \
              importing a calendar, an admin should look into it",
-            ledger.called(&from)
+            replica.label(&from)
         );
-        self.complain(ledger, from, &what);
+        self.complain(from, &what);
         false
     }
 
     /// What was taken from a peer is paid for afterwards: only then is it known what was new.
-    pub(super) fn charge(&mut self, now: Now, from: OfficeId, taken: &[Taken]) {
-        let cost = |it: &Taken| match it.author == from {
+    pub(super) fn charge(&mut self, now: Now, from: OfficeId, taken: &[RunCost]) {
+        let cost = |it: &RunCost| match it.author == from {
             true => it.bytes + it.histories * BYTES_PER_HISTORY,
             false => it.bytes / OTHERS_SHARE,
         };
@@ -88,8 +88,15 @@ impl Gossip {
     }
 
     /// Takes a pushed bundle, and those that waited for it, and passes on what was new.
-    pub(super) fn take(&mut self, ledger: &mut Ledger, now: Now, from: OfficeId, bundle: Bundle) {
-        if !self.affords(ledger, now, from) {
+    pub(super) fn take(
+        &mut self,
+        replica: &mut Replica,
+        state: &mut dyn StateMachine,
+        now: Now,
+        from: OfficeId,
+        bundle: Bundle,
+    ) {
+        if !self.affords(replica, now, from) {
             return;
         }
         let mut refused_any = false;
@@ -99,9 +106,9 @@ impl Gossip {
             // What is held has been passed on before.
             let held: Vec<u64> = match to.is_empty() {
                 true => Vec::new(),
-                false => bundle.iter().map(|run| ledger.held_of(run)).collect(),
+                false => bundle.iter().map(|run| replica.stored_prefix(run)).collect(),
             };
-            match ledger.accept(&bundle) {
+            match replica.accept(state, &bundle) {
                 Ok(taken) if taken.is_empty() => {}
                 Ok(taken) => {
                     self.charge(now, from, &taken);
@@ -114,7 +121,7 @@ impl Gossip {
                 }
                 Err(refused) => {
                     refused_any = true;
-                    self.refused(ledger, now, from, bundle, refused);
+                    self.refused(replica, now, from, bundle, refused);
                 }
             }
         }
@@ -133,7 +140,7 @@ impl Gossip {
 
     pub(super) fn refused(
         &mut self,
-        ledger: &mut Ledger,
+        replica: &Replica,
         now: Now,
         from: OfficeId,
         bundle: Bundle,
@@ -150,18 +157,18 @@ impl Gossip {
             Refused::UnknownAuthor(_) => self.gap_soon(now, from),
             Refused::Bad(what) => {
                 let what =
-                    format!("entries that came from {} were refused: {what}", ledger.called(&from));
-                self.complain(ledger, from, &what);
+                    format!("entries that came from {} were refused: {what}", replica.label(&from));
+                self.complain(from, &what);
             }
         }
     }
 
     /// Tells operators of something that a peer sent, ever more rarely: the first, second, fourth time.
-    pub(crate) fn complain(&mut self, ledger: &mut Ledger, from: OfficeId, what: &str) {
+    pub(crate) fn complain(&mut self, from: OfficeId, what: &str) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.refusals += 1;
         if peer.refusals.is_power_of_two() {
-            ledger.alarms.push(format!("{what} ({} such things so far)", peer.refusals));
+            self.alarms.push(format!("{what} ({} such things so far)", peer.refusals));
         }
     }
 

@@ -1,203 +1,81 @@
-//! What an external system says of an event, as an edit of this office. It was made by somebody who knew what the system
-//! had been told and nothing else: where the event was changed here since then, both are changes that were made at
-//! once, and are merged, or shown as a conflict, as those of two offices are.
+//! The command that applies an external system's copy of an event.
 
-use fasti_calendar::ical;
 use serde_json::json;
 
+use super::claims::{self, Reason};
+use super::events;
 use crate::error::{CommandError, Condition, Object};
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::handlers::calendar::{check_uid, invalid};
-use crate::handlers::reserve::Times;
-use crate::ids::{EntryHash, Incarnation, LogId, ResourceId};
-use crate::ledger::Ledger;
-use crate::ledger::lost::mark_added;
-use crate::log::graph::Index;
+use crate::events::status::Status;
+use crate::ids::{EntryHash, Incarnation, ResourceId};
+use crate::interpret::{Change, Interpretation};
 use crate::model::ImportEdit;
-use crate::statement::Statement;
+use crate::rules::bookings::{self, Times};
+use crate::rules::history;
+use crate::transaction::Transaction;
 
-impl Ledger {
-    /// As [`Ledger::take_over`], of the calendar of a room: what is there books it, and what is taken out there gives it up.
-    pub(crate) fn take_over_in_room(
-        &mut self,
-        time: i64,
-        aside: Incarnation,
-        said: &ImportEdit,
-        room: ResourceId,
-    ) -> Result<Vec<EntryHash>, CommandError> {
-        let uid = &said.uid;
-        self.bookings.refresh(&self.graph);
-        self.register(&room)?;
-        let was_booked = self.bookings.of_event(uid).any(|it| it == room);
-        let by = self.event(uid).and_then(|it| it.office);
-        let is_ours = by.is_some_and(|it| self.roster().keys(&self.origin()).contains(&it));
-        if said.event.as_ref().is_none_or(event::takes_no_place) {
-            // Who clears a room's calendar has no say in others' events, nor in those that have another room.
-            let rooms: Vec<_> =
-                self.bookings.of_event(uid).filter(|it| self.bookings.is_booked(it, uid)).collect();
-            if is_ours && (rooms == [room] || rooms.is_empty() && !was_booked) {
-                return self.take_over(time, aside, said);
+/// Returns the latest edits of the event that the system knows afterward. `branch_log` is an unused log.
+pub(crate) fn import(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    branch_log: Incarnation,
+) -> Result<Vec<EntryHash>, CommandError> {
+    let uid = &edit.uid;
+    match tx.interpret(uid, Change::Import { edit, branch_log }, &Condition::Always)? {
+        Interpretation::Outdated(heads) => return Ok(heads),
+        Interpretation::Unchanged(_) => {}
+        Interpretation::Edit(edit) if edit.is_concurrent() => {
+            let (entry, effect) = tx.commit(*edit)?;
+            // Only the merge shows which values won.
+            if let Ok(merged) = tx.event(uid) {
+                claims::follow_edit(tx, uid, effect.before.as_ref(), &merged.event)?;
             }
-            self.release_of(time, uid, vec![room])?;
-            return Ok(said.before.as_ref().map(|it| it.1.clone()).unwrap_or_default());
+            return Ok(vec![entry]);
         }
-        let heads = self.take_over(time, aside, said)?;
-        // It was moved here from another room's calendar, which was read first.
-        if is_ours
-            && !was_booked
-            && said.before.is_none()
-            && event::takes_no_place(&self.event_of(uid)?)
-        {
-            let back = Object::from_iter([("status".to_owned(), json!("confirmed"))]);
-            self.patch(time, uid, back, &Condition::Always)?;
-        }
-        // What was given up here, and is still there as it has not been told, asks for nothing.
-        let is_put_in = said.before.as_ref().is_none_or(|it| event::takes_no_place(&it.0));
-        if (is_put_in || !was_booked)
-            && !self.bookings.is_booked(&room, uid)
-            && let Some(view) = self.event(uid).filter(|it| !event::takes_no_place(&it.event))
-            && let Ok(times) = Times::of(&view.event, time)
-            && !times.is_over(time)
-        {
-            self.claim(time, room, uid, times, true)?;
-        }
-        Ok(heads)
+        sequential @ Interpretation::Edit(_) => drop(events::apply(tx, uid, sequential)?),
     }
+    Ok(history::heads(tx.log(), tx.calendars(), uid))
+}
 
-    /// Writes it; gives the latest entries that have changed the event, as far as the system knows of them now. `aside`
-    /// names a log that is new.
-    pub(crate) fn take_over(
-        &mut self,
-        time: i64,
-        aside: Incarnation,
-        said: &ImportEdit,
-    ) -> Result<Vec<EntryHash>, CommandError> {
-        let ImportEdit { uid, event, before, calendar, .. } = said;
-        check_uid(uid)?;
-        let present = self.present(uid);
-        let Some(view) = &present.view else {
-            // What is left there of an event that was erased is on its way out.
-            let is_left = before.is_some() && self.was_erased(uid);
-            if let Some(event) = event
-                && !event::takes_no_place(event)
-                && !is_left
-            {
-                let mut event = event.clone();
-                if let Some(calendar) = calendar {
-                    event.entry("fasti:calendar").or_insert_with(|| json!(calendar));
-                }
-                self.put(time, uid, event, &Condition::Always)?;
-            }
-            return Ok(self.latest_of(uid));
-        };
-        let known;
-        let (before, heads): (_, Vec<Index>) = match before {
-            Some((before, heads)) => {
-                (before, heads.iter().filter_map(|hash| self.graph.index(hash)).collect())
-            }
-            // Two that have the same uid were made at once, as far as anybody knows.
-            None => {
-                known = ical::as_read(&view.event);
-                (&known, Vec::new())
-            }
-        };
-        let mut wanted = match event {
-            Some(event) => {
-                let mut changed = ical::changed(before, event);
-                // How it is written is no edit where nobody knows who wrote it first.
-                if said.before.is_none() {
-                    changed.remove(ical::KEPT);
-                }
-                event::replace_members(&changed, before, event)?
-            }
-            None => {
-                let status = event::status_of(&view.event).to_owned();
-                event::merge_patch(
-                    &Flat::new(),
-                    &Object::from_iter([(status, json!("cancelled"))]),
-                )?
-            }
-        };
-        if said.before.is_none() && self.is_kept_back(uid, &present.flat, &FieldEdits::new()) {
-            self.meet_private(uid, &present.flat, &mut wanted)?;
+/// Like [`import`], for a room's calendar. Adding an event books the room, and removing it releases the room.
+pub(crate) fn import_from_room(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    branch_log: Incarnation,
+    room: ResourceId,
+) -> Result<Vec<EntryHash>, CommandError> {
+    let uid = &edit.uid;
+    tx.refresh_bookings();
+    bookings::register(tx.calendars(), &room)?;
+    let (log, all_bookings) = (tx.log(), tx.calendars().bookings());
+    let was_booked = all_bookings.of_event(uid).any(|resource| resource == room);
+    let creator = tx.event(uid).ok().and_then(|copy| copy.creator);
+    let is_ours = creator.is_some_and(|key| log.roster().keys(&log.origin()).contains(&key));
+    let is_canceled = |event: &Object| Status::of(event) == Status::Canceled;
+    if edit.event.as_ref().is_none_or(is_canceled) {
+        // A room's calendar cannot cancel another office's event, or one that has another room.
+        let rooms: Vec<_> =
+            all_bookings.of_event(uid).filter(|id| all_bookings.is_booked(id, uid)).collect();
+        if is_ours && (rooms == [room] || rooms.is_empty() && !was_booked) {
+            return import(tx, edit, branch_log);
         }
-        let latest = self.latest_of(uid);
-        let hashes: Vec<EntryHash> = heads.iter().map(|at| self.graph.node(*at).hash).collect();
-        if !hashes.is_empty() && self.is_erased(&self.events.about(uid), &heads) {
-            return Ok(hashes);
-        }
-        self.protect_occurrences(uid, &present.flat, &mut wanted)?;
-        let is_kept_back = self.is_kept_back(uid, &present.flat, &wanted);
-        if hashes == latest || is_kept_back {
-            self.apply(time, uid, &present, |flat| Ok(event::carried_over(flat, &wanted)))?;
-            return Ok(self.latest_of(uid));
-        }
-        let flat = self.flat_at(uid, |at| self.graph.is_ancestor(at, &heads)).unwrap_or_default();
-        let mut edits = event::carried_over(&flat, &wanted);
-        edits.retain(|path, leaf| present.flat.get(path) != leaf.as_ref());
-        if edits.is_empty() {
-            // What is there is what is here, or older.
-            return Ok(if said.before.is_some() { hashes } else { latest });
-        }
-        // A value that was written here since came there by a delivery whose answer was lost: it is no second opinion.
-        for at in self.history_of(uid).iter().filter(|at| !self.graph.is_ancestor(**at, &heads)) {
-            if let Some(Statement::Edit(ours)) = self.statement(*at) {
-                edits.retain(|path, leaf| {
-                    !ours.fields.iter().any(|it| it.0 == *path && it.1 == *leaf)
-                });
-            }
-        }
-        if edits.is_empty() {
-            return Ok(hashes);
-        }
-        let mut shown = present.after(&edits)?;
-        mark_added(&flat, &mut shown, &mut edits);
-        // On top of our admission, without which we had no say, and of what erased an event of this name before.
-        let admissions = self.roster().member(&self.office()).into_iter();
-        let ground = admissions.flat_map(|it| it.admissions()).chain(self.erasures_of(uid));
-        let ground = ground.map(|at| self.graph.node(at).hash);
-        let mut parents: Vec<EntryHash> = ground.chain(hashes).collect();
-        parents.sort();
-        parents.dedup();
-        let aside = self.aside(uid, &heads).unwrap_or(aside);
-        let entry = self.write_edits_aside(parents, uid, edits, aside, time)?;
-        if let Some(view) = self.event(uid) {
-            let before = present.view.as_ref().map(|it| &it.event);
-            self.move_bookings(time, uid, before, &view.event)?;
-        }
-        Ok(vec![entry])
+        claims::release(tx, uid, &[room])?;
+        return Ok(edit.before.as_ref().map(|(_, heads)| heads.clone()).unwrap_or_default());
     }
-
-    /// A private event is on both sides, and nobody knows which is newer. Its text has no history, and can't have two values: so
-    /// none of it is taken away or written over.
-    fn meet_private(
-        &self,
-        uid: &str,
-        here: &Flat,
-        there: &mut FieldEdits,
-    ) -> Result<(), CommandError> {
-        there.retain(|path, leaf| leaf.is_some() && path != "privacy");
-        if self.own(uid).is_none() {
-            return Ok(());
-        }
-        if let Some(path) = ["title", "description"]
-            .into_iter()
-            .find(|it| there.contains_key(*it) && here.contains_key(*it))
-        {
-            let problem =
-                "this private event has another one here: write the same there, or delete it there";
-            return Err(invalid(path, problem.into()));
-        }
-        there.retain(|path, _| !here.contains_key(path));
-        Ok(())
+    let heads = import(tx, edit, branch_log)?;
+    // The event moved here from another room's calendar, whose deletion was imported first.
+    if is_ours && !was_booked && edit.before.is_none() && tx.event(uid)?.event.is_canceled() {
+        let confirm = Object::from_iter([("status".to_owned(), json!("confirmed"))]);
+        events::write(tx, uid, Change::Patch(confirm), &Condition::Always)?;
     }
-
-    /// The log that was written aside last, if what stands in it knows of no more changes of the event than these.
-    fn aside(&self, uid: &str, heads: &[Index]) -> Option<Incarnation> {
-        let log = LogId { author: self.office(), incarnation: self.writer.aside? };
-        let tip = [self.graph.index(&self.graph.last(&log)?.hash)?];
-        let knows_more =
-            |at: &Index| self.graph.is_ancestor(*at, &tip) && !self.graph.is_ancestor(*at, heads);
-        (!self.history_of(uid).iter().any(knows_more)).then_some(log.incarnation)
+    // A released booking may still be in the room's calendar, which is not a new request.
+    let is_added = edit.before.as_ref().is_none_or(|(before, _)| is_canceled(before));
+    if (is_added || !was_booked)
+        && !tx.calendars().bookings().is_booked(&room, uid)
+        && let Some(copy) = tx.event(uid).ok().filter(|copy| !copy.event.is_canceled())
+        && let Ok(times) = Times::of(&copy.event, tx.time())
+        && !times.is_over(tx.time())
+    {
+        claims::claim(tx, room, uid, times, Reason::Requested)?;
     }
+    Ok(heads)
 }

@@ -1,36 +1,34 @@
-//! The request that activates a feature level.
+//! The command that activates a feature level.
 
 use crate::command::ActivateLevel;
-use crate::error::CommandError;
+use crate::error::{CommandError, invalid};
 use crate::gossip::Gossip;
-use crate::ledger::Ledger;
 use crate::level::{Activate, Level};
-use crate::statement::Statement;
+use crate::rules::permissions::check_admin;
+use crate::transaction::Transaction;
 use crate::views;
 
 pub(crate) fn activate(
-    ledger: &mut Ledger,
+    tx: &mut Transaction<'_>,
     gossip: &Gossip,
-    time: i64,
     ActivateLevel { level, force }: ActivateLevel,
 ) -> Result<(), CommandError> {
-    ledger.check_admin("activate a feature level")?;
-    check_supported(level, ledger.supported_level())?;
-    let active = ledger.level();
+    check_admin(tx.log(), "activate a feature level")?;
+    check_supported(level, tx.log().levels().supported())?;
+    let active = tx.log().levels().active();
     if level < active {
         let problem = format!("the network is at level {active} and cannot return to {level}");
-        return Err(CommandError::Invalid { path: "level".into(), problem });
+        return Err(invalid("level", problem));
     }
     if level == active {
         return Ok(());
     }
-    let outdated = views::levels::below(ledger, gossip, level);
+    let outdated = views::levels::below(tx.log(), gossip, level);
     if !force && !outdated.is_empty() {
         let offices = outdated.into_iter().map(|office| office.name).collect();
         return Err(CommandError::OfficesOutdated { level, offices });
     }
-    ledger.write(&Statement::Activate(Activate { level }), time)?;
-    Ok(())
+    tx.append(Activate { level }).map(drop)
 }
 
 pub(super) fn check_supported(level: Level, supported: Level) -> Result<(), CommandError> {
@@ -38,5 +36,5 @@ pub(super) fn check_supported(level: Level, supported: Level) -> Result<(), Comm
         return Ok(());
     }
     let problem = format!("this release supports feature levels 1 to {supported}, not {level}");
-    Err(CommandError::Invalid { path: "level".into(), problem })
+    Err(invalid("level", problem))
 }

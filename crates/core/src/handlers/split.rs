@@ -3,153 +3,154 @@
 use fasti_calendar::{SplitError, ical};
 use serde_json::Value;
 
-use super::calendar::{check_uid, invalid, strip};
-use super::reserve::Times;
-use crate::booking::resource::{Book, CLAIMS_MAX, ClaimId, Reservation};
+use super::claims::{self, Reason};
+use super::events::write;
+use crate::booking::resource::ClaimId;
 use crate::command::Split;
-use crate::error::{CommandError, Condition, Object};
+use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::parsed::Event;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::policy;
+use crate::events::privacy::Privacy;
 use crate::ids::ResourceId;
-use crate::ledger::Ledger;
-use crate::ledger::own::{Privacy, edited};
+use crate::interpret::{Change, Target, check_uid};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::EventView;
+use crate::rules::bookings::{self, Times};
+use crate::rules::invitations::{Invited, times_to_book};
+use crate::rules::{permissions, privacy};
+use crate::state::working_copy::remove_derived;
+use crate::transaction::Transaction;
+use crate::views;
 
 /// Room for the UID and for the fields that writing an event adds.
 const ENTRY_OVERHEAD_BYTES: usize = 1024;
 
-impl Ledger {
-    /// Returns the shortened series and its continuation. Checks both before it writes either.
-    pub(crate) fn split(
-        &mut self,
-        time: i64,
-        request: Split,
-    ) -> Result<[EventView; 2], CommandError> {
-        let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
-        let fields = self.existing(&uid, &condition)?.flat;
-        self.check_splits(&uid, &fields, &new_uid)?;
-        let original = self.event_of(&uid)?;
-        let (preceding, mut following) =
-            fasti_calendar::split(&original, recurrence_id, &new_uid).map_err(refusal)?;
-        let first_id = recurrence_id.to_string();
-        detach(&mut following, &first_id);
-        strip(&mut patch);
-        let fields = event::flatten(&following)?;
-        let edits = event::merge_patch(&fields, &patch)?;
-        let fields = edited(fields, &edits);
-        let following = self.check_new(&new_uid, &fields)?;
-        let rooms = self.claims_from(time, &uid, &first_id)?;
-        if !rooms.is_empty() && self.privacy(&new_uid, &fields) == Privacy::Secret {
-            return Err(invalid(
-                "patch/privacy",
-                "a series with a room cannot be secret, because all offices see bookings".into(),
-            ));
-        }
-        if dry_run {
-            let view = |(uid, event)| EventView { uid, etag: String::new(), office: None, event };
-            return Ok([(uid, preceding), (new_uid, following)].map(view));
-        }
-
-        self.put(time, &uid, preceding, &Condition::Always)?;
-        if let Err(error) = self.put(time, &new_uid, following.clone(), &Condition::Absent) {
-            // Entries cannot be rolled back, so compensate within the same transaction.
-            self.put(time, &uid, original, &Condition::Always)?;
-            return Err(error);
-        }
-        for (resource, claims) in rooms {
-            self.transfer(time, resource, &claims, [&uid, &new_uid], &following)?;
-        }
-        let view = |uid: String| self.event(&uid).ok_or(CommandError::UnknownEvent(uid));
-        Ok([view(uid)?, view(new_uid)?])
+/// Returns the shortened series and its continuation. Checks both before it writes either.
+pub(crate) fn split(
+    tx: &mut Transaction<'_>,
+    request: Split,
+) -> Result<[EventView; 2], CommandError> {
+    let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
+    let target = Target::load(tx.log(), tx.calendars(), &uid);
+    let original = target.existing(&condition)?.event.object().clone();
+    check_splittable(tx, &target, &new_uid)?;
+    let (preceding, mut following) =
+        fasti_calendar::split(&original, recurrence_id, &new_uid).map_err(refusal)?;
+    let first_id = recurrence_id.to_string();
+    detach(&mut following, &first_id);
+    remove_derived(&mut patch);
+    let fields = event::flatten(&following)?;
+    let edits = event::merge_patch(&fields, &patch)?;
+    let fields = event::edited(fields, &edits);
+    let following = check_new(tx, &new_uid, &fields)?;
+    let rooms = claims_from(tx, &uid, &first_id)?;
+    if !rooms.is_empty() && privacy::effective(tx.calendars(), &new_uid, &fields) == Privacy::Secret
+    {
+        let problem = "a series with a room cannot be secret, because all offices see bookings";
+        return Err(invalid("patch/privacy", problem));
+    }
+    if dry_run {
+        let view = |(uid, event)| EventView { uid, etag: String::new(), office: None, event };
+        return Ok([(uid, preceding), (new_uid, following)].map(view));
     }
 
-    fn check_splits(&self, uid: &str, fields: &Flat, new_uid: &str) -> Result<(), CommandError> {
-        check_uid(new_uid)?;
-        if self.event(new_uid).is_some() || policy::id_of(new_uid).is_some() {
-            return Err(invalid("uid", format!("{new_uid:?} is already in use or names a policy")));
-        }
-        let problem = if policy::is_policy(uid, fields) {
-            "a policy cannot be split; publish a new policy that supersedes it"
-        } else if self.own(uid).is_none() && self.privacy(uid, fields) != Privacy::Public {
-            "this series is private at another office, and only that office can split it"
-        } else {
-            return Ok(());
-        };
-        Err(CommandError::NotAllowed(problem.into()))
+    write(tx, &uid, Change::Replace(preceding), &Condition::Always)?;
+    if let Err(error) = write(tx, &new_uid, Change::Replace(following.clone()), &Condition::Absent)
+    {
+        // Entries cannot be rolled back, so compensate within the same transaction.
+        write(tx, &uid, Change::Replace(original), &Condition::Always)?;
+        return Err(error);
     }
-
-    /// The new event, if it is valid and fits into an entry.
-    fn check_new(&self, uid: &str, fields: &Flat) -> Result<Object, CommandError> {
-        let edits: FieldEdits = event::replace(&Flat::new(), fields);
-        let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
-        if size > BODY_BYTES_MAX {
-            return Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX });
-        }
-        self.present(uid).after(&edits)
+    let following = Event::new(following);
+    for (resource, claims) in rooms {
+        transfer(tx, resource, claims, [&uid, &new_uid], &following)?;
     }
+    let view = |uid: &str| views::event(tx.log(), tx.calendars(), uid);
+    Ok([view(&uid)?, view(&new_uid)?])
+}
 
-    /// The upcoming bookings from an occurrence on. Fails if this office may not release one.
-    fn claims_from(
-        &mut self,
-        time: i64,
-        uid: &str,
-        first_id: &str,
-    ) -> Result<Vec<(ResourceId, Vec<ClaimId>)>, CommandError> {
-        self.bookings.refresh(&self.graph);
-        let mut rooms = Vec::new();
-        for register in self.bookings.of_event(uid).filter_map(|id| self.bookings.register(&id)) {
-            let mut claims = Vec::new();
-            for key in register.live(uid, |_| true) {
-                let slot = register.slot(key);
-                if slot.occurrence.as_str() >= first_id && slot.end > time.div_euclid(1000) {
-                    self.check_moves(&register.id, key, "cancel")?;
-                    claims.push(register.id(key));
-                }
+fn check_splittable(
+    tx: &Transaction<'_>,
+    target: &Target<'_>,
+    new_uid: &str,
+) -> Result<(), CommandError> {
+    check_uid(new_uid)?;
+    if tx.event(new_uid).is_ok() || policy::id_of(new_uid).is_some() {
+        return Err(invalid("uid", format!("{new_uid:?} is already in use or names a policy")));
+    }
+    let (calendars, uid, fields) = (tx.calendars(), target.uid(), target.fields());
+    let problem = if policy::is_policy(uid, fields) {
+        "a policy cannot be split; publish a new policy that supersedes it"
+    } else if !calendars.private().contains(uid)
+        && privacy::effective(calendars, uid, fields) != Privacy::Public
+    {
+        "this series is private at another office, and only that office can split it"
+    } else {
+        return Ok(());
+    };
+    Err(CommandError::NotAllowed(problem.into()))
+}
+
+/// The new event, if it is valid and fits into an entry.
+fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, CommandError> {
+    let edits: FieldEdits = event::replace(&Flat::new(), fields);
+    let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
+    if size > BODY_BYTES_MAX {
+        return Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX });
+    }
+    Target::load(tx.log(), tx.calendars(), uid).after(&edits)
+}
+
+/// The upcoming bookings from an occurrence on. Fails if this office may not release one.
+fn claims_from(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    first_id: &str,
+) -> Result<Vec<(ResourceId, Vec<ClaimId>)>, CommandError> {
+    tx.refresh_bookings();
+    let (bookings, mut rooms) = (tx.calendars().bookings(), Vec::new());
+    for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
+        let mut claims = Vec::new();
+        for key in register.live(uid, |_| true) {
+            let slot = register.slot(key);
+            if slot.occurrence.as_str() >= first_id && slot.end > tx.time().div_euclid(1000) {
+                permissions::check_claim_change(tx.log(), tx.calendars(), &register.id, key, true)?;
+                claims.push(register.id(key));
             }
-            claims.sort();
-            if !claims.is_empty() {
-                self.check_caught_up(&register.id)?;
-                rooms.push((register.id, claims));
-            }
         }
-        Ok(rooms)
+        if !claims.is_empty() {
+            claims::check_caught_up(tx, &register.id)?;
+            rooms.push((register.id, claims));
+        }
     }
+    Ok(rooms)
+}
 
-    /// Releases the old series' claims and books the same resource for the new series.
-    fn transfer(
-        &mut self,
-        time: i64,
-        resource: ResourceId,
-        claims: &[ClaimId],
-        [old, new]: [&str; 2],
-        following: &Object,
-    ) -> Result<(), CommandError> {
-        let (own, register) = (self.origin(), self.register(&resource)?);
-        let booked = register.occurrences(old, |_| true);
-        let times = Times::of(following, time).ok().filter(|_| !event::takes_no_place(following));
-        let times = times.map(|mut times| {
-            times.retain(|id| booked.contains(id) || !register.was_given_up(old, &own, id));
-            self.times_invited(resource, new, &self.invited(new, following), times)
-        });
-        for releases in claims.chunks(CLAIMS_MAX) {
-            let release = Book {
-                resource,
-                uid: old.to_owned(),
-                releases: releases.to_vec(),
-                claims: Vec::new(),
-            };
-            self.reserve(time, Reservation::Book(release))?;
-        }
-        self.bookings.refresh(&self.graph);
-        times.map_or(Ok(()), |times| self.claim(time, resource, new, times, true))
-    }
+/// Releases the old series' claims and books the same resource for the new series.
+fn transfer(
+    tx: &mut Transaction<'_>,
+    resource: ResourceId,
+    claims: Vec<ClaimId>,
+    [old, new]: [&str; 2],
+    following: &Event,
+) -> Result<(), CommandError> {
+    let (office, register) = (tx.log().origin(), bookings::register(tx.calendars(), &resource)?);
+    let booked = register.occurrences(old, |_| true);
+    let times = Times::of(following, tx.time()).ok().filter(|_| !following.is_canceled());
+    let times = times.map(|mut times| {
+        times.retain(|id| booked.contains(id) || !register.was_given_up(old, &office, id));
+        times_to_book(tx.log(), register, new, &Invited::of(tx.calendars(), new, following), times)
+    });
+    claims::release_claims(tx, resource, old, claims)?;
+    tx.refresh_bookings();
+    times.map_or(Ok(()), |times| claims::claim(tx, resource, new, times, Reason::Requested))
 }
 
 /// Removes the original's identity, and the preserved iCalendar lines of earlier occurrences.
 fn detach(following: &mut Object, first_id: &str) {
-    strip(following);
+    remove_derived(following);
     following.retain(|name, _| name != NAME && name != KNOWN_AS);
     if let Some(Value::Object(lines)) = following.get_mut(ical::KEPT) {
         lines.retain(|place, _| {

@@ -4,16 +4,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::erase::{append_erasure, subjects};
 use super::erase_person::PrivateScan;
-use super::expiry::{Expiry, assess, has_requested};
+use crate::actor::Actor;
 use crate::error::CommandError;
-use crate::ledger::Ledger;
 use crate::model::KeptView;
-use crate::person::{Person, PersonRole};
+use crate::replica::Replica;
 use crate::retention::cleanup::{Cleanup, PRIVATE_EXPIRY};
-use crate::retention::{EXPIRY_ACTOR, Kept, Rule, Rules};
-use crate::statement::{Role, Statement};
-use crate::time::{Instant, Now, SECOND};
+use crate::retention::{Kept, Rule, Rules};
+use crate::rules::expiry::{Expiry, assess, has_requested};
+use crate::rules::{holds, privacy};
+use crate::state::CalendarState;
+use crate::statement::Role;
+use crate::time::{Instant, SECOND};
+use crate::transaction::Transaction;
 
 const SCAN_INTERVAL: u64 = 86_400 * SECOND;
 const BATCH: usize = 64;
@@ -59,33 +63,39 @@ struct Expired {
 }
 
 impl Sweep {
-    pub(crate) fn next_due(&self, ledger: &Ledger) -> Option<Instant> {
-        let has_news = ledger.retention.is_new || ledger.retention.needs_sweep;
-        has_news.then(Instant::default).or(self.wake)
+    pub(crate) fn next_due(&self, calendars: &CalendarState) -> Option<Instant> {
+        calendars.retention().has_news().then(Instant::default).or(self.wake)
     }
 
     /// Does one batch. `clock` is the Unix time in milliseconds that other offices confirm.
-    pub(crate) fn run(&mut self, ledger: &mut Ledger, now: Now, clock: i64, is_caught_up: bool) {
-        let instant = now.monotonic;
+    pub(crate) fn run(
+        &mut self,
+        tx: &mut Transaction<'_>,
+        instant: Instant,
+        clock: i64,
+        is_caught_up: bool,
+    ) {
         self.caught_up_since = is_caught_up.then(|| self.caught_up_since.unwrap_or(instant));
         let is_ready = self.caught_up_since.is_some_and(|since| since.after(QUIET_TIME) <= instant);
-        if std::mem::take(&mut ledger.retention.is_new) {
+        let (rules_changed, is_requested) = tx.take_retention_news();
+        if rules_changed {
             (self.scan, self.next_scan) = (None, Some(instant));
         }
-        if std::mem::take(&mut ledger.retention.needs_sweep) || self.postponed && is_ready {
+        if is_requested || self.postponed && is_ready {
             self.next_scan = Some(instant);
         }
         if self.scan.is_none() && self.next_scan.is_some_and(|due| due <= instant) {
-            self.begin(ledger, instant);
+            self.begin(tx, instant);
         }
-        self.scan_batch(ledger, now.wall, clock.div_euclid(1000), is_ready);
+        self.scan_batch(tx, clock.div_euclid(1000), is_ready);
         if is_ready {
-            reinstate(ledger, now.wall);
-            self.person = self.person.take().and_then(|scan| scan.advance(ledger, now.wall));
+            reinstate(tx);
+            self.person = self.person.take().and_then(|scan| scan.advance(tx));
         }
-        self.person = self.person.take().or_else(|| PrivateScan::next(ledger));
-        let has_work =
-            self.postponed || self.person.is_some() || !ledger.erasures.to_reinstate.is_empty();
+        self.person = self.person.take().or_else(|| PrivateScan::open(tx).next());
+        let has_work = self.postponed
+            || self.person.is_some()
+            || tx.calendars().cleanup().has_events_to_reinstate();
         self.wake = if self.scan.is_some() || has_work && is_ready {
             Some(Instant::default())
         } else if has_work {
@@ -98,14 +108,14 @@ impl Sweep {
             (has_work && !is_ready).then(|| self.warn_at.unwrap_or(instant.after(WARN_AFTER)));
         if self.warn_at.is_some_and(|due| due <= instant) {
             self.warn_at = Some(instant.after(SCAN_INTERVAL));
-            ledger.alarms.push("retention and person erasure are paused until this node has caught up with every admin office".into());
+            tx.alarm("retention and person erasure are paused until this node has caught up with every admin office".into());
         }
     }
 
     /// The periods and holds, with the events that are overdue or expire within a month.
-    pub(crate) fn kept(&self, ledger: &Ledger) -> Vec<KeptView> {
+    pub(crate) fn kept(&self, log: &Replica, calendars: &CalendarState) -> Vec<KeptView> {
         let view = |what: &Kept| {
-            let Rule { months, holds } = ledger.retention.rule(&ledger.graph, what);
+            let Rule { months, holds } = calendars.retention().rule(log.graph(), what);
             let (calendar, event) = match what {
                 Kept::Calendar(id) => (Some(id.clone()), None),
                 Kept::Event(uid) => (None, Some(uid.clone())),
@@ -117,12 +127,12 @@ impl Sweep {
             let next = upcoming.map(|upcoming| upcoming.first.saturating_mul(1000));
             KeptView { calendar, event, months, holds, going, next }
         };
-        let all = ledger.retention.all().map(view);
+        let all = calendars.retention().all().map(view);
         all.filter(|view| view.months.is_some() || !view.holds.is_empty()).collect()
     }
 
-    fn begin(&mut self, ledger: &Ledger, now: Instant) {
-        let rules = ledger.retention_rules();
+    fn begin(&mut self, tx: &Transaction<'_>, now: Instant) {
+        let rules = tx.calendars().retention().rules(tx.log().graph());
         self.postponed = false;
         if rules.months.is_empty() {
             (self.next_scan, self.upcoming) = (None, BTreeMap::new());
@@ -132,12 +142,12 @@ impl Sweep {
         }
     }
 
-    fn scan_batch(&mut self, ledger: &mut Ledger, time: i64, clock: i64, is_ready: bool) {
+    fn scan_batch(&mut self, tx: &mut Transaction<'_>, clock: i64, is_ready: bool) {
         let Some(mut scan) = self.scan.take() else { return };
-        let mut uids = ledger.events_after(&scan.after, BATCH);
+        let mut uids = tx.calendars().projection().events_after(&scan.after, BATCH);
         let mut expired = Expired::default();
         for uid in &uids {
-            match assess(ledger, &scan.rules, uid, clock) {
+            match assess(tx.log(), tx.calendars(), &scan.rules, uid, clock) {
                 Expiry::At { second, calendar } => {
                     let upcoming = scan
                         .upcoming
@@ -148,27 +158,27 @@ impl Sweep {
                         first: upcoming.first.min(second).max(clock),
                     };
                     if second <= clock {
-                        expired.add(ledger, uid, clock);
+                        expired.add(tx, uid, clock);
                     }
                 }
-                Expiry::Requested if is_first_admin(ledger) => {
+                Expiry::Requested if is_first_admin(tx.log()) => {
                     expired.to_erase.insert(uid.clone());
                 }
                 Expiry::Requested | Expiry::Distant | Expiry::Kept(_) => {}
             }
         }
         if !expired.to_request.is_empty()
-            && let Err(error) = ledger.require_now(PRIVATE_EXPIRY)
+            && let Err(error) = tx.log().levels().require(tx.log().graph(), PRIVATE_EXPIRY)
         {
             expired.to_request.clear();
             if !std::mem::replace(&mut scan.warned_of_level, true) {
-                ledger.alarms.push(format!("expired private events are kept: {error}"));
+                tx.alarm(format!("expired private events are kept: {error}"));
             }
         }
         if !is_ready {
             self.postponed |= !expired.is_empty();
-        } else if let Err(error) = expired.carry_out(ledger, time) {
-            ledger.alarms.push(format!("expired events could not be erased: {error}"));
+        } else if let Err(error) = expired.carry_out(tx) {
+            tx.alarm(format!("expired events could not be erased: {error}"));
         }
         match (uids.len(), uids.pop_last()) {
             (BATCH, Some(after)) => self.scan = Some(Scan { after, ..scan }),
@@ -178,22 +188,27 @@ impl Sweep {
 }
 
 impl Expired {
-    fn add(&mut self, ledger: &Ledger, uid: &str, clock: i64) {
-        let is_alone = ledger.own(uid).is_some_and(|own| own.is_alone);
-        if is_alone {
+    fn add(&mut self, tx: &Transaction<'_>, uid: &str, clock: i64) {
+        let is_secret = tx.calendars().private().is_secret(uid);
+        if is_secret {
             self.confidential.insert(uid.to_owned());
         }
-        let (mut owners, office) = (ledger.private_owners(uid), ledger.origin());
+        let (mut owners, office) =
+            (privacy::owners(tx.log(), tx.calendars(), uid), tx.log().origin());
         if !owners.remove(&office) {
-            if !is_alone && is_first_admin(ledger) {
+            if !is_secret && is_first_admin(tx.log()) {
                 self.to_erase.insert(uid.to_owned());
             }
-        } else if !is_alone
-            && ledger.check_admin("erase events").is_ok()
-            && owners.iter().all(|owner| has_requested(ledger, uid, *owner, clock))
+        } else if !is_secret
+            && tx.log().has_role(Role::Admin)
+            && owners
+                .iter()
+                .all(|owner| has_requested(tx.log(), tx.calendars(), uid, *owner, clock))
         {
             self.to_erase.insert(uid.to_owned());
-        } else if ledger.may_write() && !has_requested(ledger, uid, office, clock) {
+        } else if tx.log().may_write()
+            && !has_requested(tx.log(), tx.calendars(), uid, office, clock)
+        {
             self.to_request.insert(uid.to_owned());
         }
     }
@@ -202,62 +217,53 @@ impl Expired {
         self.confidential.is_empty() && self.to_request.is_empty() && self.to_erase.is_empty()
     }
 
-    fn carry_out(self, ledger: &mut Ledger, time: i64) -> Result<(), CommandError> {
+    fn carry_out(self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
         let Self { confidential, to_request, to_erase } = self;
         if !confidential.is_empty() {
-            confidential.iter().for_each(|uid| ledger.expire_own(uid));
-            ledger.audit("destroyed expired confidential events", &confidential);
-            ledger.retention.needs_sweep = true;
+            confidential.iter().for_each(|uid| tx.expire_private(uid));
+            tx.audit("destroyed expired confidential events", &confidential);
         }
         if !to_request.is_empty() {
-            let events: BTreeSet<_> =
-                to_request.iter().map(|uid| ledger.events.about(uid)).collect();
-            ledger
-                .write(&Statement::Cleanup(Cleanup::Expire(events.into_iter().collect())), time)?;
-            ledger.audit("requested the erasure of expired private events", &to_request);
+            tx.append(Cleanup::Expire(subjects(tx, &to_request)))?;
+            tx.audit("requested the erasure of expired private events", &to_request);
         }
         if !to_erase.is_empty() {
-            ledger.person = Some(Person { name: EXPIRY_ACTOR.into(), role: PersonRole::Operator });
-            let written = ledger.write_erasure(time, &to_erase);
-            ledger.person = None;
-            let entry = ledger.graph.node(written?).hash;
-            ledger.audit(&format!("erased expired events in entry {entry:?}"), &to_erase);
+            let entry = append_erasure(&mut tx.acting_as(Actor::retention()), &to_erase)?;
+            tx.audit(&format!("erased expired events in entry {entry:?}"), &to_erase);
             let events = match to_erase.len() {
                 1 => "an event has".to_owned(),
                 count => format!("{count} events have"),
             };
-            ledger.alarms.push(format!(
-                "{events} been kept long enough, and will be gone from every office"
-            ));
+            tx.alarm(format!("{events} been kept long enough, and will be gone from every office"));
         }
         Ok(())
     }
 }
 
 /// Writes held events again that an office erased without knowing of the hold.
-fn reinstate(ledger: &mut Ledger, time: i64) {
+fn reinstate(tx: &mut Transaction<'_>) {
     let mut reinstated = BTreeSet::new();
     for _ in 0..BATCH {
-        let Some(uid) = ledger.erasures.to_reinstate.pop_first() else { break };
-        let is_responsible =
-            is_first_admin(ledger) || ledger.may_write() && ledger.own(&uid).is_some();
-        if !is_responsible || !ledger.merged(&uid).is_empty() {
+        let Some(uid) = tx.next_to_reinstate() else { break };
+        let is_responsible = is_first_admin(tx.log())
+            || tx.log().may_write() && tx.calendars().private().contains(&uid);
+        if !is_responsible || !tx.calendars().shared_fields(tx.log().graph(), &uid).is_empty() {
             continue;
         }
-        let fields = ledger.surviving_fields(&uid);
-        match ledger.rewrite(time, &uid, fields) {
+        let fields = holds::surviving_fields(tx.log(), tx.calendars(), &uid);
+        match tx.rewrite(&uid, fields) {
             Ok(()) => drop(reinstated.insert(uid)),
             Err(error) => {
-                ledger.alarms.push(format!("held event {uid:?} could not be reinstated: {error}"));
+                tx.alarm(format!("held event {uid:?} could not be reinstated: {error}"));
             }
         }
     }
-    ledger.audit("reinstated erased events that are under a legal hold", &reinstated);
+    tx.audit("reinstated erased events that are under a legal hold", &reinstated);
 }
 
-fn is_first_admin(ledger: &Ledger) -> bool {
-    let mut members = ledger.roster().members().iter();
+fn is_first_admin(log: &Replica) -> bool {
+    let mut members = log.roster().members().iter();
     members
         .find(|(_, member)| member.roles.contains(&Role::Admin))
-        .is_some_and(|(office, _)| *office == ledger.office())
+        .is_some_and(|(office, _)| *office == log.office())
 }

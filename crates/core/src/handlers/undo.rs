@@ -1,188 +1,174 @@
-//! Taking back what was done: an event as it was, or all that somebody did. All that was said of an event is held, so it is known what it would be without some of that: which
-//! is written anew, on top of everything. What others said since stays.
+//! Commands that restore an event's earlier state, or undo one user's changes.
+//!
+//! Both compute the event without some of its edits, and write the difference as a new edit. Later
+//! changes by others stay.
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
-
+use super::approvals;
+use super::events::write;
 use crate::approvals::What;
 use crate::command::{Restore, Undo};
-use crate::error::{CommandError, Object, Written};
-use crate::events::event;
+use crate::error::{CommandError, Condition, Written, invalid};
+use crate::events::event::{self, FieldEdits};
 use crate::events::place::is_calendar;
-use crate::handlers::calendar::invalid;
+use crate::events::status::Status;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
+use crate::interpret::{Change, Target};
 use crate::log::graph::Index;
 use crate::model::{AsOf, KeptFieldView, UndoneView};
 use crate::person::{PersonRole, is_author};
+use crate::replica::Replica;
+use crate::rules::history;
+use crate::state::documents::edit_of;
 use crate::statement::Statement;
+use crate::transaction::Transaction;
 
-/// Events at a time: some milliseconds, for which others wait.
-pub(crate) const AT_ONCE: usize = 100;
+/// Events per request. Each batch blocks other requests for some milliseconds.
+const BATCH: usize = 100;
 
-/// How far clocks may have been set back meanwhile, in milliseconds: what is older than that before the moment that was asked for isn't
-/// looked at.
-const SLACK: i64 = 3600 * 1000;
+/// How far the clock may have been set back, in milliseconds. The search stops this long before the range.
+const CLOCK_SLACK: i64 = 3600 * 1000;
 
-impl Ledger {
-    /// Takes it back, of some events; gives also whether there are more.
-    pub(crate) fn undo(
-        &mut self,
-        time: i64,
-        asked: &Undo,
-    ) -> Result<(Vec<UndoneView>, bool), CommandError> {
-        if self.person.as_ref().is_some_and(|it| it.name != asked.person) {
-            self.check_role(PersonRole::Operator, "undo what others did")?;
+/// Restores an event, or some of its fields.
+pub(crate) fn restore(
+    tx: &mut Transaction<'_>,
+    request: &Restore,
+) -> Result<Written, CommandError> {
+    let Restore { uid, as_of, fields, condition } = request;
+    let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
+    let target = Target::load(log, calendars, uid);
+    target.existing(condition)?;
+    if calendars.private().contains(uid) {
+        return Err(CommandError::NotAllowed(format!(
+            "event {uid:?} is private: nobody keeps what it was"
+        )));
+    }
+    let earlier = match as_of {
+        AsOf::Now => return Err(invalid("as_of", "expected a moment, or entries")),
+        AsOf::Time(until) => {
+            history::fields_at(log, calendars, uid, |at| graph.node(at).time <= *until)
         }
-        let keys = self.roster().keys(&self.origin());
-        let uids = self.edited_by(asked, &keys);
-        let more = uids.len() > AT_ONCE;
-        let some = uids.into_iter().take(AT_ONCE);
-        Ok((some.filter_map(|uid| self.undo_in(time, uid, asked, &keys)).collect(), more))
-    }
-
-    /// Makes an event, or some of its fields, what it was.
-    pub(crate) fn restore_as_of(
-        &mut self,
-        time: i64,
-        asked: &Restore,
-    ) -> Result<Written, CommandError> {
-        let Restore { uid, as_of, fields, condition } = asked;
-        let present = self.existing(uid, condition)?;
-        if self.own(uid).is_some() {
-            return Err(CommandError::NotAllowed(format!(
-                "event {uid:?} is private: nobody keeps what it was"
-            )));
+        AsOf::Entries(hashes) => {
+            let heads: Vec<Index> = hashes.iter().filter_map(|hash| graph.index(hash)).collect();
+            history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &heads))
         }
-        let then = match as_of {
-            AsOf::Now => return Err(invalid("as_of", "expected a moment, or entries".into())),
-            AsOf::Time(until) => self.flat_at(uid, |at| self.graph.node(at).time <= *until),
-            AsOf::Entries(entries) => {
-                let known: Vec<Index> =
-                    entries.iter().filter_map(|it| self.graph.index(it)).collect();
-                self.flat_at(uid, |at| self.graph.is_ancestor(at, &known))
-            }
-        };
-        let Some(then) = then.filter(|it| it.contains_key("@type")) else {
-            return Err(invalid("as_of", format!("there was no event {uid:?} yet")));
-        };
-        let is_in = |path: &str, field: &String| {
-            path.strip_prefix(field.as_str()).is_some_and(|it| it.is_empty() || it.starts_with('/'))
-        };
-        self.apply(time, uid, &present, |flat| {
-            let mut edits = event::replace(flat, &then);
-            edits.retain(|path, _| {
-                !event::is_kept(path)
-                    && (fields.is_empty() || fields.iter().any(|field| is_in(path, field)))
-            });
-            Ok(edits)
-        })
+    };
+    let Some(earlier) = earlier.filter(event::is_created) else {
+        return Err(invalid("as_of", format!("there was no event {uid:?} yet")));
+    };
+    let is_inside = |path: &str, field: &str| {
+        path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    let mut edits = event::replace(target.fields(), &earlier);
+    edits.retain(|path, _| {
+        !event::is_kept(path)
+            && (fields.is_empty() || fields.iter().any(|field| is_inside(path, field)))
+    });
+    write(tx, uid, Change::Fields(edits), condition)
+}
+
+/// Undoes one batch of events. Also returns whether there are more.
+pub(crate) fn undo(
+    tx: &mut Transaction<'_>,
+    request: &Undo,
+) -> Result<(Vec<UndoneView>, bool), CommandError> {
+    if tx.actor().name().is_some_and(|name| name != request.person) {
+        tx.actor().require(PersonRole::Operator, "undo what others did")?;
+    }
+    let selection = Selection { request, keys: tx.log().roster().keys(&tx.log().origin()) };
+    let uids = selection.events(tx.log());
+    let more = uids.len() > BATCH;
+    let undone = uids.into_iter().take(BATCH).filter_map(|uid| undo_event(tx, uid, &selection));
+    Ok((undone.collect(), more))
+}
+
+/// The entries to undo.
+struct Selection<'a> {
+    request: &'a Undo,
+    /// This office's current and former keys.
+    keys: BTreeSet<OfficeId>,
+}
+
+impl Selection<'_> {
+    fn contains(&self, log: &Replica, at: Index) -> bool {
+        self.keys.contains(&log.graph().author(at))
+            && (self.request.since..=self.request.until).contains(&log.graph().node(at).time)
+            && is_author(&log.person_of(at).unwrap_or_default(), &self.request.person)
     }
 
-    /// Whether an entry of this office is to be taken back.
-    fn is_asked(&self, at: Index, asked: &Undo) -> bool {
-        (asked.since..=asked.until).contains(&self.graph.node(at).time)
-            && is_author(&self.person_of(at).unwrap_or_default(), &asked.person)
+    /// The events that the entries are about, after the request's cursor.
+    fn events(&self, log: &Replica) -> BTreeSet<String> {
+        let (graph, earliest) = (log.graph(), self.request.since.saturating_sub(CLOCK_SLACK));
+        let local = (0..graph.len()).rev().filter(|at| self.keys.contains(&graph.author(*at)));
+        let uid_of = |at: Index| match log.statement(at)? {
+            Statement::Edit(edit) if !is_calendar(&edit.uid) => Some(edit.uid),
+            Statement::Approval(approval) => Some(approval.uid().to_owned()),
+            _ => None,
+        };
+        local
+            .take_while(|at| graph.node(*at).time >= earliest)
+            .filter(|at| self.contains(log, *at) && log.is_accepted(*at))
+            .filter_map(uid_of)
+            .filter(|uid| *uid > self.request.after)
+            .collect()
     }
+}
 
-    /// Whether they approved or proposed a policy, and nobody has said anything over it.
-    fn has_said(&self, uid: &str, asked: &Undo, keys: &BTreeSet<OfficeId>) -> bool {
-        let Some(policy) = self.approvals.policies.get(uid) else { return false };
+fn undo_event(
+    tx: &mut Transaction<'_>,
+    uid: String,
+    selection: &Selection<'_>,
+) -> Option<UndoneView> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    if calendars.private().contains(&uid) {
+        // Private details have no history.
+        return None;
+    }
+    let (selected, mut later): (Vec<Index>, Vec<Index>) = history::edits(log, calendars, &uid)
+        .into_iter()
+        .partition(|at| selection.contains(log, *at));
+    later.retain(|at| !log.graph().is_ancestor(*at, &selected));
+    let target = Target::load(log, calendars, &uid);
+    let event = &target.current()?.event;
+    let without =
+        history::fields_at(log, calendars, &uid, |at| !selected.contains(&at)).unwrap_or_default();
+    let existed = event::is_created(&without);
+    let edits = if existed {
+        event::replace(target.fields(), &without)
+    } else if later.is_empty() && !selected.is_empty() {
+        // The user created the event, and no one else has edited it.
+        event::merge_patch(target.fields(), &Status::cancellation(event.kind())).unwrap_or_default()
+    } else {
+        FieldEdits::new()
+    };
+    let withdrawn = calendars.approvals().policy(&uid).is_some_and(|policy| {
         policy.decisions.iter().chain(&policy.proposals).any(|at| {
             matches!(policy.said[at].what, What::Approved(_) | What::Proposed(_))
-                && keys.contains(&self.graph.author(*at))
-                && self.is_asked(*at, asked)
+                && selection.contains(log, *at)
         })
+    });
+    let paths_of = |at: &Index| {
+        edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields).map(|(path, _)| path)
+    };
+    let selected_paths: BTreeSet<String> = selected.iter().flat_map(paths_of).collect();
+    let mut kept = Vec::new();
+    for at in &later {
+        let paths = paths_of(at).filter(|path| !existed || selected_paths.contains(path));
+        kept.extend(paths.map(|field| KeptFieldView { field, by: history::signature(log, *at) }));
     }
-
-    /// The events of which the person said something then.
-    fn edited_by(&self, asked: &Undo, keys: &BTreeSet<OfficeId>) -> BTreeSet<String> {
-        let mut uids = BTreeSet::new();
-        for at in (0..self.graph.len()).rev() {
-            if !keys.contains(&self.graph.author(at)) {
-                continue;
-            }
-            if self.graph.node(at).time < asked.since.saturating_sub(SLACK) {
-                break;
-            }
-            if !self.is_asked(at, asked) || !self.counts(at) {
-                continue;
-            }
-            let uid = match self.statement(at) {
-                Some(Statement::Edit(edit)) if !is_calendar(&edit.uid) => edit.uid,
-                Some(Statement::Approval(said)) => said.uid().to_owned(),
-                _ => continue,
-            };
-            if uid > asked.after {
-                uids.insert(uid);
-            }
-        }
-        uids
+    if edits.is_empty() && kept.is_empty() && !withdrawn {
+        return None;
     }
-
-    fn undo_in(
-        &mut self,
-        time: i64,
-        uid: String,
-        asked: &Undo,
-        keys: &BTreeSet<OfficeId>,
-    ) -> Option<UndoneView> {
-        if self.own(&uid).is_some() {
-            // Of what is this office's alone nothing older is kept.
-            return None;
-        }
-        let history = self.history_of(&uid);
-        let (theirs, others): (Vec<Index>, Vec<Index>) = history
-            .into_iter()
-            .partition(|at| keys.contains(&self.graph.author(*at)) && self.is_asked(*at, asked));
-        let since: Vec<Index> =
-            others.into_iter().filter(|at| !self.graph.is_ancestor(*at, &theirs)).collect();
-        let present = self.present(&uid);
-        let event = &present.view.as_ref()?.event;
-        let title = event.get("title").and_then(|it| it.as_str()).unwrap_or_default().to_owned();
-        let without = self.flat_at(&uid, |at| !theirs.contains(&at)).unwrap_or_default();
-        let was_there = without.contains_key("@type");
-        let edits = match was_there {
-            true => event::replace(&present.flat, &without),
-            // They made it. What nobody else has touched goes again.
-            false if since.is_empty() && !theirs.is_empty() => {
-                let status =
-                    Object::from_iter([(event::status_of(event).into(), json!("cancelled"))]);
-                event::merge_patch(&present.flat, &status).unwrap_or_default()
-            }
-            false => event::FieldEdits::new(),
-        };
-        let made = !was_there && !edits.is_empty();
-        let withdrawn = self.has_said(&uid, asked, keys);
-        let fields: Vec<String> = edits.keys().cloned().collect();
-        let of_theirs: BTreeSet<String> =
-            theirs.iter().flat_map(|at| self.fields_of(*at)).collect();
-        let kept = since.iter().flat_map(|at| {
-            let by = self.signature(*at);
-            let fields = self.fields_of(*at).into_iter();
-            let fields = fields.filter(|it| !was_there || of_theirs.contains(it));
-            fields.map(move |field| KeptFieldView { field, by: by.clone() })
-        });
-        let kept: Vec<KeptFieldView> = kept.collect();
-        if fields.is_empty() && kept.is_empty() && !withdrawn {
-            return None;
-        }
-        let mut done = Ok(());
-        if withdrawn && !asked.preview {
-            done = self.withdraw(time, &uid).map(drop);
-        }
-        if !edits.is_empty() && !asked.preview {
-            done = done.and(self.apply(time, &uid, &present, |_| Ok(edits)).map(drop));
-        }
-        let problem = done.err().map(|it| it.to_string());
-        Some(UndoneView { uid, title, fields, made, withdrawn, kept, problem })
+    let (title, fields) = (event.title().to_owned(), edits.keys().cloned().collect());
+    let made = !existed && !edits.is_empty();
+    let mut result = Ok(());
+    if withdrawn && !selection.request.preview {
+        result = approvals::withdraw(tx, &uid);
     }
-
-    fn fields_of(&self, at: Index) -> Vec<String> {
-        match self.statement(at) {
-            Some(Statement::Edit(edit)) => edit.fields.into_iter().map(|it| it.0).collect(),
-            _ => Vec::new(),
-        }
+    if !edits.is_empty() && !selection.request.preview {
+        result = result.and(write(tx, &uid, Change::Fields(edits), &Condition::Always).map(drop));
     }
+    let problem = result.err().map(|error| error.to_string());
+    Some(UndoneView { uid, title, fields, made, withdrawn, kept, problem })
 }

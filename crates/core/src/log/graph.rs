@@ -14,7 +14,7 @@ mod branch;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -111,7 +111,7 @@ pub(crate) struct Graph {
     /// Entries of each kind of verdict that needs attention.
     pub(crate) deferred: BTreeSet<Index>,
     pub(crate) rejected: u64,
-    digest: Option<Digest>,
+    digest: Cell<Option<Digest>>,
     /// Branches that grew since the last step.
     grown: BTreeSet<u32>,
     /// Branches whose last entry before the block of the last one has no signature: see `bodies`.
@@ -147,7 +147,7 @@ impl Graph {
             tips: BTreeSet::new(),
             deferred: BTreeSet::new(),
             rejected: 0,
-            digest: None,
+            digest: Cell::new(None),
             grown: BTreeSet::new(),
             open: BTreeSet::new(),
             bodies: RefCell::default(),
@@ -460,7 +460,7 @@ impl Graph {
         self.length += 1;
         self.count(index, verdict);
         self.build_upon(index);
-        self.digest = None;
+        self.digest.set(None);
         index
     }
 
@@ -612,8 +612,8 @@ impl Graph {
     }
 
     /// The digest of the frontier: SHA-256 over its lines, sorted by log.
-    pub(crate) fn digest(&mut self) -> Digest {
-        if let Some(digest) = self.digest {
+    pub(crate) fn digest(&self) -> Digest {
+        if let Some(digest) = self.digest.get() {
             return digest;
         }
         let mut sha = Sha256::new();
@@ -625,7 +625,7 @@ impl Graph {
             sha.update(hash.0);
         }
         let digest = Digest(sha.finalize().into());
-        self.digest = Some(digest);
+        self.digest.set(Some(digest));
         digest
     }
 

@@ -1,5 +1,5 @@
 //! What this office writes: in which log, with which salts, and what of it waits for a signature. The entries of a step
-//! share one. Leaves to the ledger what they say and where they stand.
+//! share one. Leaves to the replica what they say and where they stand.
 
 use sha2::{Digest as _, Sha256};
 

@@ -3,13 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::approvals::Approval;
 use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId, is_name};
 use crate::log::entry::Verifier;
 use crate::log::graph::{Clock, Graph, Index};
 use crate::log::row::Rejection;
 use crate::mutation::{Mutation, is};
-use crate::retention::cleanup::Cleanup;
 use crate::statement::{Admit, Found, Invite, Remove, Role, Statement, Succeed};
 
 /// The roles of those who write.
@@ -295,23 +293,6 @@ impl Roster {
                 self.check_admit(context, admit, proposal.parents, proposal.time)
                     .map_err(|_| Rejection::BadAdmission)
             }
-            Statement::Edit(_) => may(&WRITERS),
-            Statement::Approval(it) if !it.is_sound() => Err(Rejection::Malformed),
-            Statement::Approval(Approval::Approve(_)) => may(&[Role::Approver]),
-            // Who may withdraw also depends on who proposed: see `Ledger::may`.
-            Statement::Approval(_) => may(&WRITERS),
-            Statement::Reservation(_) => may(&WRITERS),
-            Statement::Review(it) if !it.is_sound() => Err(Rejection::Malformed),
-            Statement::Review(_) => may(&[Role::Admin]),
-            Statement::Erase(it) if !it.is_sound() => Err(Rejection::Malformed),
-            Statement::Keep(it) if !it.is_sound() => Err(Rejection::Malformed),
-            Statement::Erase(_)
-            | Statement::Keep(_)
-            | Statement::FourEyes(_)
-            | Statement::Activate(_) => may(&[Role::Admin]),
-            Statement::Cleanup(cleanup) if !cleanup.is_sound() => Err(Rejection::Malformed),
-            Statement::Cleanup(Cleanup::ErasePerson(_)) => may(&[Role::Admin]),
-            Statement::Cleanup(_) => may(&WRITERS),
             Statement::Remove(remove) => self.check_remove(context.graph, proposal, remove),
             Statement::Succeed(succeed) => {
                 may(&WRITERS)?;
@@ -321,6 +302,10 @@ impl Roster {
                     && succeed.is_proved(context.network, &proposal.author, context.verifier);
                 good.then_some(()).ok_or(Rejection::BadAdmission)
             }
+            // Decoding has checked the form of edits.
+            Statement::Edit(_) => may(proposal.statement.authorized_roles()),
+            other if !other.is_well_formed() => Err(Rejection::Malformed),
+            other => may(other.authorized_roles()),
         }
     }
 
@@ -468,15 +453,7 @@ impl Roster {
             Statement::Admit(admit) => self.admit(graph, proposal, admit, at),
             Statement::Remove(remove) => self.remove(proposal, remove, at),
             Statement::Succeed(succeed) => self.succeed(graph, proposal, succeed, at),
-            Statement::Edit(_)
-            | Statement::Approval(_)
-            | Statement::Review(_)
-            | Statement::Erase(_)
-            | Statement::Keep(_)
-            | Statement::FourEyes(_)
-            | Statement::Activate(_)
-            | Statement::Cleanup(_)
-            | Statement::Reservation(_) => {}
+            _ => {}
         }
     }
 

@@ -10,11 +10,13 @@ use super::{
 };
 use crate::error::CommandError;
 use crate::gossip::Gossip;
-use crate::ledger::Ledger;
 use crate::model::{
     Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, Replay, Replayed,
     SubscriptionView,
 };
+use crate::replica::Replica;
+use crate::rules::history;
+use crate::state::CalendarState;
 use crate::systems::Delivery;
 use crate::systems::subscription::{
     self, Backlog, NewSubscription, Pause, Start, SubscriptionEdit,
@@ -170,19 +172,20 @@ impl Outbox {
     /// Owes a system the event that it spoke of, if it wants that.
     pub(crate) fn tell_again(
         &mut self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         gossip: &Gossip,
         now: Now,
         said: &ImportEdit,
     ) -> Result<(), CommandError> {
-        let current = Current::of(ledger, &said.uid, DeliveryState::Tentative);
+        let current = Current::of(log, calendars, &said.uid, DeliveryState::Tentative);
         let wants = |line: &Line| {
             !line.slots.contains_key(&said.uid)
-                && Selector::new(&current, true).select(ledger, &line.subscription).is_some()
+                && Selector::new(&current, true).select(&self.pages, &line.subscription).is_some()
         };
         if self.lines.get(&said.subscription).is_some_and(wants) {
             let (system, what) = (said.subscription.to_string(), Replayed::Event(said.uid.clone()));
-            self.replay(ledger, gossip, now, Replay { system, what })?;
+            self.replay(log, calendars, gossip, now, Replay { system, what })?;
         }
         Ok(())
     }
@@ -190,7 +193,8 @@ impl Outbox {
     /// Delivers again; gives how many are owed by that at once.
     pub(crate) fn replay(
         &mut self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         gossip: &Gossip,
         now: Now,
         replay: Replay,
@@ -203,23 +207,24 @@ impl Outbox {
                     let owed = revived(&slot.owed, now);
                     self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
                     line.put(&uid, owed, now.monotonic);
-                } else if ledger.history_of(&uid).is_empty() {
+                } else if history::edits(log, calendars, &uid).is_empty() {
                     return Err(CommandError::UnknownEvent(uid));
                 } else {
                     let uids = BTreeSet::from([uid.clone()]);
-                    ledger.bookings.refresh(&ledger.graph);
                     // As others were told, until all are told that it is more final now.
                     let state = self.watched.get(&uid).copied();
                     let state = match state {
                         Some(state) => state,
-                        None => self.look_at(ledger, gossip, &uids).of(ledger, &uid),
+                        None => {
+                            self.look_at(log, calendars, gossip, &uids).of(log, calendars, &uid)
+                        }
                     };
-                    let current = Current::of(ledger, &uid, state);
+                    let current = Current::of(log, calendars, &uid, state);
                     let filter = &self.lines[&id].subscription.filter;
                     if filter.approved && !current.facts(filter, true).approved {
                         return Ok(0);
                     }
-                    self.owe(ledger, id, &current, i64::MIN, now);
+                    self.owe(id, &current, i64::MIN, now);
                     self.acknowledged(now);
                 }
                 Ok(1)
@@ -283,7 +288,8 @@ impl Outbox {
     /// What is owed to a system of an event, as it would be tried now.
     pub(crate) fn as_tried(
         &self,
-        ledger: &mut Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         system: &str,
         uid: &str,
     ) -> Result<(Arc<Subscription>, Delivery), CommandError> {
@@ -291,9 +297,9 @@ impl Outbox {
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
-        let current = Current::of(ledger, uid, state);
-        let (selected, _) = Selector::new(&current, true).next(ledger, &line.subscription);
-        let delivery = current.delivery(ledger, &line.subscription, owed, selected);
+        let current = Current::of(log, calendars, uid, state);
+        let (selected, _) = Selector::new(&current, true).next(&self.pages, &line.subscription);
+        let delivery = current.delivery(&line.subscription, owed, selected);
         Ok((Arc::clone(&line.subscription), delivery))
     }
 

@@ -10,19 +10,27 @@ use super::transitions::{is_canceled, kind_of};
 use crate::approvals::{What, object};
 use crate::error::Object;
 use crate::events::event;
+use crate::events::parsed::Event;
 use crate::events::policy::{self, PolicyKind};
 use crate::ids::{OfficeId, ResourceId};
-use crate::ledger::Ledger;
+use crate::log::graph::Index;
 use crate::model::PolicyState;
+use crate::present::{Audience, Presented, Versions, present, tombstone};
+use crate::replica::Replica;
+use crate::rules::{conflicts, history, policies};
+use crate::state::CalendarState;
+use crate::state::working_copy::WorkingCopy;
 use crate::systems::subscription::Facts;
 use crate::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
 use crate::views;
 
 /// An event's current state, for any subscription.
-pub(super) struct Current {
+pub(super) struct Current<'a> {
+    pub(super) log: &'a Replica,
+    pub(super) calendars: &'a CalendarState,
     pub(super) uid: String,
     /// The working copy.
-    event: Object,
+    event: Event,
     pub(super) state: DeliveryState,
     /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
@@ -43,27 +51,37 @@ pub(super) struct Current {
 /// The version for subscriptions to approved content.
 struct Approved {
     /// The last approved content, or a tombstone if there is none.
-    event: Object,
+    event: Event,
     in_effect: bool,
     /// Whether subscribers may have received an approval, even one that is void now.
     was_granted: bool,
 }
 
-impl Current {
-    pub(super) fn of(ledger: &Ledger, uid: &str, finality: DeliveryState) -> Self {
-        let event = ledger.event(uid).map_or_else(|| tombstone(uid), |view| view.event);
-        let last = ledger.events.latest(&ledger.pages, &ledger.graph, uid).pop();
-        let (office, changed) = last.map_or((ledger.office(), 0), |at| {
-            (ledger.graph.author(at), ledger.graph.node(at).time)
-        });
-        let (approval, content) = approval(ledger, uid);
+impl<'a> Current<'a> {
+    pub(super) fn of(
+        log: &'a Replica,
+        calendars: &'a CalendarState,
+        uid: &str,
+        finality: DeliveryState,
+    ) -> Self {
+        let copy = calendars.event(log, uid);
+        let (approval, content) = approval(log, calendars, copy.as_ref());
+        let event = version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
+        let last = calendars.documents().latest(log.graph(), uid).pop();
+        let (office, changed) = last
+            .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
         let state = if is_canceled(&event) { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
-            state == DeliveryState::Tentative && finality::awaits_booking(ledger, uid);
-        let rooms: Vec<ResourceId> = ledger.bookings.of_event(uid).collect();
-        let rooms_left =
-            rooms.iter().copied().filter(|room| !ledger.bookings.is_booked(room, uid)).collect();
+            state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
+        let rooms: Vec<ResourceId> = calendars.bookings().of_event(uid).collect();
+        let rooms_left = rooms
+            .iter()
+            .copied()
+            .filter(|room| !calendars.bookings().is_booked(room, uid))
+            .collect();
         Self {
+            log,
+            calendars,
             uid: uid.to_owned(),
             rooms,
             rooms_left,
@@ -75,12 +93,12 @@ impl Current {
             office,
             changed,
             approval,
-            approved: Approved::new(ledger, uid, content),
+            approved: Approved::new(calendars, uid, content),
         }
     }
 
     pub(super) fn facts(&self, filter: &Filter, decided: bool) -> Facts<'_> {
-        let calendar = self.event_for(filter).get("fasti:calendar").and_then(Value::as_str);
+        let calendar = self.event_for(filter).named_calendar();
         Facts {
             kind: self.kind_for(filter),
             calendar: calendar.unwrap_or_default(),
@@ -109,9 +127,16 @@ impl Current {
     }
 
     /// The time of the last edit or, for approved content, of a later decision.
-    pub(super) fn changed_at(&self, ledger: &Ledger, filter: &Filter) -> i64 {
-        let decision = ledger.approvals.last(&self.uid).filter(|_| filter.approved);
-        decision.map_or(self.changed, |at| ledger.graph.node(at).time.max(self.changed))
+    pub(super) fn changed_at(&self, filter: &Filter) -> i64 {
+        let Self { log, calendars, .. } = self;
+        let decision = calendars.approvals().last(&self.uid).filter(|_| filter.approved);
+        decision.map_or(self.changed, |at| log.graph().node(at).time.max(self.changed))
+    }
+
+    /// The cursor that selects the event's entries from this time on, by their authors' clocks.
+    pub(super) fn cursor_at(&self, time: i64) -> Index {
+        let (graph, entries) = (self.log.graph(), history::entries(self.calendars, &self.uid));
+        entries.into_iter().find(|at| graph.node(*at).time >= time).unwrap_or_else(|| graph.len())
     }
 
     pub(super) fn is_approved(&self) -> bool {
@@ -126,28 +151,30 @@ impl Current {
 
     /// Changes with each publication or edit (for approved content, each decision), and when a
     /// conflict opens or closes. It stays the same when the event settles.
-    pub(super) fn revision(&self, ledger: &Ledger, filter: &Filter) -> Revision {
+    pub(super) fn revision(&self, filter: &Filter) -> Revision {
+        let Self { log, calendars, .. } = self;
         let cause = if filter.approved {
-            json!(ledger.approvals.policies.get(&self.uid).map(|policy| &policy.decisions))
+            json!(calendars.approvals().policy(&self.uid).map(|policy| &policy.decisions))
         } else {
-            json!([ledger.latest_of(&self.uid), self.has_conflict(ledger)])
+            json!([history::heads(log, calendars, &self.uid), self.has_conflict()])
         };
         // Tentative and settled count as one state.
         let state = self.state_for(filter).max(DeliveryState::Settled);
-        Sha256::digest(json!([cause, state, event::etag(self.event_for(filter))]).to_string())
-            .into()
+        Sha256::digest(
+            json!([cause, state, event::etag(self.event_for(filter).object())]).to_string(),
+        )
+        .into()
     }
 
     /// `selected` is the type that the subscription's filter selects now, if any.
     pub(super) fn delivery(
         &self,
-        ledger: &Ledger,
         subscription: &Subscription,
         owed: &Owed,
         selected: Option<&str>,
     ) -> Delivery {
         let (filter, uid) = (&subscription.filter, &self.uid);
-        let event = self.event_for(filter);
+        let (Self { log, calendars, .. }, event) = (self, self.event_for(filter).object());
         // The queued type may predate the filter, and so may be unapproved.
         let queued = if filter.approved { self.kind_for(filter) } else { &owed.kind };
         let kind = selected.unwrap_or(queued);
@@ -155,9 +182,8 @@ impl Current {
             let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
             Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
         };
-        let policy = event.get("fasti:policy").and_then(Value::as_object);
         Delivery {
-            source: (ledger.network, ledger.office()),
+            source: (log.network(), log.office()),
             uid: uid.clone(),
             version: owed.version,
             kind: kind.to_owned(),
@@ -165,18 +191,18 @@ impl Current {
             awaits_booking: self.awaits_booking,
             room_taken: filter
                 .room
-                .and_then(|room| views::bookings::taken(ledger, uid, &room, owed.made / 1000)),
+                .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
             made: owed.made,
             attempt: owed.attempts + 1,
             event: event.clone(),
-            policy: policy.map(|policy| policy::published(policy, event)).or_else(id_only),
+            policy: policy::published(event).or_else(id_only),
             approval: self.approval.clone(),
             payload: policy::payload(event).or_else(id_only),
-            conflict: self.has_conflict(ledger),
+            conflict: self.has_conflict(),
         }
     }
 
-    pub(super) fn event_for(&self, filter: &Filter) -> &Object {
+    pub(super) fn event_for(&self, filter: &Filter) -> &Event {
         if filter.approved { &self.approved.event } else { &self.event }
     }
 
@@ -196,16 +222,16 @@ impl Current {
     }
 
     /// A change that only awaits approval does not count: `approval.changed` reports it.
-    fn has_conflict(&self, ledger: &Ledger) -> bool {
+    fn has_conflict(&self) -> bool {
         self.finality == DeliveryState::Displaced
             || self.approval.as_ref().is_some_and(|approval| approval["disputed"] == true)
-            || ledger.has_conflicting_edits(&self.uid)
+            || conflicts::has_conflicting_edits(self.log, self.calendars, &self.uid)
     }
 }
 
 impl Approved {
-    fn new(ledger: &Ledger, uid: &str, in_effect: Option<Object>) -> Self {
-        let policy = ledger.approvals.policies.get(uid);
+    fn new(calendars: &CalendarState, uid: &str, in_effect: Option<Object>) -> Self {
+        let policy = calendars.approvals().policy(uid);
         let last_approved = || {
             policy?.said.values().rev().find_map(|statement| match &statement.what {
                 What::Approved(content) => Some(object(content)),
@@ -215,24 +241,30 @@ impl Approved {
         let mut statements = policy.into_iter().flat_map(|policy| policy.all.values());
         let was_granted = statements.any(|statement| matches!(statement.what, What::Approved(_)));
         let is_in_effect = in_effect.is_some();
-        let mut event = in_effect.or_else(last_approved).unwrap_or_else(|| tombstone(uid));
-        event.insert("uid".into(), json!(uid));
+        let versions =
+            in_effect.or_else(last_approved).map(|content| Versions::approved_only(uid, content));
+        let event = version_for(uid, versions, Audience::ApprovedSubscriber);
         Self { event, in_effect: is_in_effect, was_granted }
     }
 }
 
-fn tombstone(uid: &str) -> Object {
-    let members = [("@type", "Event"), ("uid", uid), ("status", "cancelled")];
-    members.into_iter().map(|(name, value)| (name.to_owned(), json!(value))).collect()
+fn version_for(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {
+    let presented = versions.and_then(|versions| present(versions, audience));
+    Event::new(presented.map_or_else(|| tombstone(uid), Presented::into_object))
 }
 
-fn approval(ledger: &Ledger, uid: &str) -> (Option<Value>, Option<Object>) {
-    // What a removal cut off was never said.
-    if ledger.approvals.last(uid).is_none() {
+/// The approval state for a delivery's metadata, and the approved content if it is in effect.
+fn approval(
+    log: &Replica,
+    calendars: &CalendarState,
+    copy: Option<&WorkingCopy>,
+) -> (Option<Value>, Option<Object>) {
+    // Statements that a removal cut off do not count.
+    let copy = copy.filter(|copy| calendars.approvals().last(&copy.uid).is_some());
+    let view = copy.map(|copy| policies::state(log, calendars, &copy.uid, &copy.event, &copy.etag));
+    let Some(view) = view.filter(|view| view.state != PolicyState::Draft) else {
         return (None, None);
-    }
-    let view = ledger.policy_now(uid).filter(|it| it.state != PolicyState::Draft);
-    let Some(view) = view else { return (None, None) };
+    };
     let mut approval = json!({ "state": view.state, "changed": view.changed });
     if view.disputed {
         approval["disputed"] = json!(true);

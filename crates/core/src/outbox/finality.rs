@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::gossip::Gossip;
 use crate::gossip::known::others;
 use crate::ids::LogId;
-use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::BookingState;
+use crate::replica::Replica;
+use crate::state::CalendarState;
 use crate::systems::DeliveryState;
 use crate::views;
 
@@ -22,46 +23,51 @@ pub(super) struct Finality {
 
 impl Finality {
     /// Of events that were changed just now: what changed them is not known to others yet.
-    pub(super) fn of_new(ledger: &Ledger, uids: &BTreeSet<String>) -> Self {
-        let states = views::bookings::states(ledger, uids.iter());
+    pub(super) fn of_new(
+        log: &Replica,
+        calendars: &CalendarState,
+        uids: &BTreeSet<String>,
+    ) -> Self {
+        let states = views::bookings::states(calendars, uids.iter());
         let bookings = states.into_iter().map(|(uid, it)| (uid.to_owned(), it)).collect();
-        let alone = others(ledger).next().is_none();
+        let alone = others(log).next().is_none();
         Self { bookings, held: BTreeSet::new(), alone }
     }
 
     /// Of any events; what was held by all once, as far as these say, still is. O(entries) for each office.
     pub(super) fn of_all(
-        ledger: &Ledger,
+        log: &Replica,
+        calendars: &CalendarState,
         gossip: &Gossip,
         before: &BTreeMap<LogId, u64>,
         uids: &BTreeSet<String>,
     ) -> Self {
-        let entries: BTreeSet<Index> = uids.iter().filter_map(|uid| last(ledger, uid)).collect();
+        let entries: BTreeSet<Index> =
+            uids.iter().filter_map(|uid| last(log, calendars, uid)).collect();
         let was_held = |at: &Index| {
-            place(ledger, *at)
-                .is_some_and(|(log, seq)| before.get(&log).is_some_and(|it| *it >= seq))
+            place(log, *at).is_some_and(|(log, seq)| before.get(&log).is_some_and(|it| *it >= seq))
         };
         let (mut held, mut open): (BTreeSet<_>, BTreeSet<_>) =
             entries.into_iter().partition(was_held);
-        for office in others(ledger) {
+        for office in others(log) {
             if open.is_empty() {
                 break;
             }
-            let covered = gossip.known_to(&ledger.graph, office);
-            open.retain(|at| ledger.graph.is_in(*at, &covered));
+            let covered = gossip.known_to(log.graph(), office);
+            open.retain(|at| log.graph().is_in(*at, &covered));
         }
         held.append(&mut open);
-        Self { held, ..Self::of_new(ledger, uids) }
+        Self { held, ..Self::of_new(log, calendars, uids) }
     }
 
     /// How far logs are held by all, where that is more than before.
     pub(super) fn news(
         &self,
-        ledger: &Ledger,
+        log: &Replica,
         before: &BTreeMap<LogId, u64>,
     ) -> BTreeMap<LogId, u64> {
         let mut news = BTreeMap::new();
-        for (log, seq) in self.held.iter().filter_map(|at| place(ledger, *at)) {
+        for (log, seq) in self.held.iter().filter_map(|at| place(log, *at)) {
             let furthest = news.entry(log).or_insert(seq);
             *furthest = seq.max(*furthest);
         }
@@ -75,9 +81,9 @@ impl Finality {
     }
 
     /// An event that is not cancelled.
-    pub(super) fn of(&self, ledger: &Ledger, uid: &str) -> DeliveryState {
+    pub(super) fn of(&self, log: &Replica, calendars: &CalendarState, uid: &str) -> DeliveryState {
         // What it comes to has yet to be found.
-        if ledger.has_yet_to_merge(uid) {
+        if calendars.awaits_merge(log, uid) {
             return DeliveryState::Tentative;
         }
         let settled = match self.bookings.get(uid) {
@@ -85,28 +91,30 @@ impl Finality {
                 return DeliveryState::Displaced;
             }
             Some(states) => !states.contains(&BookingState::Tentative),
-            None => self.alone || last(ledger, uid).is_some_and(|at| self.held.contains(&at)),
+            None => {
+                self.alone || last(log, calendars, uid).is_some_and(|at| self.held.contains(&at))
+            }
         };
         if settled { DeliveryState::Settled } else { DeliveryState::Tentative }
     }
 }
 
 /// Whether a booking of it is neither granted nor refused.
-pub(super) fn awaits_booking(ledger: &Ledger, uid: &str) -> bool {
+pub(super) fn awaits_booking(calendars: &CalendarState, uid: &str) -> bool {
     let uid = uid.to_owned();
-    let states = views::bookings::states(ledger, std::iter::once(&uid));
+    let states = views::bookings::states(calendars, std::iter::once(&uid));
     states.values().any(|it| it.contains(&BookingState::Tentative))
 }
 
 /// The last entry that changed an event, or decided on it.
-pub(super) fn last(ledger: &Ledger, uid: &str) -> Option<Index> {
-    ledger.events.latest(&ledger.pages, &ledger.graph, uid).pop().max(ledger.approvals.last(uid))
+pub(super) fn last(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Index> {
+    calendars.documents().latest(log.graph(), uid).pop().max(calendars.approvals().last(uid))
 }
 
 /// Where an entry stands in its log, if nothing else stands there: where a log forks, its histories have one beginning.
-fn place(ledger: &Ledger, at: Index) -> Option<(LogId, u64)> {
-    let node = ledger.graph.node(at);
-    let log = ledger.graph.log_of(&node);
-    let is_one = ledger.graph.first_fork(&log).is_none_or(|fork| node.seq < fork);
-    is_one.then_some((log, node.seq))
+fn place(log: &Replica, at: Index) -> Option<(LogId, u64)> {
+    let node = log.graph().node(at);
+    let id = log.graph().log_of(&node);
+    let is_one = log.graph().first_fork(&id).is_none_or(|fork| node.seq < fork);
+    is_one.then_some((id, node.seq))
 }

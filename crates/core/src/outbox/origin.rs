@@ -1,25 +1,33 @@
 //! Records whether Fasti created an event's copy in a synced calendar. Expiry deletes only those copies.
 
-use super::rows::key;
+use super::keys::key;
 use crate::disk::{Pages, Table};
-use crate::ledger::Ledger;
+use crate::replica::Replica;
+use crate::rules::history;
+use crate::state::CalendarState;
 use crate::systems::SubscriptionId;
 
 /// Prefix of the rows in [`Table::Meta`]. Backups include them.
 const ROWS: &[u8] = b"exported/";
 
 /// Records the direction of an event's first exchange with a system.
-pub(crate) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, is_export: bool) {
+pub(super) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, is_export: bool) {
     if !is_synced(pages, id, uid) && pages.read(Table::Meta, &row(id, uid)).is_none() {
         pages.put_as(Table::Meta, &row(id, uid), &is_export);
     }
 }
 
 /// Whether the event has expired, and the system's copy may be the original.
-pub(super) fn must_keep_copy(ledger: &Ledger, id: SubscriptionId, uid: &str) -> bool {
-    is_synced(&ledger.pages, id, uid)
-        && ledger.pages.read_as(Table::Meta, &row(id, uid)) != Some(true)
-        && ledger.has_expired(uid)
+pub(super) fn must_keep_copy(
+    log: &Replica,
+    calendars: &CalendarState,
+    pages: &Pages,
+    id: SubscriptionId,
+    uid: &str,
+) -> bool {
+    is_synced(pages, id, uid)
+        && pages.read_as(Table::Meta, &row(id, uid)) != Some(true)
+        && history::has_expired(log, calendars, uid)
 }
 
 pub(super) fn delete(pages: &mut Pages, id: SubscriptionId) {

@@ -2,26 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::disk::Table;
 use crate::error::CommandError;
 use crate::gossip::Gossip;
 use crate::ids::EntryHash;
-use crate::ledger::Ledger;
 use crate::log::graph::Index;
 use crate::model::{OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView};
 use crate::notice::{SignedNotice, Topic};
 use crate::outbox::{self, Concern};
+use crate::replica::Replica;
+use crate::state::CalendarState;
 use crate::statement::Role;
 use crate::systems::System;
 use crate::views::{systems::said, title};
 
 /// What the systems of an office have not confirmed, as far as it says; and how many more there are.
 pub(crate) fn unconfirmed(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
     gossip: &Gossip,
     office: &str,
 ) -> Result<(Vec<UnconfirmedView>, u64), CommandError> {
-    let mut members = ledger.roster().members().iter();
+    let mut members = log.roster().members().iter();
     let found = members.find(|(key, it)| it.name == office || key.to_string() == office);
     let (key, member) = found.ok_or_else(|| CommandError::UnknownMember(office.to_owned()))?;
     let systems = said(gossip, key).map_or_else(Vec::new, |it| it.systems);
@@ -29,8 +30,7 @@ pub(crate) fn unconfirmed(
         systems.iter().flat_map(|it| &it.unconfirmed).map(|it| it.0).collect();
     let mut uids = BTreeMap::new();
     if !named.is_empty() {
-        ledger.pages.each(Table::Views, &[], |uid, _| {
-            let uid = String::from_utf8_lossy(uid).into_owned();
+        calendars.projection().each_uid("", |uid| {
             let name = outbox::name_of(&uid);
             uids.extend(named.contains(&name).then_some((name, uid)));
             uids.len() < named.len()
@@ -52,16 +52,21 @@ pub(crate) fn unconfirmed(
 }
 
 /// Who holds an event as it stands here, and who confirmed it.
-pub(crate) fn reach(ledger: &Ledger, gossip: &Gossip, uid: &str) -> Option<ReachView> {
-    let concern = Concern::of(ledger, uid)?;
-    let (graph, entry) = (&ledger.graph, concern.entry);
+pub(crate) fn reach(
+    log: &Replica,
+    calendars: &CalendarState,
+    gossip: &Gossip,
+    uid: &str,
+) -> Option<ReachView> {
+    let concern = Concern::of(log, calendars, uid)?;
+    let (graph, entry) = (log.graph(), concern.entry);
     let covers = |heads: &[EntryHash]| {
         let held: Vec<Index> = heads.iter().filter_map(|it| graph.index(it)).collect();
         graph.is_ancestor(entry, &held)
     };
-    let own = ledger.office();
+    let own = log.office();
     let mut offices = Vec::new();
-    for (office, member) in ledger.roster().members() {
+    for (office, member) in log.roster().members() {
         let acknowledged = gossip.latest.about(office, Topic::Acknowledgement);
         let acknowledged = acknowledged.and_then(SignedNotice::acknowledgement);
         let wrote = graph.first_descendant(*office, entry).next().is_some();
@@ -70,7 +75,7 @@ pub(crate) fn reach(ledger: &Ledger, gossip: &Gossip, uid: &str) -> Option<Reach
         let mut systems = Vec::new();
         for system in status.iter().flat_map(|it| &it.systems) {
             let heard = status.as_ref().is_some_and(|it| covers(&it.heads));
-            if concern.is_of(ledger, system) {
+            if concern.is_of(system) {
                 systems.push(system_reach(system, heard, uid));
             }
         }
@@ -86,8 +91,8 @@ pub(crate) fn reach(ledger: &Ledger, gossip: &Gossip, uid: &str) -> Option<Reach
     let all = || offices.iter().flat_map(|it| &it.systems);
     Some(ReachView {
         uid: uid.to_owned(),
-        title: title(ledger, uid),
-        entry: ledger.graph.node(concern.entry).hash,
+        title: title(log, calendars, uid),
+        entry: log.graph().node(concern.entry).hash,
         held_by: offices.iter().filter(|it| it.holds).count() as u64,
         confirmed_by: all().filter(|it| it.status == SystemStatus::Confirmed).count() as u64,
         systems: all().count() as u64,

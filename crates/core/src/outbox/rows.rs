@@ -2,6 +2,7 @@
 
 use serde::de::DeserializeOwned;
 
+use super::keys::key;
 use super::progress::Progress;
 use crate::codec::exactly;
 use crate::disk::{Disk, DiskError, Pages, Table, decoded, read};
@@ -27,10 +28,6 @@ pub(crate) enum Row {
     /// How far all offices are known to have held a log once.
     Held(LogId, u64),
     Version(u64),
-}
-
-pub(super) fn key(id: SubscriptionId, uid: &str) -> Vec<u8> {
-    [&id.0.to_be_bytes()[..], uid.as_bytes()].concat()
 }
 
 impl Row {

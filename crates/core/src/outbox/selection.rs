@@ -6,16 +6,19 @@ use super::delivery::Current;
 use super::finality;
 use super::progress::Progress;
 use super::transitions::{self, Transition};
+use crate::disk::Pages;
 use crate::events::policy::{self, PolicyKind};
-use crate::ledger::Ledger;
+use crate::events::policy_terms::Policy;
 use crate::log::graph::Index;
 use crate::mutation::{Mutation, is};
+use crate::replica::Replica;
+use crate::state::CalendarState;
 use crate::systems::subscription::Facts;
 use crate::systems::{DeliveryState, Filter, Format, Subscription, System};
 
 /// Matches one event against subscriptions. Reads the event's history at most once.
 pub(super) struct Selector<'a> {
-    current: &'a Current,
+    current: &'a Current<'a>,
     /// Whether subscriptions to approved versions are affected.
     decided: bool,
     edits: OnceCell<Vec<Transition>>,
@@ -23,24 +26,24 @@ pub(super) struct Selector<'a> {
 }
 
 impl<'a> Selector<'a> {
-    pub(super) fn new(current: &'a Current, decided: bool) -> Self {
+    pub(super) fn new(current: &'a Current<'a>, decided: bool) -> Self {
         Self { current, decided, edits: OnceCell::new(), decisions: OnceCell::new() }
     }
 
     /// The type to deliver, given what the subscription has confirmed; `None` to deliver nothing.
     pub(super) fn select(
         &self,
-        ledger: &Ledger,
+        pages: &Pages,
         subscription: &Subscription,
     ) -> Option<&'static str> {
-        let cursor = || Progress(subscription.id).cursor(&ledger.pages, &self.current.uid);
-        self.select_from(ledger, subscription, cursor)
+        let cursor = || Progress(subscription.id).cursor(pages, &self.current.uid);
+        self.select_from(pages, subscription, cursor)
     }
 
     /// Like [`Self::select`], for the transitions from `cursor` on.
     pub(super) fn select_from(
         &self,
-        ledger: &Ledger,
+        pages: &Pages,
         subscription: &Subscription,
         cursor: impl FnOnce() -> Index,
     ) -> Option<&'static str> {
@@ -50,7 +53,7 @@ impl<'a> Selector<'a> {
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
-            Progress(subscription.id).revision(&ledger.pages, uid)?;
+            Progress(subscription.id).revision(pages, uid)?;
             return Some(policy::candidate_id(uid).map_or(newest, |_| PolicyKind::Cancel.as_str()));
         }
         // Plain callbacks dispatch on the type, so an update must not replace an undelivered start.
@@ -65,9 +68,9 @@ impl<'a> Selector<'a> {
         // A withdrawal reaches every CloudEvents subscription that wanted an approved version.
         let cursor =
             if filter.approved && !is_plain && !self.current.is_approved() { 0 } else { cursor() };
-        let open = self.matching(ledger, filter).filter(|transition| transition.at >= cursor);
+        let open = self.matching(filter).filter(|transition| transition.at >= cursor);
         // An end that was moved or removed since must not end the policy at the receiver.
-        let end = transitions::end_of(self.current.event_for(filter));
+        let end = self.current.event_for(filter).policy().and_then(Policy::end);
         let is_boundary = |found: &Transition| {
             found.kind == PolicyKind::Start || found.kind == PolicyKind::End && found.end == end
         };
@@ -86,28 +89,29 @@ impl<'a> Selector<'a> {
     /// then the second value is the cursor from which the end is still to be delivered.
     pub(super) fn next(
         &self,
-        ledger: &Ledger,
+        pages: &Pages,
         subscription: &Subscription,
     ) -> (Option<&'static str>, Option<Index>) {
-        let selected = self.select(ledger, subscription);
+        let selected = self.select(pages, subscription);
         if selected != Some(PolicyKind::End.as_str())
             || subscription.target.format() != Format::Plain
         {
             return (selected, None);
         }
-        let cursor = Progress(subscription.id).cursor(&ledger.pages, &self.current.uid);
-        let open = self.matching(ledger, &subscription.filter).filter(|found| found.at >= cursor);
+        let cursor = Progress(subscription.id).cursor(pages, &self.current.uid);
+        let open = self.matching(&subscription.filter).filter(|found| found.at >= cursor);
         match open.filter(|found| found.kind == PolicyKind::Start).map(|start| start.at).max() {
             Some(start) => (Some(PolicyKind::Start.as_str()), Some(start + 1)),
             None => (selected, None),
         }
     }
 
-    fn matching(&self, ledger: &Ledger, filter: &Filter) -> impl Iterator<Item = &Transition> {
-        let uid = &self.current.uid;
-        let mut all = self.edits.get_or_init(|| transitions::of_edits(ledger, uid));
+    fn matching(&self, filter: &Filter) -> impl Iterator<Item = &Transition> {
+        let Current { log, calendars, uid, .. } = self.current;
+        let mut all = self.edits.get_or_init(|| transitions::of_edits(log, calendars, uid));
         if filter.approved {
-            all = self.decisions.get_or_init(|| transitions::of_decisions(ledger, uid, all));
+            all =
+                self.decisions.get_or_init(|| transitions::of_decisions(log, calendars, uid, all));
         }
         let facts = self.current.facts(filter, self.decided);
         all.iter().filter(move |found| {
@@ -116,34 +120,27 @@ impl<'a> Selector<'a> {
     }
 }
 
-/// The cursor that selects an event's entries from this time on, by their authors' clocks.
-pub(super) fn cursor_at(ledger: &Ledger, uid: &str, time: i64) -> Index {
-    let mut entries = ledger.events.past(&ledger.pages, &ledger.events.about(uid)).into_iter();
-    entries.find(|at| ledger.graph.node(*at).time >= time).unwrap_or_else(|| ledger.graph.len())
-}
-
 /// Which subscriptions of any office an event affects.
-pub(crate) struct Concern {
+pub(crate) struct Concern<'a> {
     /// The last entry that changed the event or decided on it.
     pub(crate) entry: Index,
-    current: Current,
+    current: Current<'a>,
 }
 
-impl Concern {
+impl<'a> Concern<'a> {
     /// `None` if the event does not exist.
-    pub(crate) fn of(ledger: &Ledger, uid: &str) -> Option<Self> {
-        let entry = finality::last(ledger, uid)?;
-        Some(Self { entry, current: Current::of(ledger, uid, DeliveryState::Tentative) })
+    pub(crate) fn of(log: &'a Replica, calendars: &'a CalendarState, uid: &str) -> Option<Self> {
+        let entry = finality::last(log, calendars, uid)?;
+        Some(Self { entry, current: Current::of(log, calendars, uid, DeliveryState::Tentative) })
     }
 
     /// Whether the system subscribes to the newest version or to an earlier transition.
-    pub(crate) fn is_of(&self, ledger: &Ledger, system: &System) -> bool {
+    pub(crate) fn is_of(&self, system: &System) -> bool {
         let (current, filter) = (&self.current, &system.filter);
-        current.changed_at(ledger, filter) >= system.since
-            && filter.matches(&current.facts(filter, true))
+        current.changed_at(filter) >= system.since && filter.matches(&current.facts(filter, true))
             || current.tracks_history(filter)
                 && Selector::new(current, true)
-                    .matching(ledger, filter)
-                    .any(|transition| ledger.graph.node(transition.at).time >= system.since)
+                    .matching(filter)
+                    .any(|transition| current.log.graph().node(transition.at).time >= system.since)
     }
 }

@@ -2,8 +2,8 @@
 //! the entries knows of every event whether those systems confirmed it.
 
 use super::{Line, Outbox};
-use crate::ledger::Ledger;
 use crate::notice::ACK_HEADS_MAX;
+use crate::replica::Replica;
 use crate::systems::status::name_of;
 use crate::systems::{Pause, System, SystemState, Systems};
 
@@ -47,8 +47,8 @@ impl Line {
 
 impl Outbox {
     /// What is to be said of all systems now; nothing where there never were any.
-    pub(crate) fn systems(&self, ledger: &Ledger) -> Systems {
-        let mut heads = ledger.graph.heads();
+    pub(crate) fn systems(&self, log: &Replica) -> Systems {
+        let mut heads = log.graph().heads();
         heads.truncate(ACK_HEADS_MAX);
         let mut all: Vec<System> = self.lines.values().map(Line::status).collect();
         all.sort_by(|a, b| a.name.cmp(&b.name));

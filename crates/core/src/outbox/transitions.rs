@@ -3,17 +3,19 @@
 //! Deliveries carry only a policy's newest state, which names only the last publication's type.
 //! Filters consult the history so that a later publication cannot hide an earlier one.
 
+use fasti_calendar::Kind;
 use jiff::civil::Date;
-use serde_json::Value;
 
 use crate::approvals::{What, object};
-use crate::error::Object;
 use crate::events::document::{Edit, Written, author, written_by};
-use crate::events::event::{self, Leaf};
-use crate::events::policy::PolicyKind;
+use crate::events::parsed::Event;
+use crate::events::policy_terms::{Policy, PolicyKind};
+use crate::events::status::Status;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
 use crate::log::graph::Index;
+use crate::replica::Replica;
+use crate::rules::history;
+use crate::state::CalendarState;
 use crate::state::documents::edit_of;
 
 /// One change of a policy.
@@ -29,35 +31,30 @@ pub(super) struct Transition {
 }
 
 /// The type of a policy's version, or `None` for an ordinary event.
-pub(super) fn kind_of(event: &Object) -> Option<PolicyKind> {
-    let policy = event.get("fasti:policy")?.as_object()?;
-    Some(kind(policy.get("type").and_then(Value::as_str), is_canceled(event)))
+pub(super) fn kind_of(event: &Event) -> Option<PolicyKind> {
+    Some(kind(event.policy()?.kind(), is_canceled(event)))
 }
 
-pub(super) fn end_of(event: &Object) -> Option<Date> {
-    event.get("fasti:policy")?["end"].as_str()?.parse().ok()
-}
-
-pub(super) fn is_canceled(event: &Object) -> bool {
-    event::STATUSES.iter().any(|name| event.get(*name).is_some_and(|value| value == "cancelled"))
+pub(super) fn is_canceled(event: &Event) -> bool {
+    Status::has_cancellation(event.object())
 }
 
 /// The transitions of the working copy, in the order of arrival.
-pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
+pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Transition> {
     let [mut types, mut statuses, mut ends]: [FieldHistory; 3] = Default::default();
     let mut transitions = Vec::new();
-    for at in ledger.history_of(uid) {
-        let Some(edit) = edit_of(&ledger.graph, at) else { continue };
-        let (node, office) = (ledger.graph.node(at), ledger.graph.author(at));
+    for at in history::edits(log, calendars, uid) {
+        let Some(edit) = edit_of(log.graph(), at) else { continue };
+        let (node, office) = (log.graph().node(at), log.graph().author(at));
         let mut written = written_by(&Edit {
             by: author(&node.hash),
             counter: node.counter,
             fields: &edit.fields,
         });
-        let sets_type = types.add(at, written.remove("fasti:policy/type"));
-        statuses.add(at, written.remove("status"));
-        ends.add(at, written.remove("fasti:policy/end"));
-        let end = ends.seen_by(ledger, at).and_then(|day| day.parse().ok());
+        let sets_type = types.add(at, written.remove(Policy::KIND_PATH));
+        statuses.add(at, written.remove(Status::field(Kind::Event)));
+        ends.add(at, written.remove(Policy::END_PATH));
+        let end = ends.seen_by(log, at).and_then(|day| day.parse().ok());
         // Every policy began with a start, even if that entry was erased.
         let is_first = transitions.is_empty();
         let mut add = |kind| transitions.push(Transition { at, kind, office, end });
@@ -65,32 +62,37 @@ pub(super) fn of_edits(ledger: &Ledger, uid: &str) -> Vec<Transition> {
             add(PolicyKind::Start);
         }
         // An edit stores only the fields that changed, so a repeated type comes from an ancestor.
-        let published = types.seen_by(ledger, at);
-        if sets_type && let Some(Ok(published)) = published.map(str::parse) {
+        let published = types.seen_by(log, at).and_then(|name| name.parse().ok());
+        if sets_type && let Some(published) = published {
             add(published);
         }
-        add(kind(published, statuses.seen_by(ledger, at) == Some("cancelled")));
+        add(kind(published, statuses.seen_by(log, at) == Some(Status::CANCELED)));
     }
     transitions
 }
 
 /// The transitions of the approved version. An approval covers the edits since the previous one.
-pub(super) fn of_decisions(ledger: &Ledger, uid: &str, edits: &[Transition]) -> Vec<Transition> {
-    let statements = ledger.approvals.policies.get(uid).into_iter().flat_map(|policy| &policy.said);
+pub(super) fn of_decisions(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &[Transition],
+) -> Vec<Transition> {
+    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
     let mut previous: Option<Index> = None;
     let mut transitions = Vec::new();
     for (&at, statement) in statements {
-        let covered = edits.iter().filter(|edit| ledger.graph.is_ancestor(edit.at, &[at]));
+        let covered = edits.iter().filter(|edit| log.graph().is_ancestor(edit.at, &[at]));
         let office = covered.clone().next_back().map_or(statement.by, |edit| edit.office);
         match &statement.what {
             What::Approved(content) => {
-                let content = object(content);
-                let end = end_of(&content);
+                let content = Event::new(object(content));
+                let end = content.policy().and_then(Policy::end);
                 let is_approved = |edit: &&Transition| {
                     !is_canceled(&content)
                         && (edit.kind == PolicyKind::Start
                             || edit.kind == PolicyKind::End && edit.end == end)
-                        && previous.is_none_or(|old| !ledger.graph.is_ancestor(edit.at, &[old]))
+                        && previous.is_none_or(|old| !log.graph().is_ancestor(edit.at, &[old]))
                 };
                 transitions
                     .extend(covered.filter(is_approved).map(|edit| Transition { at, ..*edit }));
@@ -118,8 +120,8 @@ pub(super) fn of_decisions(ledger: &Ledger, uid: &str, edits: &[Transition]) -> 
     transitions
 }
 
-fn kind(published: Option<&str>, is_canceled: bool) -> PolicyKind {
-    match published.and_then(|name| name.parse().ok()) {
+fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {
+    match published {
         _ if is_canceled => PolicyKind::Cancel,
         // An edit reinstated the policy.
         Some(PolicyKind::Cancel) => PolicyKind::Start,
@@ -142,11 +144,8 @@ impl FieldHistory {
     }
 
     /// The value that the author of an edit saw after making it.
-    fn seen_by(&self, ledger: &Ledger, edit: Index) -> Option<&str> {
-        let (_, value) = self.0.iter().rfind(|(at, _)| ledger.graph.is_ancestor(*at, &[edit]))?;
-        match &value.leaf {
-            Leaf::Text(text) => Some(text),
-            _ => None,
-        }
+    fn seen_by(&self, log: &Replica, edit: Index) -> Option<&str> {
+        let (_, value) = self.0.iter().rfind(|(at, _)| log.graph().is_ancestor(*at, &[edit]))?;
+        value.leaf.as_str()
     }
 }

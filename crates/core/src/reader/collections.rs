@@ -5,16 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Kind;
 use serde_json::json;
 
-use super::Reader;
+use super::{Reader, view};
 use crate::disk::{DiskError, Table, decoded, read};
 use crate::error::Object;
-use crate::events::event;
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
-use crate::ledger::own::{self, Own, Privacy};
-use crate::ledger::private_occurrences;
+use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
 use crate::log::Entries;
 use crate::log::row::Row;
 use crate::model::Rsvp;
+use crate::present::Audience;
 use crate::state::rows::{
     ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
     departure_key, last_in, place_key, uid_key,
@@ -127,7 +125,9 @@ impl Reader<'_> {
             let uid = text(key);
             let Some(id) = uid.strip_prefix(CALENDAR_UIDS) else { return false };
             match decoded::<Stored>(Table::Views, row) {
-                Ok(stored) => calendars.extend(told(&stored).map(|about| (id.to_owned(), about))),
+                Ok(stored) => {
+                    calendars.extend(told(&uid, stored).map(|about| (id.to_owned(), about)));
+                }
                 Err(error) => failed = Some(error),
             }
             failed.is_none()
@@ -137,8 +137,8 @@ impl Reader<'_> {
 
     /// What is said of one of them; none if there is no such calendar.
     pub fn calendar(&self, id: &str) -> Result<Option<Object>, DiskError> {
-        let stored = self.stored(&format!("{CALENDAR_UIDS}{id}"))?;
-        if let Some(about) = stored.as_ref().and_then(told) {
+        let uid = format!("{CALENDAR_UIDS}{id}");
+        if let Some(about) = self.stored(&uid)?.and_then(|stored| told(&uid, stored)) {
             return Ok(Some(about));
         }
         let mut is_there = id == DEFAULT_CALENDAR;
@@ -183,45 +183,22 @@ impl Reader<'_> {
 
     /// An event by its uid here, if it is in a calendar.
     pub fn item_of(&self, uid: &str) -> Result<Option<Item>, DiskError> {
-        let Some(stored) = self.stored(uid)? else { return Ok(None) };
-        let event = content(&stored.object());
-        let etag = stored.item_etag();
-        let Stored { place, rsvps, .. } = stored;
-        Ok(place.map(|(calendar, name)| {
-            let place = Place { calendar, name };
-            Item { uid: uid.to_owned(), place, etag, event, rsvps }
-        }))
+        self.item_for(uid, Audience::CalendarApp)
     }
 
     /// The same as others than this office are told of it; none if they aren't.
     pub fn item_told(&self, uid: &str) -> Result<Option<Item>, DiskError> {
-        let Some(mut item) = self.item_of(uid)? else { return Ok(None) };
-        let told = self.told(uid, &item.event)?;
-        Ok(told.map(|event| {
-            item.event = event;
-            item.rsvps.clear();
-            item
-        }))
+        Ok(self.item_for(uid, Audience::Feed)?.map(|item| Item { rsvps: Vec::new(), ..item }))
     }
 
-    /// An event that this office shows, as others are told of it; none if they aren't.
-    pub(super) fn told(&self, uid: &str, event: &Object) -> Result<Option<Object>, DiskError> {
-        let privacy = match read::<Own>(self.0, Table::Own, uid.as_bytes())? {
-            Some(own) if own.is_alone => Privacy::Secret,
-            Some(_) => Privacy::Private,
-            // Fasti 0.1 replicates private occurrences. At least keep them out of feeds.
-            None if event.contains_key("recurrenceOverrides") => event::flatten(event)
-                .map_or(Privacy::Public, |fields| private_occurrences::strictest(&fields)),
-            None => Privacy::Public,
-        };
-        if privacy == Privacy::Public {
-            return Ok(Some(event.clone()));
-        }
-        let mut told = event::flatten(event).map(|it| event::unflatten(&own::times(&it)));
-        if let Ok(told) = &mut told {
-            told.extend(event.get("uid").map(|uid| ("uid".to_owned(), uid.clone())));
-        }
-        Ok(told.ok().filter(|_| privacy != Privacy::Secret))
+    fn item_for(&self, uid: &str, audience: Audience) -> Result<Option<Item>, DiskError> {
+        let Some(mut stored) = self.stored(uid)? else { return Ok(None) };
+        let Some((calendar, name)) = stored.place.take() else { return Ok(None) };
+        let (etag, rsvps) = (stored.item_etag(), std::mem::take(&mut stored.rsvps));
+        Ok(self.presented(uid, stored, audience)?.map(|presented| {
+            let (place, event) = (Place { calendar, name }, presented.into_object());
+            Item { uid: uid.to_owned(), place, etag, event, rsvps }
+        }))
     }
 
     /// The same by the UID that apps know it by in a calendar.
@@ -336,6 +313,6 @@ fn edited(row: &Row) -> Vec<String> {
 }
 
 /// What is said of a calendar, unless it is to be no more.
-fn told(stored: &Stored) -> Option<Object> {
-    Some(stored.object()).filter(|about| about.get(REMOVED) != Some(&json!(true)))
+fn told(uid: &str, stored: Stored) -> Option<Object> {
+    Some(view(uid, stored)?.event.object()).filter(|about| about.get(REMOVED) != Some(&json!(true)))
 }

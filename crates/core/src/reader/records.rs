@@ -15,11 +15,11 @@ use crate::events::names::{Names, normalize, tokens};
 use crate::events::people::{Search, identifiers, participants};
 use crate::events::place::is_calendar;
 use crate::ids::OfficeId;
-use crate::ledger::own::Own;
 use crate::log::entry::{Body, Link};
 use crate::log::row::Row;
 use crate::log::{self, Entries};
 use crate::model::RecordView;
+use crate::state::private::Overlay;
 use crate::statement::{Statement, is_erasable};
 
 /// Most records in an answer.
@@ -162,17 +162,17 @@ impl Reader<'_> {
             true
         })?;
         for uid in uids {
-            let Some(own) = read::<Own>(self.0, Table::Own, uid.as_bytes())? else { continue };
-            let stored = self.stored(&uid)?;
+            let Some(own) = read::<Overlay>(self.0, Table::Own, uid.as_bytes())? else { continue };
+            let stored = self.event(&uid)?;
             let office =
                 stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
             let event = stored.map_or_else(
-                || event::unflatten(&own.over(event::Flat::new())),
-                |stored| stored.object(),
+                || event::unflatten(&own.apply(event::Flat::new())),
+                |stored| stored.event,
             );
             let said = json!({ "event": uid, "private": true, "set": event });
             if !each(RecordView {
-                time: own.updated,
+                time: own.updated(),
                 office,
                 person: String::new(),
                 event: Some(uid),

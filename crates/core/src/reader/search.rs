@@ -90,7 +90,8 @@ impl Reader<'_> {
                     return false;
                 }
             };
-            let told: Told = serde_json::from_str(&stored.event).unwrap_or_default();
+            let Some(view) = view(&uid, stored) else { return true };
+            let told: Told = serde_json::from_str(&view.event.0).unwrap_or_default();
             let title = plain(&told.title);
             let in_title = words.iter().all(|word| title.contains(word));
             let has = |word: &String| {
@@ -108,7 +109,7 @@ impl Reader<'_> {
         all.sort_by(Found::order);
         let mut events = Vec::new();
         for found in all.into_iter().take(limit) {
-            events.extend(self.stored(&found.uid)?.map(|it| view(&found.uid, it)));
+            events.extend(self.text_view(&found.uid)?);
         }
         Ok(events)
     }

@@ -12,16 +12,16 @@ use std::collections::BTreeMap;
 
 use crate::gossip::clocks::APART;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
 use crate::log::graph::{Clock, Graph, Index};
+use crate::replica::Replica;
 
 /// Two clocks that are apart from the others', one this way and one that, are still taken for right.
 const LEEWAY: i64 = 2 * APART;
 
 /// What was there by a moment. What an entry builds upon is in it whenever the entry is: whoever says that this was there has seen
 /// that too.
-pub(super) fn there_by(ledger: &Ledger, until: i64, made: i64) -> Clock {
-    let (graph, said) = (&ledger.graph, Said::new(ledger, until, made));
+pub(super) fn there_by(log: &Replica, until: i64, made: i64) -> Clock {
+    let (graph, said) = (log.graph(), Said::new(log, until, made));
     let there = |(branch, count)| (branch, said.there(graph, branch, count));
     graph.now().into_iter().map(there).filter(|it| it.1 > 0).collect()
 }
@@ -30,8 +30,8 @@ pub(super) fn there_by(ledger: &Ledger, until: i64, made: i64) -> Clock {
 pub(super) struct Writers(BTreeMap<OfficeId, OfficeId>);
 
 impl Writers {
-    pub(super) fn of(ledger: &Ledger) -> Self {
-        let (graph, roster) = (&ledger.graph, ledger.roster());
+    pub(super) fn of(log: &Replica) -> Self {
+        let (graph, roster) = (log.graph(), log.roster());
         let tips: Vec<Index> = graph.tips().collect();
         let origin = |key: &OfficeId| (*key, roster.origin(graph, *key, &tips));
         Self(roster.offices().map(origin).collect())
@@ -52,8 +52,8 @@ struct Said {
 }
 
 impl Said {
-    fn new(ledger: &Ledger, until: i64, made: i64) -> Self {
-        let (graph, writers) = (&ledger.graph, Writers::of(ledger));
+    fn new(log: &Replica, until: i64, made: i64) -> Self {
+        let (graph, writers) = (log.graph(), Writers::of(log));
         let (mut last, mut first) = (Vec::new(), Vec::new());
         for branch in graph.now().into_keys() {
             let by = graph.last_dated(branch, &(i64::MIN..=until));

@@ -1,6 +1,6 @@
 //! A report that proves itself to whoever is no member: with all entries under its heads, the signatures by which
 //! they were authenticated, and offices' signed words of what they hold. Whoever makes one and whoever checks it do
-//! the same: take the entries into an empty ledger, judge them by the same rules as a node does that opens its folder,
+//! the same: take the entries into an empty replica, judge them by the same rules as a node does that opens its folder,
 //! and make the report of that. So what else a node holds can't show in it. The file around it is the store's.
 
 use std::collections::BTreeSet;
@@ -9,7 +9,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::exactly;
-use crate::disk::{Disk, DiskError, Memory, Pages};
+use crate::derive;
+use crate::disk::{Disk, DiskError, Memory};
 use crate::error::CommandError;
 use crate::events::event::canonical;
 use crate::events::policy;
@@ -17,14 +18,15 @@ use crate::evidence::digest;
 pub use crate::evidence::{Evidence, Question};
 use crate::gossip::latest::LatestNotices;
 use crate::ids::{EntryHash, NetworkId, OfficeId};
-use crate::ledger::{Ledger, Limits, Refused};
 use crate::level::Level;
 use crate::log::entry::{About, Ed25519, Erased, Run, Signature, Signer, Verifier};
 use crate::log::graph::Index;
 use crate::log::{Chunks, Entries};
 use crate::model::ReportView;
 use crate::notice::{SignedNotice, Topic};
+use crate::replica::{Limits, Refused, Replica};
 use crate::report::report_of_all;
+use crate::state::CalendarState;
 use crate::statement::is_for_all;
 
 /// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a
@@ -239,7 +241,8 @@ enum State {
 
 struct Gathering {
     question: Question,
-    ledger: Ledger,
+    log: Replica,
+    calendars: CalendarState,
     disk: Arc<Memory>,
     bytes: usize,
     notices: Vec<SignedNotice>,
@@ -282,8 +285,7 @@ impl Check {
                 if !self.verifier.verify(&question.office, &question.digest(), &signature) {
                     return Err(ProofError::NotSigned { office: question.office });
                 }
-                let (ledger, disk) = new_ledger(&question, &self.verifier);
-                let gathering = Gathering { question, ledger, disk, bytes: 0, notices: Vec::new() };
+                let gathering = Gathering::new(question, &self.verifier);
                 self.state = State::Gathering(Box::new(gathering));
                 Ok(())
             }
@@ -335,16 +337,19 @@ impl Check {
     }
 }
 
-/// Of nobody: it writes nothing.
-fn new_ledger(question: &Question, verifier: &Arc<dyn Verifier>) -> (Ledger, Arc<Memory>) {
-    let (signer, disk) = (Signer::from_seed(&[0; 32]), Arc::new(Memory::default()));
-    // Entries that the bundle's author deferred must be deferred here too, or the report would differ.
-    let level = Level::untag(&question.version).1.min(Level::NEWEST);
-    let (pages, limits) = (Pages::new(disk.clone()), Limits { level, ..Limits::default() });
-    (Ledger::new(question.network, signer, Arc::clone(verifier), pages, [0; 32], limits), disk)
-}
-
 impl Gathering {
+    /// The replica has a throwaway key, and writes nothing.
+    fn new(question: Question, verifier: &Arc<dyn Verifier>) -> Self {
+        let (signer, disk) = (Signer::from_seed(&[0; 32]), Arc::new(Memory::default()));
+        // Entries that the bundle's author deferred must be deferred here too, or the report would differ.
+        let level = Level::untag(&question.version).1.min(Level::NEWEST);
+        let (network, limits) = (question.network, Limits { level, ..Limits::default() });
+        let log =
+            Replica::new(network, signer, Arc::clone(verifier), disk.clone(), [0; 32], limits);
+        let calendars = CalendarState::open(network, &(disk.clone() as Arc<dyn Disk>));
+        Self { question, log, calendars, disk, bytes: 0, notices: Vec::new() }
+    }
+
     fn entries(&mut self, sealed: Vec<Sealed>, verifier: &dyn Verifier) -> Result<(), ProofError> {
         let mut runs = Vec::new();
         for Sealed { mut run, beyond } in sealed {
@@ -372,19 +377,20 @@ impl Gathering {
         }
         let first = runs.first().map(|run| (run.log.author, run.first));
         let (office, seq) = first.unwrap_or((self.question.office, 0));
-        let held = self.ledger.graph.len() as usize;
+        let held = self.log.graph().len() as usize;
         let all = held + runs.iter().map(|run| run.links.len()).sum::<usize>();
-        self.ledger.accept_verified(runs).map_err(|refused| match refused {
+        self.log.accept_verified(&mut self.calendars, &runs).map_err(|refused| match refused {
             Refused::Missing(entries) if !entries.is_empty() => ProofError::Missing(entries[0]),
             Refused::Bad(problem) => ProofError::Unsound { office, seq, problem: problem.into() },
             other => ProofError::Unsound { office, seq, problem: format!("{other:?}") },
         })?;
-        if self.ledger.graph.len() as usize != all {
+        if self.log.graph().len() as usize != all {
             let problem = "some of them were there before".into();
             return Err(ProofError::Unsound { office, seq, problem });
         }
-        self.ledger.finish();
-        self.disk.commit(&self.ledger.take_writes().unwrap_or_default());
+        derive::finish_step(&mut self.log, &mut self.calendars);
+        self.disk.commit(&self.log.take_writes().unwrap_or_default());
+        self.disk.commit(&self.calendars.take_writes().unwrap_or_default());
         Ok(())
     }
 
@@ -404,12 +410,12 @@ impl Gathering {
     }
 
     fn judge(self) -> Result<Verified, ProofError> {
-        let Self { question, mut ledger, notices, .. } = self;
+        let Self { question, mut log, mut calendars, notices, .. } = self;
         let network = question.network;
-        if ledger.graph.index(&EntryHash(network.0)).is_none() {
+        if log.graph().index(&EntryHash(network.0)).is_none() {
             return Err(ProofError::NoFounding(network));
         }
-        let heads: BTreeSet<EntryHash> = ledger.graph.heads().into_iter().collect();
+        let heads: BTreeSet<EntryHash> = log.graph().heads().into_iter().collect();
         let asked: BTreeSet<EntryHash> = question.heads.iter().copied().collect();
         if let Some(head) = asked.difference(&heads).next() {
             return Err(ProofError::HeadMissing(*head));
@@ -420,38 +426,38 @@ impl Gathering {
         if digest(&notices) != question.notices {
             return Err(ProofError::Notices);
         }
-        while ledger.owes_refolds() {
-            ledger.refold_some();
+        while calendars.merge_queue().is_pending() {
+            derive::merge_queued(&mut log, &mut calendars);
         }
-        ledger.finish();
-        let left_out = &ledger.erasures.missing;
+        derive::finish_step(&mut log, &mut calendars);
+        let left_out = log.erasures().missing();
         let uids = question.policy.iter().flat_map(|id| [policy::uid(id), id.clone()]);
         let abouts: Vec<About> = uids.map(|uid| About::event(&network, &uid)).collect();
         let is_of_it = |at: &&Index| {
-            let about = ledger.graph.said(**at).map(|it| it.about);
+            let about = log.graph().said(**at).map(|it| it.about);
             abouts.is_empty() || about.is_some_and(|about| abouts.contains(&about))
         };
         if let Some(at) = left_out.iter().find(is_of_it) {
-            return Err(ProofError::LeftOut(ledger.graph.node(*at).hash));
+            return Err(ProofError::LeftOut(log.graph().node(*at).hash));
         }
         // Without an activation's body, all later entries would be deferred and missing from the report.
-        if let Some(at) = left_out.iter().find(|at| ledger.graph.deferred.contains(*at)) {
-            return Err(ProofError::Missing(ledger.graph.node(*at).hash));
+        if let Some(at) = left_out.iter().find(|at| log.graph().deferred.contains(*at)) {
+            return Err(ProofError::Missing(log.graph().node(*at).hash));
         }
         let left_out = left_out.len() as u64;
         let mut latest = LatestNotices::default();
         notices.into_iter().for_each(|notice| latest.reload(notice));
         let report =
-            report_of_all(&mut ledger, &latest, &question).map_err(ProofError::NoReport)?;
+            report_of_all(&log, &calendars, &latest, &question).map_err(ProofError::NoReport)?;
         let json = serde_json::to_value(&report).map(|it| canonical(&it)).unwrap_or_default();
         Ok(Verified {
             question,
             report,
             json,
-            entries: u64::from(ledger.graph.len()),
+            entries: u64::from(log.graph().len()),
             left_out,
-            rejected: ledger.graph.rejected - left_out,
-            deferred: ledger.graph.deferred.len() as u64,
+            rejected: log.graph().rejected - left_out,
+            deferred: log.graph().deferred.len() as u64,
             compared: 0,
         })
     }

@@ -1,7 +1,6 @@
 //! Events as they are merged: each is a document of its own, in a row of its own. What an event is follows from the
 //! entries about it that count, whatever the order in which they come: taking them one by one is the same as folding them
-//! anew, which is done where earlier ones cease to count, or begin to. Leaves to `ledger` which entries count, and
-//! to `views` what people read.
+//! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
 
 mod past;
 #[cfg(test)]
@@ -14,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::disk::{Pages, Table};
 use crate::events::document::{Author, Broken, Document, Edit, Written, author, written_by};
 use crate::ids::NetworkId;
-use crate::log::entry::{About, COUNTER_STEP_MAX};
+use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::Verdict;
 use crate::statement::{EventEdit, Statement};
@@ -76,97 +75,96 @@ pub(crate) struct Taken<'a> {
     pub(crate) edit: &'a EventEdit,
 }
 
-pub(crate) struct Events {
+pub(crate) struct Documents {
     network: NetworkId,
-    /// How many there are, cancelled ones included.
-    pub(crate) count: u64,
+    pages: Pages,
     open: BTreeMap<About, Open>,
     /// Rows of others, which entries were noted in or looked for; and whether they are to be stored.
     rows: BTreeMap<About, (Row, bool)>,
 }
 
-impl Events {
-    pub(crate) fn new(network: NetworkId) -> Self {
-        Self { network, count: 0, open: BTreeMap::new(), rows: BTreeMap::new() }
+impl Documents {
+    pub(crate) fn new(network: NetworkId, pages: Pages) -> Self {
+        Self { network, pages, open: BTreeMap::new(), rows: BTreeMap::new() }
+    }
+
+    pub(super) fn pages(&self) -> &Pages {
+        &self.pages
+    }
+
+    pub(super) fn pages_mut(&mut self) -> &mut Pages {
+        &mut self.pages
     }
 
     pub(crate) fn about(&self, uid: &str) -> About {
         About::event(&self.network, uid)
     }
 
-    fn open(&mut self, pages: &Pages, graph: &Graph, uid: &str) -> &mut Open {
-        let (about, rows) = (self.about(uid), &mut self.rows);
-        self.open.entry(about).or_insert_with(|| {
+    fn open(&mut self, graph: &Graph, uid: &str) -> (&mut Open, &mut Pages) {
+        let about = self.about(uid);
+        let Self { open, rows, pages, .. } = self;
+        let open = open.entry(about).or_insert_with(|| {
             let read = || (Row::read(pages, &about), false);
             let (row, is_new) = rows.remove(&about).unwrap_or_else(read);
             let mut open = Open::new(uid, row, pages, graph, &about);
             open.is_noted |= is_new;
             open
-        })
+        });
+        (open, pages)
     }
 
-    fn look<T>(&self, pages: &Pages, graph: &Graph, uid: &str, look: impl FnOnce(&Open) -> T) -> T {
+    fn look<T>(&self, graph: &Graph, uid: &str, look: impl FnOnce(&Open) -> T) -> T {
         let about = self.about(uid);
         if let Some(open) = self.open.get(&about) {
             return look(open);
         }
-        let row = self.rows.get(&about).map_or_else(|| Row::read(pages, &about), |it| it.0.clone());
-        look(&Open::new(uid, row, pages, graph, &about))
+        let row =
+            self.rows.get(&about).map_or_else(|| Row::read(&self.pages, &about), |it| it.0.clone());
+        look(&Open::new(uid, row, &self.pages, graph, &about))
     }
 
     /// The row of an event that is not at hand.
-    fn row(&mut self, pages: &Pages, about: &About) -> &mut (Row, bool) {
-        self.rows.entry(*about).or_insert_with(|| (Row::read(pages, about), false))
+    fn row(&mut self, about: &About) -> (&mut (Row, bool), &mut Pages) {
+        let Self { rows, pages, .. } = self;
+        (rows.entry(*about).or_insert_with(|| (Row::read(pages, about), false)), pages)
     }
 
     /// An event's row, which is going to be another one.
-    fn changing(&mut self, pages: &Pages, about: &About) -> &mut Row {
-        let Self { open, rows, .. } = self;
+    fn changing(&mut self, about: &About) -> (&mut Row, &mut Pages) {
+        let Self { open, rows, pages, .. } = self;
         if let Some(open) = open.get_mut(about) {
             open.is_noted = true;
-            return &mut open.row;
+            return (&mut open.row, pages);
         }
         let (row, is_new) = rows.entry(*about).or_insert_with(|| (Row::read(pages, about), false));
         *is_new = true;
-        row
+        (row, pages)
     }
 
     /// What looks into an event's row, wherever that is.
-    fn peek<T>(&self, pages: &Pages, about: &About, peek: impl FnOnce(&Row) -> T) -> T {
+    fn peek<T>(&self, about: &About, peek: impl FnOnce(&Row) -> T) -> T {
         match (self.open.get(about), self.rows.get(about)) {
             (Some(open), _) => peek(&open.row),
             (_, Some((row, _))) => peek(row),
-            _ => peek(&Row::read(pages, about)),
+            _ => peek(&Row::read(&self.pages, about)),
         }
     }
 
     // ---- Taking entries ----
 
     /// The highest number of operations of the event's edits that are below these, whether they count or not.
-    pub(crate) fn highest_under(
-        &mut self,
-        pages: &Pages,
-        graph: &Graph,
-        about: &About,
-        parents: &[Index],
-    ) -> u32 {
-        let past = match self.open.get_mut(about) {
-            Some(open) => &mut open.row.past,
-            None => &mut self.row(pages, about).0.past,
-        };
-        past.highest_under(pages, graph, about, parents)
+    pub(crate) fn highest_under(&mut self, graph: &Graph, about: &About, parents: &[Index]) -> u32 {
+        if let Some(open) = self.open.get_mut(about) {
+            return open.row.past.highest_under(&self.pages, graph, about, parents);
+        }
+        let ((row, _), pages) = self.row(about);
+        row.past.highest_under(pages, graph, about, parents)
     }
 
     /// Takes the next entry about an event; `counts` says whether it changes it.
-    pub(crate) fn take(
-        &mut self,
-        pages: &mut Pages,
-        graph: &Graph,
-        taken: &Taken<'_>,
-        counts: bool,
-    ) {
+    pub(crate) fn take(&mut self, graph: &Graph, taken: &Taken<'_>, counts: bool) {
         let about = self.about(&taken.edit.uid);
-        let open = self.open(pages, graph, &taken.edit.uid);
+        let (open, pages) = self.open(graph, &taken.edit.uid);
         open.row.past.add(pages, graph, &about, (taken.at, taken.counter));
         open.row.folded += 1;
         open.is_noted = true;
@@ -176,13 +174,7 @@ impl Events {
     }
 
     /// Notes the next entry about an event, and leaves it for later what comes of it. Says whether nothing was left before.
-    pub(crate) fn note(
-        &mut self,
-        pages: &mut Pages,
-        graph: &Graph,
-        uid: &str,
-        entry: (Index, u32),
-    ) -> bool {
+    pub(crate) fn note(&mut self, graph: &Graph, uid: &str, entry: (Index, u32)) -> bool {
         let about = self.about(uid);
         let was_at_hand = self.open.contains_key(&about);
         if let Some(open) = self.open.remove(&about) {
@@ -190,13 +182,13 @@ impl Events {
             let is_new = open.changed.is_some() || open.is_noted;
             let row = if open.changed.is_some() {
                 let Row { past, erased_by, .. } = open.row;
-                Row { past, erased_by, ..Row::read(pages, &about) }
+                Row { past, erased_by, ..Row::read(&self.pages, &about) }
             } else {
                 open.row
             };
             self.rows.insert(about, (row, is_new));
         }
-        let (row, is_new) = self.row(pages, &about);
+        let ((row, is_new), pages) = self.row(&about);
         let was_whole = was_at_hand || row.folded == row.past.count;
         row.past.add(pages, graph, &about, entry);
         *is_new = true;
@@ -204,48 +196,38 @@ impl Events {
     }
 
     /// Notes an entry that changes nothing of the event itself: an approval, or an edit that says nothing (any more).
-    pub(crate) fn note_beside(
-        &mut self,
-        pages: &mut Pages,
-        graph: &Graph,
-        about: &About,
-        entry: (Index, u32),
-    ) {
-        let row = self.changing(pages, about);
+    pub(crate) fn note_beside(&mut self, graph: &Graph, about: &About, entry: (Index, u32)) {
+        let (row, pages) = self.changing(about);
         row.folded += u32::from(row.folded == row.past.count);
         row.past.add(pages, graph, about, entry);
     }
 
     /// Notes an entry that erases what was said of an event.
-    pub(crate) fn note_erasure(&mut self, pages: &Pages, about: &About, at: Index) {
-        self.changing(pages, about).erased_by.push(at);
+    pub(crate) fn note_erasure(&mut self, about: &About, at: Index) {
+        self.changing(about).0.erased_by.push(at);
     }
 
     /// The entries that erase what was said of an event, whether they count or not.
-    pub(crate) fn erased_by(&self, pages: &Pages, about: &About) -> Vec<Index> {
-        self.peek(pages, about, |row| row.erased_by.clone())
+    pub(crate) fn erased_by(&self, about: &About) -> Vec<Index> {
+        self.peek(about, |row| row.erased_by.clone())
     }
 
     /// Folds what was left for later.
-    pub(crate) fn catch_up(&mut self, pages: &Pages, graph: &Graph, uid: &str) {
-        self.open(pages, graph, uid);
+    pub(crate) fn catch_up(&mut self, graph: &Graph, uid: &str) {
+        self.open(graph, uid);
     }
 
-    /// Makes an event of the entries about it that count, and nothing else. `read` gives an entry's edit, if it counts.
-    pub(crate) fn fold_anew(
-        &mut self,
-        pages: &Pages,
-        graph: &Graph,
-        uid: &str,
-        read: impl Fn(Index) -> Option<EventEdit>,
-    ) {
+    /// Merges an event again from its accepted edits.
+    pub(crate) fn rebuild(&mut self, graph: &Graph, uid: &str) {
         let about = self.about(uid);
         let Row { past, erased_by, .. } = match self.open.remove(&about) {
             Some(open) => open.row,
-            None => self.rows.remove(&about).map_or_else(|| Row::read(pages, &about), |it| it.0),
+            None => {
+                self.rows.remove(&about).map_or_else(|| Row::read(&self.pages, &about), |it| it.0)
+            }
         };
         let mut open = Open::empty(uid, Row { past, erased_by, ..Row::default() });
-        open.fold_rest(pages, graph, &about, read);
+        open.fold_rest(&self.pages, graph, &about);
         self.open.insert(about, open);
     }
 
@@ -253,7 +235,6 @@ impl Events {
     /// over it says something of its field. That is quicker than a document, where it is only looked at once.
     pub(crate) fn fields_of(
         &self,
-        pages: &Pages,
         graph: &Graph,
         uid: &str,
         read: impl Fn(Index) -> Option<EventEdit>,
@@ -261,7 +242,7 @@ impl Events {
         let mut verdict: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
         let mut is_there = false;
         let about = self.about(uid);
-        for Noted { at, counter, .. } in self.peek(pages, &about, |it| it.past.all(pages, &about)) {
+        for Noted { at, counter, .. } in self.peek(&about, |it| it.past.all(&self.pages, &about)) {
             let Some(edit) = read(at) else { continue };
             is_there = true;
             let node = graph.node(at);
@@ -284,64 +265,53 @@ impl Events {
     // ---- Reading ----
 
     /// All entries about an event, in the order in which they came: edits and approvals. Not all of them count.
-    pub(crate) fn past(&self, pages: &Pages, about: &About) -> Vec<Index> {
-        let all = self.peek(pages, about, |row| row.past.all(pages, about));
+    pub(crate) fn past(&self, about: &About) -> Vec<Index> {
+        let all = self.peek(about, |row| row.past.all(&self.pages, about));
         all.into_iter().map(|it| it.at).collect()
     }
 
     /// The values of a field that nobody has overwritten: ascending, the last one shows.
-    pub(crate) fn values(
-        &self,
-        pages: &Pages,
-        graph: &Graph,
-        uid: &str,
-        path: &str,
-    ) -> Vec<Written> {
-        self.look(pages, graph, uid, |open| {
+    pub(crate) fn values(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
+        self.look(graph, uid, |open| {
             open.document.as_ref().map(|it| it.values(path)).unwrap_or_default()
         })
     }
 
     /// What shows, by path; none if there is no such event.
-    pub(crate) fn fields(
-        &self,
-        pages: &Pages,
-        graph: &Graph,
-        uid: &str,
-    ) -> Option<BTreeMap<String, Written>> {
-        self.look(pages, graph, uid, |open| {
+    pub(crate) fn fields(&self, graph: &Graph, uid: &str) -> Option<BTreeMap<String, Written>> {
+        self.look(graph, uid, |open| {
             open.row.created?;
             Some(open.document.as_ref().map(Document::fields).unwrap_or_default())
         })
     }
 
     /// The paths of fields that have several values.
-    pub(crate) fn contested(&self, pages: &Pages, graph: &Graph, uid: &str) -> BTreeSet<String> {
-        self.look(pages, graph, uid, |open| {
+    pub(crate) fn contested(&self, graph: &Graph, uid: &str) -> BTreeSet<String> {
+        self.look(graph, uid, |open| {
             open.document.as_ref().map(Document::contested).unwrap_or_default()
         })
     }
 
     /// The paths of all fields.
-    pub(crate) fn paths(&self, pages: &Pages, graph: &Graph, uid: &str) -> Vec<String> {
-        self.look(pages, graph, uid, |open| {
+    pub(crate) fn paths(&self, graph: &Graph, uid: &str) -> Vec<String> {
+        self.look(graph, uid, |open| {
             open.document.as_ref().map(Document::paths).unwrap_or_default()
         })
     }
 
     /// The edits that no other one builds upon, in the order in which they came.
-    pub(crate) fn latest(&self, pages: &Pages, graph: &Graph, uid: &str) -> Vec<Index> {
-        self.look(pages, graph, uid, |open| open.row.latest.clone())
+    pub(crate) fn latest(&self, graph: &Graph, uid: &str) -> Vec<Index> {
+        self.look(graph, uid, |open| open.row.latest.clone())
     }
 
     /// Who made the event: the same on every node.
-    pub(crate) fn created(&self, pages: &Pages, graph: &Graph, uid: &str) -> Option<Author> {
-        self.look(pages, graph, uid, |open| open.row.created).map(|it| it.1)
+    pub(crate) fn created(&self, graph: &Graph, uid: &str) -> Option<Author> {
+        self.look(graph, uid, |open| open.row.created).map(|it| it.1)
     }
 
     /// Why this version can't merge it, if so.
-    pub(crate) fn problem(&self, pages: &Pages, graph: &Graph, uid: &str) -> Option<String> {
-        self.look(pages, graph, uid, |open| open.document.as_ref().err().map(ToString::to_string))
+    pub(crate) fn problem(&self, graph: &Graph, uid: &str) -> Option<String> {
+        self.look(graph, uid, |open| open.document.as_ref().err().map(ToString::to_string))
     }
 
     /// Whether it was changed since the last step.
@@ -352,10 +322,10 @@ impl Events {
     // ---- The end of a step ----
 
     /// Stores what was changed, and says what.
-    pub(crate) fn save(&mut self, pages: &mut Pages) -> Vec<(String, Changed)> {
+    pub(crate) fn save(&mut self) -> Vec<(String, Changed)> {
         for (about, (row, is_new)) in &mut self.rows {
             if std::mem::take(is_new) {
-                pages.put_as(Table::Events, &about.0, row);
+                self.pages.put_as(Table::Events, &about.0, row);
             }
         }
         let mut all = Vec::new();
@@ -363,7 +333,7 @@ impl Events {
             let is_noted = std::mem::take(&mut open.is_noted);
             let Some(changed) = open.changed.take() else {
                 if is_noted {
-                    pages.put_as(Table::Events, &about.0, &open.row);
+                    self.pages.put_as(Table::Events, &about.0, &open.row);
                 }
                 continue;
             };
@@ -374,7 +344,7 @@ impl Events {
                 }
                 Err(broken) => open.row.broken = Some(broken.to_string()),
             }
-            pages.put_as(Table::Events, &about.0, &open.row);
+            self.pages.put_as(Table::Events, &about.0, &open.row);
             all.push((open.uid.clone(), changed));
         }
         // In an order that people can follow.
@@ -420,19 +390,13 @@ impl Open {
             None => Document::load(&open.row.document, open.row.left),
         };
         if open.row.folded < open.row.past.count {
-            open.fold_rest(pages, graph, about, |at| edit_of(graph, at));
+            open.fold_rest(pages, graph, about);
         }
         open
     }
 
-    /// Folds all entries that are not in it yet. `read` gives an entry's edit, if it counts.
-    fn fold_rest(
-        &mut self,
-        pages: &Pages,
-        graph: &Graph,
-        about: &About,
-        read: impl Fn(Index) -> Option<EventEdit>,
-    ) {
+    /// Folds all entries that are not in it yet.
+    fn fold_rest(&mut self, pages: &Pages, graph: &Graph, about: &About) {
         let rest = self.row.past.after(pages, about, self.row.folded);
         self.row.folded = self.row.past.count;
         let is_long = rest.len() > 1;
@@ -440,7 +404,7 @@ impl Open {
             document.loosen();
         }
         for Noted { at, counter, .. } in rest {
-            if let Some(edit) = read(at) {
+            if let Some(edit) = edit_of(graph, at) {
                 self.fold(graph, &Taken { at, counter, edit: &edit });
             }
         }
@@ -507,10 +471,4 @@ fn made(graph: &Graph, row: &Row) -> Document {
         let _ = document.edit(&edit, |_| false);
     }
     document
-}
-
-/// For how many operations an edit's number leaves room over the highest one below it; none if it is not one that its author
-/// could choose.
-pub(crate) fn room(counter: u32, highest: u32) -> Option<u32> {
-    counter.checked_sub(highest).filter(|room| (1..=COUNTER_STEP_MAX).contains(room))
 }

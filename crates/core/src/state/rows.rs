@@ -2,19 +2,19 @@
 //! they wait for nobody, and nobody for them. Here is how they lie on the disk; reading is `reader`'s.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::sync::Arc;
 
-use fasti_calendar::{Kind, Series, Span};
-use serde::de::{IgnoredAny, MapAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
+use fasti_calendar::{Kind, Span};
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::working_copy::WorkingCopy;
 use crate::disk::{Pages, Table};
 use crate::error::Object;
+use crate::events::parsed::Event;
 use crate::events::place::{Place, known_as};
 use crate::ids::OfficeId;
-use crate::model::{EventView, Rsvp};
+use crate::model::Rsvp;
+use crate::present::{Content, Versions};
 
 /// The length of the span of what has no time of its own.
 pub(crate) const UNDATED: u8 = 255;
@@ -25,14 +25,14 @@ pub(crate) struct Stored {
     /// Of its last change: see [`Table::Changes`].
     pub(crate) number: u64,
     pub(crate) etag: String,
-    /// See [`EventView::office`].
-    pub(crate) office: Option<OfficeId>,
+    /// See [`WorkingCopy::creator`].
+    office: Option<OfficeId>,
     /// Where it is: its calendar, and its name there.
     pub(crate) place: Option<(String, String)>,
     /// Where it is in [`Table::Times`].
     span: Option<(u8, i64)>,
     /// JSCalendar.
-    pub(crate) event: String,
+    event: String,
     /// What the resources answer that it invites.
     pub(crate) rsvps: Vec<Rsvp>,
 }
@@ -47,50 +47,18 @@ impl Stored {
         format!("{}-{}", self.etag, hex::encode(&hash[..4]))
     }
 
-    pub(crate) fn object(&self) -> Object {
+    /// The input of [`crate::present::present`].
+    pub(crate) fn into_versions(self, uid: &str) -> Versions {
+        Versions::new(uid, self.etag, self.office, Content::Json(self.event))
+    }
+
+    pub(super) fn into_working_copy(self, uid: &str) -> WorkingCopy {
+        let event = Event::new(self.object());
+        WorkingCopy { uid: uid.to_owned(), etag: self.etag, creator: self.office, event }
+    }
+
+    fn object(&self) -> Object {
         serde_json::from_str(&self.event).unwrap_or_default()
-    }
-
-    /// What says when it takes place. Overrides may patch anything, and need all of it.
-    pub(crate) fn times(&self) -> Object {
-        let Times(times) = serde_json::from_str(&self.event).unwrap_or_default();
-        if times.contains_key("recurrenceOverrides") { self.object() } else { times }
-    }
-}
-
-/// Members that are long, and say nothing of times: passing over them takes a third of the time.
-const TIMELESS: [&str; 6] =
-    ["alerts", "description", "fasti:icalendar", "keywords", "locations", "participants"];
-
-/// An event without those.
-#[derive(Default)]
-struct Times(Object);
-
-impl<'de> Deserialize<'de> for Times {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_map(Members)
-    }
-}
-
-struct Members;
-
-impl<'de> Visitor<'de> for Members {
-    type Value = Times;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an event")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Times, A::Error> {
-        let mut event = Object::new();
-        while let Some(name) = members.next_key::<String>()? {
-            if TIMELESS.contains(&&*name) {
-                members.next_value::<IgnoredAny>()?;
-            } else {
-                event.insert(name, members.next_value()?);
-            }
-        }
-        Ok(Times(event))
     }
 }
 
@@ -131,26 +99,26 @@ pub(crate) fn time_of(key: &[u8]) -> Option<(i64, String)> {
 
 /// Makes an event show so from now on, under the number of this change; or (`None`) not at all. Says whether it showed
 /// before.
-pub(crate) fn show(
+pub(super) fn show(
     pages: &mut Pages,
     uid: &str,
     number: u64,
-    event: Option<EventView>,
+    event: Option<WorkingCopy>,
     rsvps: Vec<Rsvp>,
 ) -> bool {
     let before = pages.read_as::<Stored>(Table::Views, uid.as_bytes());
-    let after = event.map(|EventView { etag, office, event, .. }| {
-        let place = Place::of(uid, &event).map(|Place { calendar, name }| {
+    let after = event.map(|WorkingCopy { etag, creator: office, event, .. }| {
+        let place = Place::of(uid, event.object()).map(|Place { calendar, name }| {
             let name = free_name(pages, uid, &calendar, name);
             (calendar, name)
         });
-        let event = Arc::new(event);
         let span = place.as_ref().map(|_| span(&event));
-        let text = serde_json::to_string(&*event).unwrap_or_default();
+        let text = serde_json::to_string(event.object()).unwrap_or_default();
         (Stored { number, etag, office, place, span, event: text, rsvps }, event)
     });
     let old = before.as_ref().map(|it| found_by(uid, it, &it.object())).unwrap_or_default();
-    let new = after.as_ref().map(|(it, event)| found_by(uid, it, event)).unwrap_or_default();
+    let new =
+        after.as_ref().map(|(it, event)| found_by(uid, it, event.object())).unwrap_or_default();
     // What stays the same isn't written again: each row costs the disk a page or two.
     for ((table, key), row) in old.iter().filter(|it| !new.contains_key(it.0)) {
         // Another event may have come to its place in the same step.
@@ -169,9 +137,7 @@ pub(crate) fn show(
     if let Some(left @ (calendar, name)) = before.as_ref().and_then(|it| it.place.as_ref())
         && place != Some(left)
     {
-        // Several may go with one change: each has a name of its own.
-        let key = [&departure_key(calendar, number)[..], name.as_bytes()].concat();
-        pages.put(Table::Departures, &key, Vec::new());
+        note_departure(pages, calendar, name, number);
     }
     match after {
         Some((stored, _)) => pages.put_as(Table::Views, uid.as_bytes(), &stored),
@@ -181,8 +147,29 @@ pub(crate) fn show(
     before.is_some()
 }
 
+/// Removes an event from its calendar's index, before [`show`] gives it a new place.
+pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
+    let Some(mut stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) else { return };
+    let Some((calendar, name)) = stored.place.clone() else { return };
+    for ((table, key), row) in found_by(uid, &stored, &stored.object()) {
+        if table == Table::Places && pages.read(table, &key) == Some(row) {
+            pages.remove(table, &key);
+        }
+    }
+    note_departure(pages, &calendar, &name, number);
+    note_last(pages, &calendar, number);
+    stored.place = None;
+    pages.put_as(Table::Views, uid.as_bytes(), &stored);
+}
+
+fn note_departure(pages: &mut Pages, calendar: &str, name: &str, number: u64) {
+    // Several may go with one change: each has a name of its own.
+    let key = [&departure_key(calendar, number)[..], name.as_bytes()].concat();
+    pages.put(Table::Departures, &key, Vec::new());
+}
+
 /// An event is as it was, and its last change is another one now.
-pub(crate) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
+pub(super) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
     if let Some(stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) {
         if let Some((calendar, _)) = &stored.place {
             note_last(pages, calendar, number);
@@ -226,10 +213,9 @@ fn free_name(pages: &Pages, uid: &str, calendar: &str, name: String) -> String {
 }
 
 /// Where it lies by its time.
-fn span(event: &Arc<Object>) -> (u8, i64) {
-    let series = Series::new(Arc::clone(event));
-    series.map_or((UNDATED, 0), |series| {
-        let Span { length, first } = Span::of(&series);
+fn span(event: &Event) -> (u8, i64) {
+    event.series().map_or((UNDATED, 0), |series| {
+        let Span { length, first } = Span::of(series);
         (length, first)
     })
 }

@@ -5,85 +5,109 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde_json::json;
 
+use super::choices::conflict_value;
 use super::title;
+use crate::actor::Actor;
+use crate::booking::resource::Slot;
 use crate::booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
-use crate::error::CommandError;
+use crate::command::Free;
+use crate::error::{CommandError, invalid};
 use crate::events::address;
-use crate::events::zone::zone_of;
 use crate::ids::{OfficeId, ResourceId};
-use crate::ledger::Ledger;
-pub(crate) use crate::ledger::invited::state;
 use crate::model::conflict_id;
 use crate::model::{
     Act, BookingState, BookingView, BookingsQuery, ChoiceView, ConflictKind, ConflictView,
     FreeView, OwnerView, ResourceView, WinnerView,
 };
 use crate::person::PersonRole;
+use crate::replica::Replica;
+use crate::rules::bookings::{self, state};
+use crate::rules::permissions;
+use crate::state::CalendarState;
+use crate::statement::Role;
 use crate::systems::RoomTaken;
 
 /// Most bookings on one page.
-pub(crate) const BOOKINGS_MAX: usize = 1000;
+const BOOKINGS_MAX: usize = 1000;
 /// How many winners, and how many free times, a displaced booking names.
 const NAMED_MAX: usize = 3;
 
-pub(crate) fn resource(ledger: &Ledger, id: &ResourceId) -> Result<ResourceView, CommandError> {
-    let register = ledger.bookings.register(id);
-    let register = register.ok_or_else(|| CommandError::UnknownResource(id.to_string()))?;
-    Ok(resource_view(ledger, register, &shared_addresses(ledger)))
+pub(crate) fn resource(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    id: &ResourceId,
+) -> Result<ResourceView, CommandError> {
+    let register = bookings::register(calendars, id)?;
+    Ok(resource_view(log, actor, register, &shared_addresses(calendars)))
 }
 
 /// All resources, by name.
-pub(crate) fn resources(ledger: &Ledger) -> Vec<ResourceView> {
-    let shared = shared_addresses(ledger);
-    let mut all: Vec<ResourceView> = ledger
-        .bookings
+pub(crate) fn resources(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+) -> Vec<ResourceView> {
+    let shared = shared_addresses(calendars);
+    let mut all: Vec<ResourceView> = calendars
+        .bookings()
         .registers()
-        .map(|register| resource_view(ledger, register, &shared))
+        .map(|register| resource_view(log, actor, register, &shared))
         .collect();
     all.sort_by(|a, b| (&a.description.name, a.id).cmp(&(&b.description.name, b.id)));
     all
 }
 
 /// Addresses that follow from the names of several resources.
-fn shared_addresses(ledger: &Ledger) -> BTreeSet<String> {
+fn shared_addresses(calendars: &CalendarState) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
-    let all =
-        ledger.bookings.registers().map(|it| address::of_resource(&it.description().name, None));
+    let all = calendars
+        .bookings()
+        .registers()
+        .map(|it| address::of_resource(&it.description().name, None));
     all.filter(|it| !seen.insert(it.clone())).collect()
 }
 
 fn resource_view(
-    ledger: &Ledger,
+    log: &Replica,
+    actor: &Actor,
     register: &ResourceBookings,
     shared: &BTreeSet<String>,
 ) -> ResourceView {
     let (id, description) = (register.id, register.description().clone());
-    let is_own = register.owner() == ledger.origin();
-    let may = ledger.acts([
-        (Act::Edit, PersonRole::Editor, is_own),
-        (Act::Assign, PersonRole::Operator, is_own || ledger.check_admin("").is_ok()),
-        (Act::Book, PersonRole::Editor, true),
-    ]);
+    let is_own = register.owner() == log.origin();
+    let may = permissions::actions(
+        log,
+        actor,
+        [
+            (Act::Edit, PersonRole::Editor, is_own),
+            (Act::Assign, PersonRole::Operator, is_own || log.has_role(Role::Admin)),
+            (Act::Book, PersonRole::Editor, true),
+        ],
+    );
     let is_shared = shared.contains(&address::of_resource(&description.name, None));
     let address = address::of_resource(&description.name, is_shared.then_some(&id));
-    ResourceView { id, description, address, owner: owner(ledger, &register.owner()), may }
+    ResourceView { id, description, address, owner: owner(log, &register.owner()), may }
 }
 
 /// An office that owns something.
-pub(crate) fn owner(ledger: &Ledger, office: &OfficeId) -> OwnerView {
-    let member = ledger.roster().has_member(office);
-    OwnerView { office: *office, name: ledger.name_of(office), member }
+fn owner(log: &Replica, office: &OfficeId) -> OwnerView {
+    let member = log.roster().has_member(office);
+    OwnerView { office: *office, name: log.name_of(office), member }
 }
 
 /// A page of bookings, and whether there are more.
 pub(crate) fn bookings(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
     only: Option<ResourceId>,
     query: &BookingsQuery,
 ) -> (Vec<BookingView>, bool) {
     let limit = query.limit.clamp(1, BOOKINGS_MAX);
     let (mut page, mut titles) = (Vec::new(), Titles::new());
-    let registers = ledger.bookings.registers().filter(|it| only.is_none_or(|only| only == it.id));
+    let registers =
+        calendars.bookings().registers().filter(|it| only.is_none_or(|only| only == it.id));
     for register in registers {
         let is_wanted = |key: &Key| {
             let slot = register.slot(*key);
@@ -99,31 +123,62 @@ pub(crate) fn bookings(
             if page.len() == limit {
                 return (page, true);
             }
-            page.push(booking(ledger, register, key, &mut titles));
+            page.push(booking(log, calendars, actor, register, key, &mut titles));
         }
     }
     (page, false)
 }
 
+/// All of an event's bookings, including canceled ones.
+pub(crate) fn all_of_event(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    uid: String,
+) -> Vec<BookingView> {
+    let query = BookingsQuery { uid: Some(uid), limit: BOOKINGS_MAX, ..BookingsQuery::default() };
+    bookings(log, calendars, actor, None, &query).0
+}
+
+/// When a resource is free.
+pub(crate) fn free(
+    calendars: &CalendarState,
+    query: &Free,
+) -> Result<(ResourceId, Vec<FreeView>), CommandError> {
+    let (id, start, end) = (bookings::find(calendars, &query.resource)?, query.from, query.to);
+    // The limit on a slot's length also bounds the response.
+    if !(Slot { start, end, occurrence: String::new() }).is_sound() {
+        return Err(invalid("to", "from and to are moments in order, at most 367 days apart"));
+    }
+    let spans = bookings::register(calendars, &id)?.held().free(Span { start, end });
+    Ok((id, spans.iter().map(free_view).collect()))
+}
+
 /// What an event has or wants of a resource, without what was given up.
-pub(crate) fn of_event(ledger: &Ledger, uid: &str, resource: ResourceId) -> Vec<BookingView> {
-    let Some(register) = ledger.bookings.register(&resource) else { return Vec::new() };
+pub(crate) fn of_event(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    uid: &str,
+    resource: ResourceId,
+) -> Vec<BookingView> {
+    let Some(register) = calendars.bookings().register(&resource) else { return Vec::new() };
     let keys = register.books(Some(uid)).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
         keys.filter(|key| state(register, *key) != BookingState::Cancelled).collect();
     keys.sort_by_key(|key| (register.slot(*key), register.id(*key)));
     let mut titles = Titles::new();
-    keys.into_iter().map(|key| booking(ledger, register, key, &mut titles)).collect()
+    keys.into_iter().map(|key| booking(log, calendars, actor, register, key, &mut titles)).collect()
 }
 
 /// What an event wants of a resource after a moment (seconds since 1970), and doesn't have.
 pub(crate) fn taken(
-    ledger: &Ledger,
+    calendars: &CalendarState,
     uid: &str,
     resource: &ResourceId,
     after: i64,
 ) -> Option<RoomTaken> {
-    let register = ledger.bookings.register(resource)?;
+    let register = calendars.bookings().register(resource)?;
     let is_lost = |key: &Key| {
         register.slot(*key).end > after && state(register, *key) == BookingState::Displaced
     };
@@ -135,13 +190,13 @@ pub(crate) fn taken(
 
 /// The states of the bookings of events; those that were given up are left out.
 pub(crate) fn states<'a>(
-    ledger: &Ledger,
+    calendars: &CalendarState,
     uids: impl Iterator<Item = &'a String>,
 ) -> BTreeMap<&'a str, BTreeSet<BookingState>> {
     let mut states: BTreeMap<&str, BTreeSet<BookingState>> = BTreeMap::new();
     for uid in uids {
-        let resources = ledger.bookings.of_event(uid);
-        for register in resources.filter_map(|id| ledger.bookings.register(&id)) {
+        let resources = calendars.bookings().of_event(uid);
+        for register in resources.filter_map(|id| calendars.bookings().register(&id)) {
             let keys = register.books(Some(uid)).flat_map(|book| register.keys(book));
             let of_event = keys.map(|key| state(register, key));
             for state in of_event.filter(|it| *it != BookingState::Cancelled) {
@@ -156,25 +211,29 @@ pub(crate) fn states<'a>(
 type Titles = BTreeMap<String, String>;
 
 fn booking(
-    ledger: &Ledger,
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
     register: &ResourceBookings,
     key: Key,
     titles: &mut Titles,
 ) -> BookingView {
     let booked = register.book(key.book);
-    let title = titles.entry(booked.uid.clone()).or_insert_with(|| title(ledger, &booked.uid));
+    let title =
+        titles.entry(booked.uid.clone()).or_insert_with(|| title(log, calendars, &booked.uid));
     let slot = register.slot(key);
     let state = state(register, key);
     let waits = state != BookingState::Cancelled && register.state(key).is_none();
     let (mut displaced_by, mut reason, mut next_free) = (Vec::new(), String::new(), Vec::new());
     if state == BookingState::Displaced {
-        displaced_by = winners(ledger, register, key);
-        reason = why(ledger, register, key);
+        displaced_by = winners(log, register, key);
+        reason = why(log, register, key);
         next_free = fits(register, key);
     }
-    let is_ours = [booked.author, register.owner()].contains(&ledger.origin());
+    let is_ours = [booked.author, register.owner()].contains(&log.origin());
     let is_live = state != BookingState::Cancelled;
-    let may = ledger.acts([(Act::Cancel, PersonRole::Editor, is_ours && is_live)]);
+    let may =
+        permissions::actions(log, actor, [(Act::Cancel, PersonRole::Editor, is_ours && is_live)]);
     BookingView {
         may,
         id: id(register, key),
@@ -186,10 +245,10 @@ fn booking(
         start: utc(slot.start),
         end: utc(slot.end),
         office: booked.author,
-        name: ledger.name_of(&booked.author),
+        name: log.name_of(&booked.author),
         entry: booked.hash,
         state,
-        waits_for: waits.then(|| owner(ledger, &register.owner())),
+        waits_for: waits.then(|| owner(log, &register.owner())),
         displaced_by,
         reason,
         next_free,
@@ -210,13 +269,13 @@ fn holders(register: &ResourceBookings, key: Key) -> Vec<(Key, Span)> {
     holders
 }
 
-fn winners(ledger: &Ledger, register: &ResourceBookings, key: Key) -> Vec<WinnerView> {
+fn winners(log: &Replica, register: &ResourceBookings, key: Key) -> Vec<WinnerView> {
     let winner = |(key, span): (Key, Span)| {
         let booked = register.book(key.book);
         WinnerView {
             uid: booked.uid.clone(),
             office: booked.author,
-            name: ledger.name_of(&booked.author),
+            name: log.name_of(&booked.author),
             entry: booked.hash,
             start: utc(span.start),
             end: utc(span.end),
@@ -225,7 +284,7 @@ fn winners(ledger: &Ledger, register: &ResourceBookings, key: Key) -> Vec<Winner
     holders(register, key).into_iter().map(winner).collect()
 }
 
-fn why(ledger: &Ledger, register: &ResourceBookings, key: Key) -> String {
+fn why(log: &Replica, register: &ResourceBookings, key: Key) -> String {
     match register.state(key) {
         Some(State::Waits) => "the time was booked before; it gets it if it becomes free".into(),
         Some(State::Out(Why::TooMany)) => {
@@ -236,7 +295,7 @@ fn why(ledger: &Ledger, register: &ResourceBookings, key: Key) -> String {
         }
         Some(State::Held | State::Released) => String::new(),
         None => {
-            let owner = ledger.name_of(&register.owner());
+            let owner = log.name_of(&register.owner());
             format!(
                 "it was settled by an office that didn't know that the resource is {owner}'s now; it waits for \
                  {owner}"
@@ -249,28 +308,33 @@ fn fits(register: &ResourceBookings, key: Key) -> Vec<FreeView> {
     register.next_free(key).take(NAMED_MAX).map(|it| free_view(&it)).collect()
 }
 
-pub(crate) fn free_view(span: &Span) -> FreeView {
+fn free_view(span: &Span) -> FreeView {
     FreeView { start: utc(span.start), end: utc(span.end) }
 }
 
 /// A displaced booking as a conflict: who holds the time comes first, who wants it last.
-pub(crate) fn displaced(ledger: &Ledger, register: &ResourceBookings, key: Key) -> ConflictView {
+pub(crate) fn displaced(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: &ResourceBookings,
+    key: Key,
+) -> ConflictView {
     let resource = &register.description().name;
     let value = |of: Key| {
         let booked = register.book(of.book);
         let span = register.span(of);
         let value = json!({
-            "title": title(ledger, &booked.uid), "uid": booked.uid,
+            "title": title(log, calendars, &booked.uid), "uid": booked.uid,
             "start": utc(span.start), "end": utc(span.end),
         });
         let what = if of == key { "displaced" } else { "holds the time" };
-        ledger.conflict_value(booked.at, value, what)
+        conflict_value(log, booked.at, value, what)
     };
     let sides = holders(register, key).into_iter().map(|it| it.0).chain([key]);
     let booked = register.book(key.book);
-    let name = ledger.name_of(&booked.author);
+    let name = log.name_of(&booked.author);
     let mut choices = Vec::new();
-    if can_move(ledger, register, key) {
+    if can_move(log, calendars, register, key) {
         choices.extend(fits(register, key).into_iter().map(|free| ChoiceView {
             does: format!("{name} moves the event there, and books {resource} for it (for {name})"),
             keep: json!(free.start),
@@ -287,8 +351,8 @@ pub(crate) fn displaced(ledger: &Ledger, register: &ResourceBookings, key: Key) 
     ConflictView {
         id: id(register, key),
         kind: ConflictKind::Booking,
-        problem: format!("{resource}: {}", why(ledger, register, key)),
-        title: title(ledger, &booked.uid),
+        problem: format!("{resource}: {}", why(log, register, key)),
+        title: title(log, calendars, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),
         resource: resource.clone(),
@@ -302,10 +366,14 @@ fn utc(seconds: i64) -> String {
 }
 
 /// Whether a displaced claim can be moved by moving its event.
-fn can_move(ledger: &Ledger, register: &ResourceBookings, key: Key) -> bool {
-    let event = ledger.event(&register.book(key.book).uid);
-    event.is_some_and(|view| {
-        let event = &view.event;
-        event.get("showWithoutTime") != Some(&json!(true)) && zone_of(event).is_some()
+fn can_move(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: &ResourceBookings,
+    key: Key,
+) -> bool {
+    calendars.event(log, &register.book(key.book).uid).is_some_and(|copy| {
+        let schedule = copy.event.schedule();
+        !schedule.is_all_day() && schedule.zone().is_some()
     })
 }

@@ -1,19 +1,23 @@
 //! Which members support which feature level.
 
 use crate::gossip::Gossip;
-use crate::ledger::Ledger;
 use crate::level::{Level, LevelView, OfficeLevel};
 use crate::notice::{SignedNotice, Topic};
+use crate::replica::Replica;
 
-pub(crate) fn view(ledger: &Ledger, gossip: &Gossip) -> LevelView {
-    let supported = ledger.supported_level();
-    LevelView { active: ledger.level(), supported, waiting_for: below(ledger, gossip, supported) }
+pub(crate) fn view(log: &Replica, gossip: &Gossip) -> LevelView {
+    let supported = log.levels().supported();
+    LevelView {
+        active: log.levels().active(),
+        supported,
+        waiting_for: below(log, gossip, supported),
+    }
 }
 
 /// The other members that are not known to support a level, sorted by name.
-pub(crate) fn below(ledger: &Ledger, gossip: &Gossip, level: Level) -> Vec<OfficeLevel> {
+pub(crate) fn below(log: &Replica, gossip: &Gossip, level: Level) -> Vec<OfficeLevel> {
     let mut offices = Vec::new();
-    for (&office, member) in ledger.roster().members() {
+    for (&office, member) in log.roster().members() {
         let presence = gossip.latest.about(&office, Topic::Presence);
         let (version, supported) = match presence.and_then(SignedNotice::presence) {
             Some(presence) => {
@@ -23,11 +27,11 @@ pub(crate) fn below(ledger: &Ledger, gossip: &Gossip, level: Level) -> Vec<Offic
             // An office supports the level at which it joined or last wrote.
             None => {
                 let entries: Vec<_> =
-                    member.admissions().chain(ledger.graph.last_of(office)).collect();
-                (None, ledger.level_at(&entries))
+                    member.admissions().chain(log.graph().last_of(office)).collect();
+                (None, log.levels().at(log.graph(), &entries))
             }
         };
-        if supported < level && office != ledger.office() {
+        if supported < level && office != log.office() {
             offices.push(OfficeLevel { office, name: member.name.clone(), supported, version });
         }
     }

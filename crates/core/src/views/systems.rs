@@ -2,15 +2,15 @@
 
 use crate::gossip::Gossip;
 use crate::ids::OfficeId;
-use crate::ledger::Ledger;
 use crate::model::SystemView;
 use crate::notice::{SignedNotice, Topic};
+use crate::replica::Replica;
 use crate::systems::Systems;
 
 /// All external systems, by office, as their offices say.
-pub(crate) fn systems(ledger: &Ledger, gossip: &Gossip) -> Vec<SystemView> {
+pub(crate) fn systems(log: &Replica, gossip: &Gossip) -> Vec<SystemView> {
     let mut all = Vec::new();
-    for (office, member) in ledger.roster().members() {
+    for (office, member) in log.roster().members() {
         let said = said(gossip, office).map_or_else(Vec::new, |it| it.systems);
         all.extend(said.into_iter().map(|it| SystemView {
             office: *office,

@@ -103,6 +103,7 @@ impl Oracles {
             CommandError::CatchingUp if world.scenario.faults.restore > 0.0 => Ok(()),
             CommandError::Clock { .. } if clocks_are_off(world) => Ok(()),
             CommandError::Invalid { .. }
+            | CommandError::Collection(_)
             | CommandError::TooLarge { .. }
             | CommandError::FeatureInactive { .. }
             | CommandError::OfficesOutdated { .. }

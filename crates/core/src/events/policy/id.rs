@@ -4,6 +4,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::Object;
 use crate::events::event::{Flat, Leaf};
+use crate::events::policy_terms::Policy;
 
 pub(super) const ID_BYTES_MAX: usize = 200;
 const UID_PREFIX: &str = "policy-";
@@ -29,14 +30,14 @@ pub(crate) fn id_of(uid: &str) -> Option<&str> {
 
 /// The policy ID of an event, or `None` for an ordinary event.
 pub(crate) fn id_in<'a>(uid: &'a str, event: &Object) -> Option<&'a str> {
-    let declared = event.get("fasti:policy").and_then(|policy| policy["id"].as_str());
-    id_of(uid).or_else(|| candidate_id(uid).filter(|id| declared == Some(id)))
+    let is_declared = |id: &&str| Policy::of(event).is_some_and(|terms| terms.id() == Some(id));
+    id_of(uid).or_else(|| candidate_id(uid).filter(is_declared))
 }
 
 /// Like [`id_in`], for flattened fields.
 pub(crate) fn is_policy(uid: &str, fields: &Flat) -> bool {
     id_of(uid).is_some()
-        || matches!(fields.get("fasti:policy/id"), Some(Leaf::Text(id)) if candidate_id(uid) == Some(id))
+        || matches!(fields.get(Policy::ID_PATH), Some(Leaf::Text(id)) if candidate_id(uid) == Some(id))
 }
 
 pub(super) fn is_valid(id: &str) -> bool {

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::error::Object;
+use crate::events::policy_terms::Policy;
 use crate::events::property::typos;
 
 /// The member of `fasti:policy` that records published values which the event cannot represent.
@@ -19,8 +20,8 @@ const KNOWN_FIELDS: [(&str, &[&str]); 4] = [
 
 /// The fields published so far, exactly as published, or `None` for an ordinary event.
 pub(crate) fn payload(event: &Object) -> Option<Object> {
-    let policy = event.get("fasti:policy")?.as_object()?;
-    let mut payload = published(policy, event);
+    let policy = event.get(Policy::FIELD)?.as_object()?;
+    let mut payload = published(event)?;
     // Fasti uses the ID as the title of a policy that was published without one.
     let given = policy.get(VERBATIM).and_then(|verbatim| verbatim.get("title"));
     if payload.get("title") == payload.get("policy_id") && payload.get("title") != given {
@@ -33,7 +34,8 @@ pub(crate) fn payload(event: &Object) -> Option<Object> {
 }
 
 /// The policy's fields under their published names, always with a title and without nulls.
-pub(crate) fn published(policy: &Object, event: &Object) -> Object {
+pub(crate) fn published(event: &Object) -> Option<Object> {
+    let policy = event.get(Policy::FIELD)?.as_object()?;
     let mut fields = Object::new();
     for (name, member) in [("policy_id", "id"), ("start_date", "start"), ("end_date", "end")] {
         fields.extend(policy.get(member).map(|value| (name.to_owned(), value.clone())));
@@ -42,7 +44,7 @@ pub(crate) fn published(policy: &Object, event: &Object) -> Object {
     for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
         fields.entry(name).or_insert_with(|| value.clone());
     }
-    fields
+    Some(fields)
 }
 
 /// Whether a field path of an event is inside [`VERBATIM`].

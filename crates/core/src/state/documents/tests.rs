@@ -7,10 +7,11 @@ use std::sync::Arc;
 use super::*;
 use crate::disk::Memory;
 use crate::events::event::Leaf;
-use crate::log::entry::Body;
+use crate::log::entry::{Body, COUNTER_STEP_MAX};
 use crate::log::graph::bodies::Said;
 use crate::log::graph::tests::{History, places, roll};
 use crate::log::row::{Header, Rejection};
+use crate::replica::validation::operations;
 use crate::time::Rng;
 
 const UID: &str = "e";
@@ -87,12 +88,12 @@ struct Read {
     latest: BTreeSet<Author>,
 }
 
-fn read(events: &Events, pages: &Pages, graph: &Graph) -> Read {
-    let latest = events.latest(pages, graph, UID).into_iter();
+fn read(events: &Documents, graph: &Graph) -> Read {
+    let latest = events.latest(graph, UID).into_iter();
     Read {
-        values: PATHS.iter().map(|path| events.values(pages, graph, UID, path)).collect(),
-        shown: events.fields(pages, graph, UID),
-        created: events.created(pages, graph, UID),
+        values: PATHS.iter().map(|path| events.values(graph, UID, path)).collect(),
+        shown: events.fields(graph, UID),
+        created: events.created(graph, UID),
         latest: latest.map(|at| author(&graph.node(at).hash)).collect(),
     }
 }
@@ -106,19 +107,19 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
         let mut first = None;
         for _ in 0..2 {
             let disk = Arc::new(Memory::default());
-            let (mut pages, mut graph) = (Pages::new(disk.clone()), Graph::default());
-            let mut events = Events::new(NetworkId([0; 32]));
+            let mut graph = Graph::default();
+            let mut events = Documents::new(NetworkId([0; 32]), Pages::new(disk.clone()));
             let order = edits.history.order(&mut rng);
             for at in &order {
                 let (counter, edit) = &edits.edits[*at];
                 let parents = edits.history.parents(&graph, *at);
                 let about = events.about(UID);
-                let highest = events.highest_under(&pages, &graph, &about, &parents);
-                let enough =
-                    room(*counter, highest).is_some_and(|it| it as usize >= edit.fields.len());
+                let highest = events.highest_under(&graph, &about, &parents);
+                let enough = operations(*counter, highest)
+                    .is_some_and(|it| it as usize >= edit.fields.len());
                 assert!(enough, "seed {seed}: {counter} {highest}");
-                assert_eq!(room(highest, highest), None);
-                assert_eq!(room(highest + COUNTER_STEP_MAX + 1, highest), None);
+                assert_eq!(operations(highest, highest), None);
+                assert_eq!(operations(highest + COUNTER_STEP_MAX + 1, highest), None);
                 let counter = *counter;
                 let header = Header { counter, ..edits.history.headers[*at] };
                 let place = graph.append(&header, parents);
@@ -130,22 +131,23 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
                 }
                 // Some are left for later.
                 if roll(&mut rng, 3) == 0 {
-                    events.note(&mut pages, &graph, UID, (place, counter));
+                    events.note(&graph, UID, (place, counter));
                 } else {
                     let taken = Taken { at: place, counter, edit };
-                    events.take(&mut pages, &graph, &taken, edits.counts(*at));
+                    events.take(&graph, &taken, edits.counts(*at));
                 }
                 // The end of a step, and now and then a restart.
                 if roll(&mut rng, 3) == 0 {
-                    events.save(&mut pages);
-                    disk.commit(&pages.take().unwrap());
+                    events.save();
+                    disk.commit(&events.pages_mut().take().unwrap());
                 }
                 if roll(&mut rng, 20) == 0 {
-                    events.save(&mut pages);
-                    events = Events::new(NetworkId([0; 32]));
+                    events.save();
+                    disk.commit(&events.pages_mut().take().unwrap());
+                    events = Documents::new(NetworkId([0; 32]), Pages::new(disk.clone()));
                 }
             }
-            let found = read(&events, &pages, &graph);
+            let found = read(&events, &graph);
             for (path, values) in PATHS.iter().zip(&found.values) {
                 assert_eq!(*values, edits.expected(path), "seed {seed}, {path}");
                 let shown = found.shown.as_ref().and_then(|it| it.get(*path));
@@ -156,10 +158,10 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
                 let at = order[at as usize];
                 edits.counts(at).then(|| edits.edits[at].1.clone())
             };
-            assert_eq!(events.fields_of(&pages, &graph, UID, counting), found.shown, "seed {seed}");
-            events.fold_anew(&pages, &graph, UID, counting);
-            assert_eq!(read(&events, &pages, &graph), found, "seed {seed}: anew it is another one");
-            assert_eq!(*first.get_or_insert(found), read(&events, &pages, &graph), "seed {seed}");
+            assert_eq!(events.fields_of(&graph, UID, counting), found.shown, "seed {seed}");
+            events.rebuild(&graph, UID);
+            assert_eq!(read(&events, &graph), found, "seed {seed}: anew it is another one");
+            assert_eq!(*first.get_or_insert(found), read(&events, &graph), "seed {seed}");
         }
     }
     assert!(conflicts > 200, "hardly any field was edited two ways: {conflicts}");

@@ -1,0 +1,3 @@
+//! Statements about the approval of policies.
+
+pub use crate::approvals::{Approval, Approve, Propose, Withdraw, content};

@@ -1,0 +1,97 @@
+//! The terms of a policy, as its event stores them in `fasti:policy`.
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use crate::error::{CommandError, Object};
+
+/// What happened to the policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PolicyKind {
+    /// It begins on a day. Creates the event, or moves it.
+    Start,
+    /// Something about it changed.
+    Update,
+    /// It ends on a day.
+    End,
+    /// It will not take effect.
+    Cancel,
+}
+
+impl PolicyKind {
+    pub(crate) const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
+
+    /// As publishers write it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Start => "policy_start",
+            Self::Update => "policy_update",
+            Self::End => "policy_end",
+            Self::Cancel => "policy_cancel",
+        }
+    }
+}
+
+impl std::str::FromStr for PolicyKind {
+    type Err = CommandError;
+
+    fn from_str(text: &str) -> Result<Self, CommandError> {
+        Self::ALL.into_iter().find(|kind| kind.as_str() == text).ok_or_else(|| {
+            let problem = format!(
+                "{text:?} is not one of policy_start, policy_update, policy_end, policy_cancel"
+            );
+            CommandError::Invalid { path: "type".into(), problem }
+        })
+    }
+}
+
+/// A policy's ID and dates, and the type of its last publication.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Policy {
+    id: Option<String>,
+    kind: Option<PolicyKind>,
+    start: Option<Date>,
+    end: Option<Date>,
+}
+
+impl Policy {
+    /// The member of an event that holds the terms.
+    pub(crate) const FIELD: &str = "fasti:policy";
+    /// The paths of the terms among an event's flattened fields.
+    pub(crate) const ID_PATH: &str = "fasti:policy/id";
+    pub(crate) const KIND_PATH: &str = "fasti:policy/type";
+    pub(crate) const END_PATH: &str = "fasti:policy/end";
+
+    /// Reads the terms of a JSCalendar object. `None` for an ordinary event.
+    pub fn of(event: &Object) -> Option<Self> {
+        let terms = event.get(Self::FIELD)?.as_object()?;
+        let text = |name: &str| terms.get(name).and_then(Value::as_str);
+        let day = |name: &str| text(name)?.parse().ok();
+        Some(Self {
+            id: text("id").map(str::to_owned),
+            kind: text("type").and_then(|kind| kind.parse().ok()),
+            start: day("start"),
+            end: day("end"),
+        })
+    }
+
+    /// The publisher's ID, such as `YSP-2024`.
+    pub fn id(&self) -> Option<&str> {
+        self.id.as_deref()
+    }
+
+    /// The type of the last publication.
+    pub fn kind(&self) -> Option<PolicyKind> {
+        self.kind
+    }
+
+    /// The first day.
+    pub fn start(&self) -> Option<Date> {
+        self.start
+    }
+
+    /// The last day, or `None` if the policy has no end.
+    pub fn end(&self) -> Option<Date> {
+        self.end
+    }
+}

@@ -1,0 +1,78 @@
+//! When an event takes place. Expanding recurrences is the job of `fasti_calendar::Series`.
+
+use fasti_calendar::Zone;
+use jiff::Span;
+use jiff::civil::DateTime;
+use serde_json::Value;
+
+use crate::error::Object;
+
+/// The field that names the time zone in which a floating event is booked.
+pub const ZONE: &str = "fasti:zone";
+
+/// An event's start, duration and time zone, and whether it recurs.
+#[derive(Clone, Debug)]
+pub struct Schedule {
+    /// The start or, for a task without one, the due time.
+    anchor: Option<DateTime>,
+    duration: Option<Span>,
+    time_zone: Option<String>,
+    booking_zone: Option<String>,
+    is_all_day: bool,
+    has_rules: bool,
+    has_overrides: bool,
+}
+
+impl Schedule {
+    /// Reads the schedule of a JSCalendar object.
+    pub fn of(event: &Object) -> Self {
+        let text = |name: &str| event.get(name).and_then(Value::as_str);
+        let anchor = event.get("start").or_else(|| event.get("due")).and_then(Value::as_str);
+        Self {
+            anchor: anchor.and_then(|time| time.parse().ok()),
+            duration: text("duration").and_then(|duration| duration.parse().ok()),
+            time_zone: text("timeZone").map(str::to_owned),
+            booking_zone: text(ZONE).map(str::to_owned),
+            is_all_day: event.get("showWithoutTime") == Some(&Value::Bool(true)),
+            has_rules: event.contains_key("recurrenceRules"),
+            has_overrides: event.contains_key("recurrenceOverrides"),
+        }
+    }
+
+    /// The start and end of the first occurrence, in the event's own time zone.
+    pub fn local_span(&self) -> Option<(DateTime, DateTime)> {
+        let start = self.anchor?;
+        let end = self.duration.and_then(|duration| start.checked_add(duration).ok());
+        Some((start, end.unwrap_or(start)))
+    }
+
+    /// Whether it covers whole days, which are the same in every time zone.
+    pub fn is_all_day(&self) -> bool {
+        self.is_all_day
+    }
+
+    /// Whether it has no time zone, and so follows the reader's.
+    pub fn is_floating(&self) -> bool {
+        self.time_zone.is_none()
+    }
+
+    /// The name of the time zone in which it is booked if it is floating.
+    pub fn booking_zone(&self) -> Option<&str> {
+        self.booking_zone.as_deref()
+    }
+
+    /// Its own time zone, else its booking zone, else UTC. `None` if that is not an IANA zone.
+    pub fn zone(&self) -> Option<Zone> {
+        Zone::iana(self.time_zone.as_deref().or(self.booking_zone()).unwrap_or("UTC"))
+    }
+
+    /// Whether it has recurrence rules.
+    pub fn has_rules(&self) -> bool {
+        self.has_rules
+    }
+
+    /// Whether single occurrences are added, changed or excluded.
+    pub fn has_overrides(&self) -> bool {
+        self.has_overrides
+    }
+}

@@ -1,0 +1,203 @@
+//! Commands for CalDAV's PUT, DELETE, COPY and MOVE, which name events by calendar and resource name.
+//!
+//! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
+
+mod scheduling;
+
+use fasti_calendar::{Kind, ical};
+use serde_json::Value;
+
+use self::scheduling::Upload;
+use super::events;
+use crate::command::{DeleteObject, MoveObject, PutObject, Save};
+use crate::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
+use crate::events::calendar_object::CalendarObject;
+use crate::events::place::{
+    CALENDAR_UIDS, COMPONENTS, DEFAULT_CALENDAR, Place, REMOVED, uid_beside,
+};
+use crate::events::scheduling::schedule_tag;
+use crate::interpret::Change;
+use crate::model::EventView;
+use crate::present::{Audience, present};
+use crate::transaction::Transaction;
+
+/// `mails_invitations` says whether a subscription of this node invites attendees by mail.
+pub(crate) fn put(
+    tx: &mut Transaction<'_>,
+    request: PutObject,
+    mails_invitations: bool,
+) -> Result<Written, CommandError> {
+    let PutObject { place, object, mut condition, schedule_tag, scheduling } = request;
+    let existing = find(tx, &place);
+    check_schedule_tag(tx, schedule_tag.as_deref(), existing.as_ref())?;
+    let calendar = calendar(tx, &place.calendar)?;
+    let event = if object.has_attendees() {
+        let existing = existing.as_ref().map(|view| &view.event);
+        let keeps_responses = schedule_tag.is_some();
+        let office = &tx.log().name_of(&tx.log().office());
+        Upload {
+            context: &scheduling,
+            office,
+            calendar: &calendar,
+            existing,
+            keeps_responses,
+            mails_invitations,
+        }
+        .event(*object)
+    } else {
+        object.into_parts().1
+    };
+    check_component(&calendar, &event)?;
+    let client_uid = client_uid(&event);
+    let elsewhere = tx.calendars().projection().place_of(&place.calendar, client_uid);
+    if let Some(other) = elsewhere.filter(|other| *other != place) {
+        return Err(uid_conflict(other));
+    }
+    let uid = match &existing {
+        Some(view) if self::client_uid(&view.event) != client_uid => {
+            return Err(uid_conflict(place));
+        }
+        Some(view) => view.uid.clone(),
+        None => unused_uid(tx, client_uid, &place.calendar),
+    };
+    if schedule_tag.is_some() && condition == Condition::Always {
+        condition = Condition::Exists;
+    }
+    events::save(tx, Save { uid, event, place, condition })
+        .map_err(|error| with_item_etag(tx, existing, error))
+}
+
+pub(crate) fn delete(
+    tx: &mut Transaction<'_>,
+    request: DeleteObject,
+) -> Result<Written, CommandError> {
+    let DeleteObject { place, condition, schedule_tag } = request;
+    let existing = find(tx, &place).ok_or(CommandError::UnknownEvent(place.name))?;
+    check_schedule_tag(tx, schedule_tag.as_deref(), Some(&existing))?;
+    events::write(tx, &existing.uid, Change::Remove, &condition)
+}
+
+/// Moves or copies an event. The result is `created` unless it replaced another event.
+pub(crate) fn relocate(
+    tx: &mut Transaction<'_>,
+    request: MoveObject,
+) -> Result<Written, CommandError> {
+    let MoveObject { from, to, is_copy, overwrite, condition, schedule_tag } = request;
+    let source = find(tx, &from);
+    check_schedule_tag(tx, schedule_tag.as_deref(), source.as_ref())?;
+    let source = source.ok_or_else(|| CommandError::UnknownEvent(from.name.clone()))?;
+    if from == to {
+        return Err(CollectionError::SameAddress.into());
+    }
+    if !condition.holds(Some(&source.etag)) {
+        return Err(precondition_failed(tx, Some(&source)));
+    }
+    let object = CalendarObject::parse(ical::write(std::slice::from_ref(&source.event)).as_bytes());
+    let (_, event) = object.map_err(|error| invalid("", error.to_string()))?.into_parts();
+    check_component(&calendar(tx, &to.calendar)?, &event)?;
+    let client_uid = client_uid(&source.event);
+    let same_uid = tx.calendars().projection().place_of(&to.calendar, client_uid);
+    if let Some(other) = same_uid.filter(|other| *other != to && (is_copy || *other != from)) {
+        return Err(uid_conflict(other));
+    }
+    let replaced = find(tx, &to);
+    if replaced.is_some() && !overwrite {
+        return Err(CommandError::Precondition { now: None });
+    }
+    let uid = match &replaced {
+        _ if !is_copy => source.uid.clone(),
+        Some(replaced) if self::client_uid(&replaced.event) == client_uid => replaced.uid.clone(),
+        _ => unused_uid(tx, client_uid, &to.calendar),
+    };
+    let created = replaced.is_none();
+    let replaced = replaced.map(|view| view.uid).filter(|other| *other != uid);
+    // Both writes must be allowed before either happens.
+    let removal = replaced.map(|other| {
+        Ok::<_, CommandError>((tx.interpret(&other, Change::Remove, &Condition::Always)?, other))
+    });
+    let removal = removal.transpose()?;
+    let written = events::save(tx, Save { uid, event, place: to, condition: Condition::Always })?;
+    if let Some((removal, other)) = removal {
+        events::apply(tx, &other, removal)?;
+    }
+    Ok(Written { created, ..written })
+}
+
+/// The event at a place, as calendar apps get it.
+fn find(tx: &Transaction<'_>, place: &Place) -> Option<EventView> {
+    let copy = tx.event(&tx.calendars().projection().uid_at(place)?).ok()?;
+    Place::of(&copy.uid, copy.event.object())?;
+    Some(present(copy.into_versions(), Audience::CalendarApp)?.into_view())
+}
+
+/// A calendar's properties. A calendar also exists without any, if it has events.
+fn calendar(tx: &Transaction<'_>, id: &str) -> Result<Object, CollectionError> {
+    let properties = tx.event(&format!("{CALENDAR_UIDS}{id}")).map(|copy| copy.event.into_object());
+    match properties {
+        Ok(properties) if properties.get(REMOVED) != Some(&Value::Bool(true)) => Ok(properties),
+        _ if id == DEFAULT_CALENDAR || !tx.calendars().projection().events_in(id, 1).is_empty() => {
+            Ok(Object::new())
+        }
+        _ => Err(CollectionError::UnknownCalendar(id.to_owned())),
+    }
+}
+
+fn check_component(calendar: &Object, event: &Object) -> Result<(), CollectionError> {
+    let component = Kind::of(event).component();
+    match calendar.get(COMPONENTS).and_then(Value::as_array) {
+        Some(supported) if !supported.iter().any(|name| name == component) => {
+            Err(CollectionError::UnsupportedComponent(component))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_schedule_tag(
+    tx: &Transaction<'_>,
+    expected: Option<&str>,
+    existing: Option<&EventView>,
+) -> Result<(), CommandError> {
+    if expected.is_some()
+        && existing.and_then(|view| schedule_tag(&view.event)).as_deref() != expected
+    {
+        return Err(precondition_failed(tx, existing));
+    }
+    Ok(())
+}
+
+/// Reports the ETag that calendar apps see, which also covers the responses of resources.
+fn precondition_failed(tx: &Transaction<'_>, existing: Option<&EventView>) -> CommandError {
+    let item_etag = |view: &EventView| {
+        let row = tx.calendars().projection().row(&view.uid).filter(|row| row.etag == view.etag);
+        row.map_or_else(|| view.etag.clone(), |row| row.item_etag())
+    };
+    CommandError::Precondition { now: existing.map(item_etag) }
+}
+
+fn with_item_etag(
+    tx: &Transaction<'_>,
+    existing: Option<EventView>,
+    error: CommandError,
+) -> CommandError {
+    match error {
+        CommandError::Precondition { .. } => precondition_failed(tx, existing.as_ref()),
+        other => other,
+    }
+}
+
+fn client_uid(event: &Object) -> &str {
+    event.get("uid").and_then(Value::as_str).unwrap_or_default()
+}
+
+/// The iCalendar UID itself, unless an event in another calendar has it.
+fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String {
+    let mut uid = client_uid.to_owned();
+    while tx.event(&uid).is_ok_and(|copy| Place::of(&uid, copy.event.object()).is_some()) {
+        uid = uid_beside(&uid, calendar);
+    }
+    uid
+}
+
+fn uid_conflict(Place { calendar, name }: Place) -> CommandError {
+    CollectionError::UidConflict { calendar, name }.into()
+}

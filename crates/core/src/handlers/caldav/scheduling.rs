@@ -1,0 +1,124 @@
+//! What an uploaded event with attendees means (RFC 6638, section 3).
+//!
+//! Users share all calendars, so a meeting is one event without copies. Invitees already have it,
+//! and respond in it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_calendar::ical;
+use serde_json::json;
+
+use crate::command::SchedulingContext;
+use crate::error::Object;
+use crate::events::address;
+use crate::events::calendar_object::CalendarObject;
+use crate::events::privacy::Privacy;
+use crate::events::schedule::{Schedule, ZONE};
+use crate::events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
+
+/// The values of `SCHEDULE-STATUS` (section 3.2.9).
+const PENDING: &str = "1.0";
+const SENT: &str = "1.1";
+const DELIVERED: &str = "1.2";
+const UNKNOWN_USER: &str = "3.7";
+const NO_TRANSPORT: &str = "5.2";
+const NOT_ALLOWED: &str = "5.3";
+
+pub(super) struct Upload<'a> {
+    pub(super) context: &'a SchedulingContext,
+    /// This office's name.
+    pub(super) office: &'a str,
+    /// The properties of the target calendar.
+    pub(super) calendar: &'a Object,
+    /// The event that the upload replaces, as the app received it.
+    pub(super) existing: Option<&'a Object>,
+    /// The app sent a schedule tag, so it may not have seen the other attendees' responses.
+    pub(super) keeps_responses: bool,
+    pub(super) mails_invitations: bool,
+}
+
+impl Upload<'_> {
+    /// The event to store: with delivery statuses and others' responses, and without derived parameters.
+    pub(super) fn event(&self, object: CalendarObject) -> Object {
+        let (mut calendar, uploaded) = object.into_parts();
+        let user = self.address_of(&self.context.user);
+        let users: BTreeSet<String> =
+            self.context.users.iter().map(|name| self.address_of(name)).collect();
+        let is_public = Privacy::of(&uploaded).max(Privacy::of(self.calendar)) == Privacy::Public;
+        let (responses, mut invites_resources) = (self.stored_responses(&uploaded), false);
+        let ids = ical::recurrence_ids(&uploaded, &calendar);
+        for (component, id) in calendar.components.iter_mut().zip(ids) {
+            let is_organizer = organizer(component).is_some_and(|address| address == user);
+            for line in attendees(component) {
+                let address = address::in_uri(&line.value);
+                if address::is_of_resource(&address) {
+                    invites_resources = true;
+                    RESOURCE_PARAMS.iter().for_each(|name| line.set(name, ""));
+                } else if address != user {
+                    if is_organizer && is_left_to_server(line) {
+                        line.set(STATUS, self.delivery_status(&address, &users, is_public));
+                    }
+                    if let Some(response) = responses.get(&(id.clone(), address)) {
+                        line.set("PARTSTAT", response);
+                    }
+                }
+            }
+        }
+        let mut event =
+            ical::read_parsed(&[calendar]).events.pop().map_or(uploaded, |(_, event)| event);
+        let has_booking_zone =
+            self.existing.is_some_and(|event| Schedule::of(event).booking_zone().is_some());
+        if invites_resources && Schedule::of(&event).is_floating() && !has_booking_zone {
+            // All offices must compute the same times for a booking.
+            event.entry(ZONE).or_insert(json!(self.context.zone));
+        }
+        event
+    }
+
+    fn address_of(&self, user: &str) -> String {
+        address::of_person(user, self.office)
+    }
+
+    fn delivery_status(
+        &self,
+        attendee: &str,
+        users: &BTreeSet<String>,
+        is_public: bool,
+    ) -> &'static str {
+        let is_at_this_office =
+            || attendee.rsplit('@').next() == self.address_of("_").rsplit('@').next();
+        if users.contains(attendee) {
+            DELIVERED
+        } else if !address::is_of_network(attendee) {
+            if self.mails_invitations { PENDING } else { NO_TRANSPORT }
+        } else if is_at_this_office() {
+            UNKNOWN_USER
+        } else if is_public {
+            SENT
+        } else {
+            NOT_ALLOWED
+        }
+    }
+
+    /// The responses to keep, by recurrence ID and address. A new start time discards them.
+    fn stored_responses(&self, uploaded: &Object) -> BTreeMap<(Option<String>, String), String> {
+        let mut responses = BTreeMap::new();
+        let start = |event: &Object| Schedule::of(event).local_span().map(|(start, _)| start);
+        let existing =
+            self.existing.filter(|event| self.keeps_responses && start(event) == start(uploaded));
+        let Some(existing) = existing else { return responses };
+        for calendar in ical::components_of(ical::write(std::slice::from_ref(existing)).as_bytes())
+        {
+            let ids = ical::recurrence_ids(existing, &calendar);
+            for (component, id) in calendar.components.iter().zip(ids) {
+                responses.extend(component.lines_of("ATTENDEE").filter_map(|line| {
+                    Some((
+                        (id.clone(), address::in_uri(&line.value)),
+                        line.param("PARTSTAT")?.to_owned(),
+                    ))
+                }));
+            }
+        }
+        responses
+    }
+}

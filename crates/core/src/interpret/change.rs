@@ -1,0 +1,172 @@
+//! The kinds of changes, and the fields that each one writes.
+//!
+//! Only the fields that differ are written, so that concurrent edits to other fields survive.
+
+use fasti_calendar::ical;
+use serde_json::{Value, json};
+
+use super::import;
+use super::privacy::deleted_calendar;
+use super::target::{Resolved, Target, check_condition, check_uid};
+use crate::error::{CommandError, Condition, Object, invalid};
+use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::place::{KNOWN_AS, Place, REMOVED, content};
+use crate::events::policy::{PolicyEvent, is_verbatim};
+use crate::events::privacy::Privacy;
+use crate::events::status::Status;
+use crate::ids::Incarnation;
+use crate::model::ImportEdit;
+use crate::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::working_copy::remove_derived;
+
+/// A change to an event, in the form that its input provides.
+pub(crate) enum Change<'a> {
+    /// A publication about a policy.
+    Publish(&'a PolicyEvent),
+    /// Creates or replaces the whole event.
+    Replace(Object),
+    /// A JSON Merge Patch (RFC 7396).
+    Patch(Object),
+    Cancel,
+    /// A calendar app's copy, which replaces only the fields that iCalendar showed differently.
+    Upload {
+        event: Object,
+        place: Place,
+    },
+    /// Cancels the event and removes it from its calendar.
+    Remove,
+    /// An external system's copy. `branch_log` is an unused log, in case the edit is concurrent.
+    Import {
+        edit: &'a ImportEdit,
+        branch_log: Incarnation,
+    },
+    /// Writes one value over all concurrent values of a field, even if it is the winner already.
+    Choose {
+        path: &'a str,
+        value: Value,
+    },
+    /// Restores earlier content, and keeps the preserved iCalendar lines.
+    Revert(Object),
+    /// Edits that the core computed from the event's history.
+    Fields(FieldEdits),
+    /// A merge patch for a calendar's properties, or `None` to delete the calendar.
+    Calendar(Option<Object>),
+    /// Divides the event again after its calendar's privacy changed.
+    Reclassify,
+}
+
+pub(super) fn resolve(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    change: Change<'_>,
+    condition: &Condition,
+) -> Result<Resolved, CommandError> {
+    let (uid, fields) = (target.uid(), target.fields());
+    let edits = match change {
+        Change::Import { edit, branch_log } => {
+            return import::compare(log, calendars, target, edit, branch_log);
+        }
+        Change::Reclassify => return Ok(Resolved::Reclassify),
+        Change::Publish(publication) => {
+            check_condition(condition, target.current())?;
+            let patch = publication.patch(target.current().map(|copy| copy.event.object()))?;
+            let edits = event::merge_patch(fields, &patch)?;
+            // Another spelling of the same content must not require a new approval.
+            let is_change = edits.keys().any(|path| !is_verbatim(path));
+            Ok(if is_change { edits } else { FieldEdits::new() })
+        }
+        Change::Replace(event) => target.replace_with(event, condition),
+        Change::Patch(mut patch) => {
+            target.existing(condition)?;
+            if patch.get("uid").is_some_and(|other| other != uid) {
+                return Err(invalid("uid", "an event keeps its uid; put a new one instead"));
+            }
+            remove_derived(&mut patch);
+            event::merge_patch(fields, &patch)
+        }
+        Change::Cancel => event::merge_patch(
+            fields,
+            &Status::cancellation(target.existing(condition)?.event.kind()),
+        ),
+        Change::Upload { event, place } => upload(target, &event, &place, condition),
+        Change::Remove => {
+            let listed =
+                target.listed().ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?;
+            check_condition(condition, Some(listed))?;
+            let mut patch = Status::cancellation(listed.event.kind());
+            patch.insert(REMOVED.into(), json!(true));
+            event::merge_patch(fields, &patch)
+        }
+        Change::Choose { path, value } => {
+            let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
+            if let Some(winner) = fields.get(path) {
+                edits.entry(path.to_owned()).or_insert_with(|| Some(winner.clone()));
+            }
+            Ok(edits)
+        }
+        Change::Revert(content) => {
+            let mut wanted = event::flatten(&content)?;
+            let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
+            wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
+            Ok(event::replace(fields, &wanted))
+        }
+        Change::Fields(edits) => Ok(edits),
+        Change::Calendar(Some(mut patch)) => {
+            patch.insert("@type".into(), json!("Group"));
+            patch.insert(REMOVED.into(), Value::Null);
+            event::merge_patch(fields, &patch)
+        }
+        Change::Calendar(None) => {
+            // A recreated calendar starts without properties, but its old events stay private.
+            let mut deleted = deleted_calendar();
+            deleted.extend(
+                fields.get(Privacy::FIELD).map(|leaf| (Privacy::FIELD.into(), leaf.clone())),
+            );
+            Ok(event::replace(fields, &deleted))
+        }
+    };
+    edits.map(Resolved::Current)
+}
+
+fn upload(
+    target: &Target<'_>,
+    event: &Object,
+    place: &Place,
+    condition: &Condition,
+) -> Result<FieldEdits, CommandError> {
+    let uid = target.uid();
+    check_uid(uid)?;
+    place.check()?;
+    let client_uid = event.get("uid").and_then(Value::as_str);
+    client_uid.map(check_uid).transpose()?;
+    let listed = target.listed();
+    check_condition(condition, listed)?;
+    let wanted = match listed {
+        Some(copy) => {
+            let before = ical::as_read(&content(copy.event.object()));
+            event::replace_members(&ical::changed(&before, event), &before, event)?
+        }
+        // An event that was removed from its calendar starts over.
+        None => {
+            let mut event = content(event);
+            remove_derived(&mut event);
+            event.entry("@type").or_insert(json!("Event"));
+            event::replace(target.fields(), &event::flatten(&event)?)
+        }
+    };
+    let mut address = place.members(uid);
+    address.insert(KNOWN_AS.into(), json!(client_uid.filter(|client_uid| *client_uid != uid)));
+    let mut edits = event::carried_over(target.fields(), &wanted);
+    let base = if listed.is_some() { target.fields() } else { &Flat::new() };
+    edits.extend(event::merge_patch(base, &address)?);
+    Ok(edits)
+}
+
+/// The merge patch that sets one path.
+fn patch_for(path: &str, value: Value) -> Object {
+    let mut keys = event::keys(path).rev();
+    let innermost = Object::from_iter(keys.next().map(|key| (key, value)));
+    keys.fold(innermost, |inner, key| Object::from_iter([(key, Value::Object(inner))]))
+}

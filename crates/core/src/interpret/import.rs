@@ -1,0 +1,165 @@
+//! Compares an external system's copy of an event with the version that the system last received.
+//!
+//! If the event has also changed here since then, the two changes are concurrent. They merge, or
+//! conflict, like the edits of two offices.
+
+use fasti_calendar::ical;
+use serde_json::json;
+
+use super::privacy;
+use super::target::{Resolved, Target, check_uid};
+use crate::error::{CommandError, Condition, invalid};
+use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::overrides::mark_added;
+use crate::events::parsed::Event;
+use crate::events::place::CALENDAR;
+use crate::events::privacy::Privacy;
+use crate::events::status::Status;
+use crate::ids::{EntryHash, Incarnation, LogId};
+use crate::log::graph::Index;
+use crate::model::ImportEdit;
+use crate::replica::erasures::is_erased;
+use crate::replica::{Branch, Replica};
+use crate::rules::history;
+use crate::rules::privacy::has_private_part;
+use crate::state::CalendarState;
+use crate::state::documents::edit_of;
+
+pub(super) fn compare(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    import: &ImportEdit,
+    branch_log: Incarnation,
+) -> Result<Resolved, CommandError> {
+    let (uid, graph) = (target.uid(), log.graph());
+    check_uid(uid)?;
+    let Some(current) = target.current() else { return create(log, calendars, target, import) };
+    let mut wanted = difference(&current.event, import)?;
+    if import.before.is_none()
+        && has_private_part(calendars, uid, target.fields(), &FieldEdits::new())
+    {
+        keep_private_details(calendars, target, &mut wanted)?;
+    }
+    let seen = import.before.iter().flat_map(|(_, heads)| heads);
+    let seen: Vec<Index> = seen.filter_map(|hash| graph.index(hash)).collect();
+    let seen_hashes: Vec<EntryHash> = seen.iter().map(|at| graph.node(*at).hash).collect();
+    if !seen.is_empty() && is_erased(graph, calendars, &calendars.documents().about(uid), &seen) {
+        return Ok(Resolved::Outdated(seen_hashes));
+    }
+    privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
+    let heads = history::heads(log, calendars, uid);
+    // Private details have no history, and so no concurrent values.
+    if seen_hashes == heads || has_private_part(calendars, uid, target.fields(), &wanted) {
+        return Ok(Resolved::Current(event::carried_over(target.fields(), &wanted)));
+    }
+    let was_seen = |at: Index| graph.is_ancestor(at, &seen);
+    let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
+    let mut edits = event::carried_over(&base, &wanted);
+    edits.retain(|path, leaf| target.fields().get(path) != leaf.as_ref());
+    if edits.is_empty() {
+        return Ok(Resolved::Outdated(if import.before.is_some() { seen_hashes } else { heads }));
+    }
+    // A value written here since then reached the system in a delivery whose response was lost.
+    let unseen = history::edits(log, calendars, uid).into_iter().filter(|at| !was_seen(*at));
+    for (path, leaf) in unseen.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields) {
+        if edits.get(&path) == Some(&leaf) {
+            edits.remove(&path);
+        }
+    }
+    if edits.is_empty() {
+        return Ok(Resolved::Outdated(seen_hashes));
+    }
+    let mut after = target.after(&edits)?;
+    mark_added(&base, &mut after, &mut edits);
+    Ok(Resolved::Concurrent {
+        edits,
+        branch: branch(log, calendars, uid, &seen, branch_log),
+        after,
+    })
+}
+
+fn create(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    import: &ImportEdit,
+) -> Result<Resolved, CommandError> {
+    // The system's copy of an erased event is about to be deleted.
+    let is_leftover = import.before.is_some() && history::was_erased(log, calendars, target.uid());
+    let event = import.event.as_ref().filter(|event| Status::of(event) != Status::Canceled);
+    let Some(mut event) = event.filter(|_| !is_leftover).cloned() else {
+        return Ok(Resolved::Absent);
+    };
+    if let Some(calendar) = &import.calendar {
+        event.entry(CALENDAR).or_insert_with(|| json!(calendar));
+    }
+    target.replace_with(event, &Condition::Always).map(Resolved::Current)
+}
+
+/// What the system changed. Without a common version, that is everything that differs.
+fn difference(current: &Event, import: &ImportEdit) -> Result<FieldEdits, CommandError> {
+    let Some(copy) = &import.event else {
+        return event::merge_patch(&Flat::new(), &Status::cancellation(current.kind()));
+    };
+    if let Some((before, _)) = &import.before {
+        return event::replace_members(&ical::changed(before, copy), before, copy);
+    }
+    let before = ical::as_read(current.object());
+    let mut changed = ical::changed(&before, copy);
+    // Different formatting is not an edit when neither side is known to be the original.
+    changed.remove(ical::KEPT);
+    event::replace_members(&changed, &before, copy)
+}
+
+/// Both sides have a private event and no common version. Its text cannot have two values, so the
+/// system may only add fields.
+fn keep_private_details(
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    wanted: &mut FieldEdits,
+) -> Result<(), CommandError> {
+    wanted.retain(|path, leaf| leaf.is_some() && path != Privacy::FIELD);
+    if !calendars.private().contains(target.uid()) {
+        return Ok(());
+    }
+    let differs = |path: &&str| wanted.contains_key(*path) && target.fields().contains_key(*path);
+    if let Some(path) = ["title", "description"].into_iter().find(differs) {
+        let problem =
+            "this private event has another one here: write the same there, or delete it there";
+        return Err(invalid(path, problem));
+    }
+    wanted.retain(|path, _| !target.fields().contains_key(path));
+    Ok(())
+}
+
+fn branch(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    seen: &[Index],
+    unused_log: Incarnation,
+) -> Branch {
+    // The entry is valid only as a descendant of this office's admission and of the event's erasures.
+    let admissions =
+        log.roster().member(&log.office()).into_iter().flat_map(|member| member.admissions());
+    let parents =
+        admissions.chain(history::erasures(log, calendars, uid)).chain(seen.iter().copied());
+    let mut parents: Vec<EntryHash> = parents.map(|at| log.graph().node(at).hash).collect();
+    parents.sort();
+    parents.dedup();
+    Branch { parents, log: reusable_log(log, calendars, uid, seen).unwrap_or(unused_log) }
+}
+
+/// The log of the last branch, unless it descends from an edit that the system has not seen.
+fn reusable_log(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    seen: &[Index],
+) -> Option<Incarnation> {
+    let (graph, incarnation) = (log.graph(), log.writer().aside?);
+    let tip = [graph.index(&graph.last(&LogId { author: log.office(), incarnation })?.hash)?];
+    let is_unseen = |at: &Index| graph.is_ancestor(*at, &tip) && !graph.is_ancestor(*at, seen);
+    (!history::edits(log, calendars, uid).iter().any(is_unseen)).then_some(incarnation)
+}

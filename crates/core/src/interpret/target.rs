@@ -1,0 +1,125 @@
+//! An event before a change, and the preconditions on it.
+
+use fasti_calendar::Kind;
+
+use crate::error::{CommandError, Condition, Object, invalid};
+use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::place::{Place, is_calendar};
+use crate::ids::EntryHash;
+use crate::replica::{Branch, Replica};
+use crate::state::CalendarState;
+use crate::state::working_copy::{WorkingCopy, remove_derived};
+
+/// The event or calendar that a change is about. It need not exist.
+pub(crate) struct Target<'a> {
+    uid: &'a str,
+    fields: Flat,
+    current: Option<WorkingCopy>,
+}
+
+/// A change, resolved against its target.
+pub(super) enum Resolved {
+    /// Edits to the current version.
+    Current(FieldEdits),
+    /// Edits to an earlier version.
+    Concurrent { edits: FieldEdits, branch: Branch, after: Object },
+    /// No field changes, but the division into shared and private ones may.
+    Reclassify,
+    /// The target does not exist, and the change does not create it.
+    Absent,
+    /// The change adds nothing. Its author knows the edits up to these.
+    Outdated(Vec<EntryHash>),
+}
+
+impl<'a> Target<'a> {
+    pub(crate) fn load(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Self {
+        let fields = calendars.visible_fields(log.graph(), uid);
+        Self { uid, fields, current: calendars.event(log, uid) }
+    }
+
+    pub(crate) fn uid(&self) -> &'a str {
+        self.uid
+    }
+
+    /// The visible fields, including private details.
+    pub(crate) fn fields(&self) -> &Flat {
+        &self.fields
+    }
+
+    pub(crate) fn current(&self) -> Option<&WorkingCopy> {
+        self.current.as_ref()
+    }
+
+    pub(crate) fn into_current(self) -> Option<WorkingCopy> {
+        self.current
+    }
+
+    /// The event, unless it was removed from its calendar.
+    pub(super) fn listed(&self) -> Option<&WorkingCopy> {
+        self.current().filter(|copy| Place::of(self.uid, copy.event.object()).is_some())
+    }
+
+    /// The event, if it exists and meets the condition. Calendars have requests of their own.
+    pub(crate) fn existing(&self, condition: &Condition) -> Result<&WorkingCopy, CommandError> {
+        let current = self.current().filter(|_| !is_calendar(self.uid));
+        let current = current.ok_or_else(|| CommandError::UnknownEvent(self.uid.to_owned()))?;
+        check_condition(condition, Some(current))?;
+        Ok(current)
+    }
+
+    /// The edits that make the target equal to an event.
+    pub(super) fn replace_with(
+        &self,
+        mut event: Object,
+        condition: &Condition,
+    ) -> Result<FieldEdits, CommandError> {
+        let uid = self.uid;
+        check_uid(uid)?;
+        if let Some(other) = event.get("uid").filter(|other| *other != uid) {
+            return Err(invalid(
+                "uid",
+                format!("the event's uid is {other}, but it is put at {uid:?}"),
+            ));
+        }
+        check_condition(condition, self.current())?;
+        remove_derived(&mut event);
+        event.entry("@type").or_insert(Kind::Event.name().into());
+        Ok(event::replace(&self.fields, &event::flatten(&event)?))
+    }
+
+    /// The result of these edits, if it is valid.
+    pub(crate) fn after(&self, edits: &FieldEdits) -> Result<Object, CommandError> {
+        let fields = event::edited(self.fields.clone(), edits);
+        let object = event::unflatten(&fields);
+        if !is_calendar(self.uid) {
+            event::validate(&object, self.current().map(|copy| copy.event.object()))?;
+        }
+        if fields.len() > event::FIELDS_MAX {
+            return Err(invalid("", format!("an event has at most {} fields", event::FIELDS_MAX)));
+        }
+        Ok(object)
+    }
+}
+
+pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
+    if event::is_uid(uid) && !is_calendar(uid) {
+        return Ok(());
+    }
+    let problem = format!(
+        "{uid:?} can't name an event: uids are 1 to {} bytes without control characters, or spaces at the ends",
+        event::UID_BYTES_MAX
+    );
+    Err(invalid("uid", problem))
+}
+
+pub(crate) fn check_condition(
+    condition: &Condition,
+    current: Option<&WorkingCopy>,
+) -> Result<(), CommandError> {
+    let etag = current.map(|copy| &copy.etag);
+    if condition.holds(etag) {
+        Ok(())
+    } else {
+        Err(CommandError::Precondition { now: etag.cloned() })
+    }
+}

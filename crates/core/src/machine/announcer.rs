@@ -1,0 +1,74 @@
+//! Reports changes in the node's own condition to peers, operators and readers.
+
+use crate::disk::{Pages, Table};
+use crate::error::{CommandError, apart};
+use crate::gossip::Gossip;
+use crate::model::ClockView;
+use crate::outbox::Outbox;
+use crate::replica::Replica;
+use crate::state::rows::MAY_WRITE;
+use crate::time::{Instant, Now, SECOND};
+
+/// The minimum time between notices about subscriptions. Each costs a signature and a disk sync.
+const SYSTEMS_INTERVAL: u64 = SECOND;
+
+pub(super) struct Announcer {
+    systems_due: Instant,
+    has_systems_news: bool,
+    /// After a warning about the clock, whether it said that writes are blocked.
+    clock_warning: Option<bool>,
+    /// The write access that readers last got.
+    may_write: Option<bool>,
+}
+
+impl Announcer {
+    pub(super) fn new(now: Instant) -> Self {
+        Self { systems_due: now, has_systems_news: true, clock_warning: None, may_write: None }
+    }
+
+    /// Tells peers the delivery status of this office's subscriptions.
+    pub(super) fn announce_systems(
+        &mut self,
+        log: &Replica,
+        gossip: &mut Gossip,
+        outbox: &mut Outbox,
+        now: Now,
+    ) {
+        self.has_systems_news |= outbox.take_news() | std::mem::take(&mut gossip.heard_own);
+        if self.has_systems_news && self.systems_due <= now.monotonic {
+            self.has_systems_news = false;
+            self.systems_due = now.monotonic.after(SYSTEMS_INTERVAL);
+            gossip.say_systems(log, now, &outbox.systems(log));
+        }
+    }
+
+    /// Warns operators once when the clock disagrees with those of peers.
+    pub(super) fn warn_of_clock(&mut self, gossip: &Gossip, alarms: &mut Vec<String>) {
+        let skew = gossip.clocks.view().filter(|clock| clock.off);
+        let warning = skew.map(|clock| clock.stops);
+        if std::mem::replace(&mut self.clock_warning, warning) == warning {
+            return;
+        }
+        let Some(ClockView { ahead, offices, stops, .. }) = skew else { return };
+        alarms.push(if stops {
+            format!("{}: set it, best with NTP", CommandError::Clock { ahead, offices })
+        } else {
+            format!(
+                "this machine's clock is {} that of an office that it is linked with: one of the two is wrong",
+                apart(ahead)
+            )
+        });
+    }
+
+    /// Stores whether this office may write, for readers on other threads.
+    pub(super) fn store_write_access(&mut self, log: &Replica, pages: &mut Pages) {
+        let may_write = log.may_write();
+        if self.may_write.replace(may_write) != Some(may_write) {
+            pages.put_as(Table::Meta, MAY_WRITE.as_bytes(), &may_write);
+        }
+    }
+
+    pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
+        self.has_systems_news.then_some((self.systems_due, "tell of external systems"))
+    }
+}

@@ -1,0 +1,50 @@
+//! A node's identity and settings.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::ids::{NetworkId, OfficeId};
+use crate::level::Level;
+use crate::log::entry::{Ed25519, RULES, Signer, Verifier};
+use crate::replica::Limits;
+
+/// A node's identity and settings. All its randomness comes from `seed`.
+#[derive(Clone)]
+pub struct Config {
+    /// The network that it belongs to.
+    pub network: NetworkId,
+    /// The office's key.
+    pub signer: Signer,
+    /// Fresh random bytes at each start.
+    pub seed: [u8; 32],
+    /// The program's version, which other members see.
+    pub version: String,
+    /// The members and addresses from the ticket, which are used until the roster arrives.
+    pub bootstrap: BTreeMap<OfficeId, Vec<String>>,
+    /// How signatures are checked: [`Ed25519`].
+    pub verifier: Arc<dyn Verifier>,
+    /// The maximum number of entries cached in memory, at about 200 bytes each. Membership, approvals and bookings
+    /// are always in memory.
+    pub room: usize,
+    /// The newest merge rules that it supports: [`RULES`], except in tests of older releases.
+    pub rules: u8,
+    /// The highest feature level that it supports: [`Level::NEWEST`], except in tests of older releases.
+    pub level: Level,
+}
+
+impl Config {
+    /// For this office in this network, with the real verifier and no bootstrap.
+    pub fn new(network: NetworkId, signer: Signer, seed: [u8; 32]) -> Self {
+        Self {
+            network,
+            signer,
+            seed,
+            version: env!("CARGO_PKG_VERSION").into(),
+            bootstrap: BTreeMap::new(),
+            verifier: Arc::new(Ed25519),
+            room: Limits::default().cached_entries,
+            rules: RULES,
+            level: Level::NEWEST,
+        }
+    }
+}

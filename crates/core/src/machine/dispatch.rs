@@ -1,0 +1,349 @@
+//! Routes each command to its handler or view.
+
+use super::recovery::Recovery;
+use super::upkeep::Upkeep;
+use crate::actor::Actor;
+use crate::command::{Answer, Command, IdempotencyKey, Reply, Request};
+use crate::disk::Pages;
+use crate::error::CommandError;
+use crate::gossip::Gossip;
+use crate::handlers::{
+    approvals, bookings, caldav, conflicts, erase, erase_person, events, import, levels, members,
+    plan, resources, retention, split, undo,
+};
+use crate::idempotency::{self, Created, Lookup};
+use crate::ids::{Incarnation, OfficeId};
+use crate::interpret::Change;
+use crate::model::{ClockView, ImportEdit};
+use crate::outbox::{self, Outbox};
+use crate::reader::Reader;
+use crate::replica::Replica;
+use crate::rules::{self, history};
+use crate::state::CalendarState;
+use crate::time::{Now, Rng};
+use crate::transaction::{Notes, Transaction};
+use crate::{report, views};
+
+/// The parts of a node that commands use.
+pub(super) struct Dispatcher<'a> {
+    pub(super) log: &'a mut Replica,
+    pub(super) calendars: &'a mut CalendarState,
+    pub(super) gossip: &'a Gossip,
+    pub(super) outbox: &'a mut Outbox,
+    pub(super) pages: &'a mut Pages,
+    pub(super) recovery: &'a mut Recovery,
+    pub(super) upkeep: &'a Upkeep,
+    pub(super) notes: &'a mut Notes,
+    pub(super) rng: &'a mut Rng,
+    pub(super) sponsor: Option<OfficeId>,
+    pub(super) now: Now,
+}
+
+impl Dispatcher<'_> {
+    pub(super) fn execute(&mut self, actor: &Actor, command: Command) -> Reply {
+        if command.writes() {
+            self.check_writable()?;
+        } else {
+            self.refresh_bookings();
+        }
+        let (log, calendars, gossip, now) = (&*self.log, &*self.calendars, self.gossip, self.now);
+        let policy = |tx: &Transaction<'_>, id: &str| {
+            views::policies::one(tx.log(), tx.calendars(), actor, id)
+        };
+        let resource = |tx: &Transaction<'_>, id| {
+            views::bookings::resource(tx.log(), tx.calendars(), actor, &id)
+        };
+        match command {
+            Command::By { person, command } => {
+                let actor = Actor::user(person)?;
+                actor.require(command.right().of_people(), "do this")?;
+                self.execute(&actor, *command)
+            }
+            Command::Once { key, command } => self.execute_once(actor, &key, *command),
+            Command::ClaimKey(claim) => {
+                claim.reply(|claim| idempotency::claim(self.pages, self.now.wall, &claim.key))
+            }
+            Command::ReleaseKey(release) => {
+                idempotency::release(self.pages, &release.key);
+                Ok(Answer::Claimed(false))
+            }
+            Command::ImportEdit(edit) => edit.reply(|edit| self.import(edit)),
+            Command::SkipCatchUp(_) => {
+                self.end_catch_up();
+                Ok(Answer::Done(()))
+            }
+
+            Command::Publish(request) => {
+                self.write(actor, request, |tx, request| events::publish(tx, &request))
+            }
+            Command::Put(put) => self.write(actor, put, |tx, put| {
+                events::write(tx, &put.uid, Change::Replace(put.event), &put.condition)
+            }),
+            Command::Patch(request) => self.write(actor, request, |tx, request| {
+                events::write(tx, &request.uid, Change::Patch(request.patch), &request.condition)
+            }),
+            Command::Cancel(request) => self.write(actor, request, |tx, request| {
+                events::write(tx, &request.uid, Change::Cancel, &request.condition)
+            }),
+            Command::Discard(request) => self.write(actor, request, |tx, request| {
+                events::write(tx, &request.uid, Change::Remove, &request.condition)
+            }),
+            Command::Save(request) => self.write(actor, request, events::save),
+            Command::EditCalendar(request) => self.write(actor, request, |tx, request| {
+                events::edit_calendar(tx, &request.calendar, request.patch)
+            }),
+            Command::PutObject(request) => {
+                let mails_invitations =
+                    request.object.has_attendees() && self.outbox.mails_invitations();
+                self.write(actor, request, |tx, request| {
+                    caldav::put(tx, request, mails_invitations)
+                })
+            }
+            Command::DeleteObject(request) => self.write(actor, request, caldav::delete),
+            Command::MoveObject(request) => self.write(actor, request, caldav::relocate),
+            Command::Split(request) => self.write(actor, request, split::split),
+            Command::Restore(request) => {
+                self.write(actor, request, |tx, request| undo::restore(tx, &request))
+            }
+            Command::Undo(request) => {
+                self.write(actor, request, |tx, request| undo::undo(tx, &request))
+            }
+            Command::Resolve(request) => self.write(actor, request, |tx, request| {
+                conflicts::resolve(tx, &request.conflict, &request.keep)
+            }),
+
+            Command::Propose(request) => self.write(actor, request, |tx, request| {
+                approvals::propose(tx, &request.policy, &request.condition)?;
+                policy(tx, &request.policy)
+            }),
+            Command::Approve(request) => self.write(actor, request, |tx, request| {
+                approvals::approve(tx, &request.policy, &request.supersedes, &request.condition)?;
+                policy(tx, &request.policy)
+            }),
+            Command::Withdraw(request) => self.write(actor, request, |tx, request| {
+                approvals::withdraw(tx, &request.policy)?;
+                policy(tx, &request.policy)
+            }),
+            Command::FourEyes(setting) => self.write(actor, setting, approvals::set_four_eyes),
+
+            Command::AddResource(new) => self.write(actor, new, |tx, new| {
+                let id = resources::add(tx, new)?;
+                resource(tx, id)
+            }),
+            Command::EditResource(request) => self.write(actor, request, |tx, request| {
+                let id = resources::edit(tx, &request.resource, request.edit)?;
+                resource(tx, id)
+            }),
+            Command::Book(request) => self.write(actor, request, |tx, request| {
+                let uid = request.uid.clone();
+                let resource = bookings::book(tx, request)?;
+                Ok(views::bookings::of_event(tx.log(), tx.calendars(), actor, &uid, resource))
+            }),
+            Command::CancelBooking(request) => self.write(actor, request, |tx, request| {
+                bookings::cancel(tx, &request.uid, request.resource.as_deref())?;
+                Ok(views::bookings::all_of_event(tx.log(), tx.calendars(), actor, request.uid))
+            }),
+
+            Command::Erase(request) => self.write(actor, request, |tx, request| {
+                let entry = erase::erase(tx, &request.uids, request.keep)?;
+                let at = tx.log().graph().index(&entry).unwrap_or_default();
+                Ok(views::erasures::one(tx.log(), tx.calendars(), gossip, at, now.wall))
+            }),
+            Command::PlanErasure(request) => {
+                self.write(actor, request, |tx, request| plan::erasure(tx, &request))
+            }
+            Command::PlanRetention(request) => {
+                self.write(actor, request, |tx, request| plan::retention(tx, request))
+            }
+            Command::ErasePerson(request) => {
+                self.write(actor, request, |tx, request| erase_person::erase(tx, &request))
+            }
+            Command::RequestPersonErasure(request) => {
+                self.write(actor, request, |tx, request| erase_person::request(tx, &request.names))
+            }
+            Command::Keep(edit) => self.write(actor, edit, retention::set),
+
+            Command::Invite(invite) => self.write(actor, invite, members::invite),
+            Command::Admit(admit) => self.write(actor, admit, members::admit),
+            Command::Remove(request) => {
+                self.write(actor, request, |tx, request| members::remove(tx, request.office))
+            }
+            Command::Succeed(succeed) => self.write(actor, succeed, members::rotate_key),
+            Command::ActivateLevel(request) => {
+                self.write(actor, request, |tx, request| levels::activate(tx, gossip, request))
+            }
+
+            Command::Event(query) => query.reply(|query| views::event(log, calendars, &query.uid)),
+            // These two read the last commit, without the writes of this step.
+            Command::Events(query) => {
+                query.reply(|query| Ok(Reader(&*self.pages.disk()).events(&query)?))
+            }
+            Command::Agenda(query) => {
+                query.reply(|query| Reader(&*self.pages.disk()).agenda(&query))
+            }
+            Command::History(query) => query.reply(|query| {
+                views::history(log, calendars, &query.uid, query.limit)
+                    .ok_or(CommandError::UnknownEvent(query.uid))
+            }),
+            Command::Conflicts(query) => {
+                query.reply(|query| Ok(views::conflicts::page(log, calendars, actor, &query)))
+            }
+            Command::Erasures(query) => {
+                query.reply(|_| Ok(views::erasures::all(log, calendars, gossip, now.wall)))
+            }
+            Command::PersonErasures(query) => {
+                query.reply(|_| Ok(views::erasures::of_people(log, calendars)))
+            }
+
+            Command::Policy(query) => {
+                query.reply(|query| views::policies::one(log, calendars, actor, &query.policy))
+            }
+            Command::Policies(query) => {
+                query.reply(|query| Ok(views::policies::page(log, calendars, actor, &query)))
+            }
+            Command::Report(query) => {
+                query.reply(|query| report::report(log, calendars, &gossip.latest, query, now.wall))
+            }
+            Command::Evidence(query) => query
+                .reply(|query| report::evidence(log, calendars, &gossip.latest, query, now.wall)),
+
+            Command::Resources(query) => {
+                query.reply(|_| Ok(views::bookings::resources(log, calendars, actor)))
+            }
+            Command::Bookings(query) => query.reply(|query| {
+                let only =
+                    query.resource.as_ref().map(|name| rules::bookings::find(calendars, name));
+                Ok(views::bookings::bookings(log, calendars, actor, only.transpose()?, &query))
+            }),
+            Command::Free(query) => query.reply(|query| views::bookings::free(calendars, &query)),
+
+            Command::Members(query) => {
+                query.reply(|_| Ok(views::members(log, gossip, actor, now.wall)))
+            }
+            Command::FormerMembers(query) => query.reply(|_| Ok(views::former_members(log))),
+            Command::Status(query) => query.reply(|_| {
+                let local = (self.outbox.count(), self.upkeep.retention_status(log, calendars));
+                Ok(views::status(log, calendars, gossip, actor, now.wall, local))
+            }),
+
+            Command::Subscribe(new) => new.reply(|new| self.outbox.subscribe(now, new)),
+            Command::EditSubscription(request) => {
+                request.reply(|request| self.outbox.edit(now, &request.system, request.edit))
+            }
+            Command::Unsubscribe(request) => {
+                request.reply(|request| self.outbox.unsubscribe(&request.system))
+            }
+            Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
+            Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
+            Command::Replay(request) => {
+                request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
+            }
+            Command::Deliveries(query) => query.reply(|query| self.outbox.deliveries(&query)),
+            Command::Delivery(query) => {
+                query.reply(|query| self.outbox.as_tried(log, calendars, &query.system, &query.uid))
+            }
+            Command::Reach(query) => query.reply(|query| {
+                let uid = rules::policies::find(log, calendars, &query.policy)?.uid;
+                outbox::reach::reach(log, calendars, gossip, &uid)
+                    .ok_or(CommandError::UnknownPolicy(query.policy))
+            }),
+            Command::Unconfirmed(query) => query
+                .reply(|query| outbox::reach::unconfirmed(log, calendars, gossip, &query.office)),
+        }
+    }
+
+    pub(super) fn end_catch_up(&mut self) {
+        if self.recovery.end(self.pages) {
+            erase_person::repeat_completed(&mut self.transaction(Actor::NODE));
+        }
+    }
+
+    fn check_writable(&self) -> Result<(), CommandError> {
+        if let Some(removal) = views::own_removal(self.log) {
+            return Err(CommandError::NotAllowed(removal));
+        }
+        if !self.log.is_member() {
+            let sponsor = self.sponsor.map_or_else(|| "its sponsor".into(), |key| key.to_string());
+            return Err(CommandError::NotYetMember(sponsor));
+        }
+        if !self.log.may_write() {
+            let problem = "this office is an auditor: it reads, and writes nothing";
+            return Err(CommandError::NotAllowed(problem.into()));
+        }
+        match self.gossip.clocks.view() {
+            Some(ClockView { ahead, offices, stops: true, .. }) => {
+                Err(CommandError::Clock { ahead, offices })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn transaction(&mut self, actor: Actor) -> Transaction<'_> {
+        let is_catching_up = self.recovery.is_catching_up();
+        Transaction::new(self.log, self.calendars, self.notes, actor, self.now.wall, is_catching_up)
+    }
+
+    fn refresh_bookings(&mut self) {
+        self.calendars.bookings_mut().refresh(self.log.graph());
+    }
+
+    /// Runs a handler in a transaction.
+    fn write<R: Request>(
+        &mut self,
+        actor: &Actor,
+        request: R,
+        handler: impl FnOnce(&mut Transaction<'_>, R) -> Result<R::Answer, CommandError>,
+    ) -> Reply {
+        request.reply(|request| handler(&mut self.transaction(actor.clone()), request))
+    }
+
+    fn execute_once(&mut self, actor: &Actor, key: &IdempotencyKey, command: Command) -> Reply {
+        let Lookup { created, reused } = idempotency::look_up(self.pages, key)?;
+        let mut answer = if let Some(created) = created {
+            self.refresh_bookings();
+            created.reply(
+                self.log,
+                self.calendars,
+                self.gossip,
+                self.outbox,
+                actor,
+                self.now.wall,
+            )?
+        } else {
+            let answer = self.execute(actor, command)?;
+            idempotency::record(self.pages, self.now.wall, key, Created::of(&answer));
+            answer
+        };
+        if reused && let Answer::Written(written) = &mut answer {
+            written.warnings.push(idempotency::REUSED_ID.into());
+        }
+        Ok(answer)
+    }
+
+    /// Returns false if the system must send its copy again later.
+    fn import(&mut self, edit: ImportEdit) -> Result<bool, CommandError> {
+        let (id, uid) = (edit.subscription, &edit.uid);
+        let actor = Actor::system(&self.outbox.subscription(&id.to_string())?.name);
+        // While a delivery is in flight, the system's copy may already be outdated.
+        if self.recovery.is_catching_up() || !self.outbox.may_take_over(id, uid)? {
+            return Ok(false);
+        }
+        let (branch_log, room) = (Incarnation(self.rng.next()), self.outbox.room(id));
+        let existed = !history::heads(self.log, self.calendars, uid).is_empty();
+        let tx = &mut self.transaction(actor);
+        let heads = match room {
+            Some(room) => import::import_from_room(tx, &edit, branch_log, room)?,
+            None => import::import(tx, &edit, branch_log)?,
+        };
+        // The system's copy can differ from the result even if nothing changed here.
+        let is_behind = edit.before.is_none()
+            || room.is_some()
+            || heads != history::heads(self.log, self.calendars, uid);
+        if existed && is_behind {
+            self.refresh_bookings();
+            self.outbox.tell_again(self.log, self.calendars, self.gossip, self.now, &edit)?;
+        }
+        self.outbox.imported(edit, heads);
+        Ok(true)
+    }
+}

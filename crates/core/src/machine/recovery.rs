@@ -1,0 +1,69 @@
+//! A restored node suspends deliveries, imports, grants and retention until it has caught up.
+
+use crate::backup::CATCHING_UP;
+use crate::disk::{Pages, Table};
+use crate::gossip::Gossip;
+use crate::gossip::catch_up::CatchUp;
+use crate::replica::Replica;
+use crate::state::CalendarState;
+use crate::time::Instant;
+
+pub(super) enum Recovery {
+    CatchingUp(CatchUp),
+    /// Catching up has just ended, so the suspended work is due.
+    Resumed,
+    Normal,
+}
+
+impl Recovery {
+    pub(super) fn open(pages: &Pages) -> Self {
+        match pages.read(Table::Meta, CATCHING_UP) {
+            Some(_) => Self::CatchingUp(CatchUp::default()),
+            None => Self::Normal,
+        }
+    }
+
+    pub(super) fn is_catching_up(&self) -> bool {
+        matches!(self, Self::CatchingUp(_))
+    }
+
+    /// Records progress, and returns whether catching up can end now.
+    pub(super) fn has_caught_up(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        gossip: &Gossip,
+        now: Instant,
+    ) -> bool {
+        let Self::CatchingUp(progress) = self else { return false };
+        progress.advance(gossip, log, now) && !calendars.merge_queue().is_pending()
+    }
+
+    /// Ends catching up. Returns false if the node was not doing so.
+    pub(super) fn end(&mut self, pages: &mut Pages) -> bool {
+        let was_catching_up = self.is_catching_up();
+        if was_catching_up {
+            pages.remove(Table::Meta, CATCHING_UP);
+            *self = Self::Resumed;
+        }
+        was_catching_up
+    }
+
+    /// Whether background work may run. The caller then runs it.
+    pub(super) fn allows_upkeep(&mut self) -> bool {
+        if matches!(self, Self::Resumed) {
+            *self = Self::Normal;
+        }
+        !self.is_catching_up()
+    }
+
+    pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
+        match self {
+            Self::CatchingUp(progress) => {
+                Some((progress.next_due()?, "stop waiting for more peers"))
+            }
+            Self::Resumed => Some((Instant::default(), "resume after catching up")),
+            Self::Normal => None,
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Decides which peers the transport admits, and which it connects to.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::disk::{Pages, Table};
+use crate::gossip::Gossip;
+use crate::gossip::overlay::Overlay;
+use crate::ids::{OfficeId, TicketId};
+use crate::notice::{SignedNotice, Topic};
+use crate::replica::Replica;
+use crate::state::rows::OFFICE_NAME;
+use crate::step::Effect;
+use crate::time::Now;
+
+type Addresses = BTreeMap<OfficeId, Vec<String>>;
+
+pub(super) struct Topology {
+    /// The members from the ticket.
+    bootstrap: Addresses,
+    /// The contents of the last [`Effect::Admit`] and [`Effect::Neighbours`].
+    admitted: Option<(BTreeSet<OfficeId>, BTreeSet<TicketId>)>,
+    neighbors: Option<Addresses>,
+    /// The version of the presence notices at the last update.
+    presences: Option<u64>,
+    /// The peers that replaced unreachable neighbors at the last update.
+    substitutes: BTreeSet<OfficeId>,
+    /// Keys that are members but are left out of the overlay.
+    surplus: BTreeSet<OfficeId>,
+}
+
+impl Topology {
+    pub(super) fn new(bootstrap: Addresses) -> Self {
+        Self {
+            bootstrap,
+            admitted: None,
+            neighbors: None,
+            presences: None,
+            substitutes: BTreeSet::new(),
+            surplus: BTreeSet::new(),
+        }
+    }
+
+    /// A member from the ticket.
+    pub(super) fn sponsor(&self) -> Option<OfficeId> {
+        self.bootstrap.keys().next().copied()
+    }
+
+    /// Emits the effects whose contents have changed.
+    pub(super) fn update(
+        &mut self,
+        log: &mut Replica,
+        gossip: &mut Gossip,
+        pages: &mut Pages,
+        now: Now,
+        effects: &mut Vec<Effect>,
+        alarms: &mut Vec<String>,
+    ) {
+        let (presences, roster_changed) =
+            (Some(gossip.latest.presences()), log.take_roster_changed());
+        if !roster_changed && self.presences == presences && self.substitutes == gossip.substitutes
+        {
+            return;
+        }
+        self.presences = presences;
+        self.substitutes.clone_from(&gossip.substitutes);
+        let removed = log.roster().removed();
+        gossip.forget(removed.keys());
+        // Until its admission arrives, a node keeps trying the members from its ticket.
+        let is_sponsor = |office: &OfficeId| log.is_newcomer() && !removed.contains_key(office);
+        let sponsors: BTreeSet<OfficeId> =
+            self.bootstrap.keys().copied().filter(is_sponsor).collect();
+        if roster_changed {
+            let members = log.roster().places();
+            gossip.overlay = Overlay::new(members.iter(), &log.office());
+            self.warn_of_surplus(log, &members, alarms);
+            effects.extend(self.admit(log, members, &sponsors, now));
+            store_office_name(log, pages);
+        }
+        let wanted = gossip.overlay.neighbours.iter().chain(&sponsors).chain(&self.substitutes);
+        let neighbors: Addresses =
+            wanted.map(|office| (*office, self.addresses_of(gossip, office))).collect();
+        if self.neighbors.as_ref() != Some(&neighbors) {
+            self.neighbors = Some(neighbors.clone());
+            effects.push(Effect::Neighbours(neighbors));
+        }
+    }
+
+    fn admit(
+        &mut self,
+        log: &Replica,
+        mut members: BTreeSet<OfficeId>,
+        sponsors: &BTreeSet<OfficeId>,
+        now: Now,
+    ) -> Option<Effect> {
+        let mut tickets = log.roster().open_tickets(now.wall);
+        if log.is_newcomer() {
+            members.extend(sponsors);
+        } else if !members.contains(&log.office()) {
+            // A removed office has no peers.
+            members.clear();
+            tickets.clear();
+        }
+        members.remove(&log.office());
+        let admitted = Some((members.clone(), tickets.clone()));
+        (std::mem::replace(&mut self.admitted, admitted) != self.admitted)
+            .then_some(Effect::Admit { members, tickets })
+    }
+
+    fn warn_of_surplus(
+        &mut self,
+        log: &Replica,
+        placed: &BTreeSet<OfficeId>,
+        alarms: &mut Vec<String>,
+    ) {
+        let members = log.roster().members().keys().copied();
+        let surplus: BTreeSet<OfficeId> =
+            members.filter(|office| !placed.contains(office)).collect();
+        for office in surplus.difference(&self.surplus) {
+            let name = log.label(office);
+            alarms.push(format!(
+                "{name} is one of several new keys of one office, and is not connected with: copies of \
+                 its folder rotated the key, or it is in other hands; an admin should remove what is too many"
+            ));
+        }
+        self.surplus = surplus;
+    }
+
+    /// The addresses that a member advertises, then those from the ticket.
+    fn addresses_of(&self, gossip: &Gossip, office: &OfficeId) -> Vec<String> {
+        let presence =
+            gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
+        let mut addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
+        for address in self.bootstrap.get(office).into_iter().flatten() {
+            if !addresses.contains(address) {
+                addresses.push(address.clone());
+            }
+        }
+        addresses
+    }
+}
+
+/// Readers need the name for the calendar addresses of this office's users.
+fn store_office_name(log: &Replica, pages: &mut Pages) {
+    let (name, key) = (log.name_of(&log.office()), OFFICE_NAME.as_bytes());
+    if pages.read_as::<String>(Table::Meta, key).unwrap_or_default() != name {
+        pages.put_as(Table::Meta, key, &name);
+    }
+}

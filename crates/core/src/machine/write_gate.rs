@@ -1,0 +1,45 @@
+//! Delays a node's first write until it knows which log to append to.
+//!
+//! The disk may be a copy or a restored backup. Peers then have later entries of this node's log,
+//! and continuing the log would fork it. A node that reaches no peer starts a new log instead.
+
+use crate::gossip::Gossip;
+use crate::replica::Replica;
+use crate::time::{Instant, Now, SECOND};
+
+/// How long to wait for a peer. A connected one answers within a round trip.
+const TIMEOUT: u64 = SECOND;
+
+#[derive(Default)]
+pub(super) struct WriteGate {
+    /// The time of the first input.
+    started: Option<Instant>,
+    is_open: bool,
+}
+
+impl WriteGate {
+    pub(super) fn start(&mut self, now: Instant) {
+        self.started.get_or_insert(now);
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    pub(super) fn deadline(&self) -> Instant {
+        self.started.unwrap_or_default().after(TIMEOUT)
+    }
+
+    /// Call this only with something to write, because it may abandon the current log.
+    pub(super) fn try_open(&mut self, log: &mut Replica, gossip: &Gossip, now: Now) -> bool {
+        self.is_open = self.is_open
+            || log.writer().own.is_none()
+            || log.roster().members().len() <= 1
+            || gossip.heard_of_ourselves(log);
+        if !self.is_open && self.deadline() <= now.monotonic {
+            log.abandon_local_log();
+            self.is_open = true;
+        }
+        self.is_open
+    }
+}

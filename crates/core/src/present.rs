@@ -1,0 +1,202 @@
+//! The one way out: which version of an event an audience sees.
+//!
+//! Storage hands out [`Versions`], whose content is private to this module. Every output therefore
+//! has to name its [`Audience`] and call [`present`].
+
+use serde_json::json;
+
+use crate::error::Object;
+use crate::events::event;
+use crate::events::overrides::OVERRIDES;
+use crate::events::place::content;
+use crate::events::privacy::{self, Privacy};
+use crate::events::status::Status;
+use crate::ids::OfficeId;
+use crate::model::{EventText, EventView};
+
+/// The reader of an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Audience {
+    /// This office's users and programs: the API, web UI, agenda, search and stream.
+    Office,
+    /// This office's CalDAV clients.
+    CalendarApp,
+    /// Anyone who has a feed's URL.
+    Feed,
+    /// An office that is joining and does not have the log yet.
+    NewOffice,
+    /// This office's webhooks, brokers, mail and synced calendars.
+    Subscriber,
+    /// The same, with a subscription to approved versions only.
+    ApprovedSubscriber,
+    /// A compliance report, whose input is the shared log as of some point.
+    Report,
+}
+
+impl Audience {
+    /// Whether the audience is outside this office, and needs [`Versions::with_local_privacy`].
+    pub(crate) fn is_external(self) -> bool {
+        matches!(self, Self::Feed | Self::NewOffice)
+    }
+}
+
+/// The versions of one event.
+pub(crate) struct Versions {
+    /// Includes this office's private details.
+    working_copy: EventView<Content>,
+    /// How much this office keeps from the network. `None` if it was not looked up.
+    local_privacy: Option<Privacy>,
+    approved: Option<Object>,
+}
+
+/// One version, ready for output.
+pub(crate) struct Presented(EventView<Content>);
+
+/// Stored events stay unparsed where possible, which takes a tenth of the memory.
+#[derive(Clone)]
+pub(crate) enum Content {
+    Json(String),
+    Parsed(Object),
+}
+
+/// The version that an audience sees, or `None` if it must not learn of the event.
+pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
+    let Versions { working_copy, local_privacy, approved } = versions;
+    let EventView { uid, etag, office, event } = working_copy;
+    let event = match audience {
+        Audience::Office | Audience::Subscriber | Audience::Report => event,
+        Audience::CalendarApp => Content::Parsed(content(&event.into_object())),
+        Audience::Feed => {
+            let event = content(&event.into_object());
+            let privacy = match local_privacy? {
+                // Fasti 0.1 replicates private occurrences. At least keep them out of feeds.
+                Privacy::Public if event.contains_key(OVERRIDES) => event::flatten(&event)
+                    .map_or(Privacy::Public, |fields| Privacy::of_occurrences(&fields)),
+                privacy => privacy,
+            };
+            restrict(Content::Parsed(event), privacy)?
+        }
+        Audience::NewOffice => restrict(event, local_privacy?)?,
+        Audience::ApprovedSubscriber => {
+            let mut event = approved?;
+            event.insert("uid".into(), json!(uid));
+            Content::Parsed(event)
+        }
+    };
+    Some(Presented(EventView { uid, etag, office, event }))
+}
+
+/// What subscribers get in place of an event that they may have received and can no longer see.
+pub(crate) fn tombstone(uid: &str) -> Object {
+    let members = [("@type", "Event"), ("uid", uid), ("status", Status::CANCELED)];
+    members.into_iter().map(|(name, value)| (name.to_owned(), json!(value))).collect()
+}
+
+impl Versions {
+    pub(crate) fn new(uid: &str, etag: String, creator: Option<OfficeId>, event: Content) -> Self {
+        let working_copy = EventView { uid: uid.to_owned(), etag, office: creator, event };
+        Self { working_copy, local_privacy: None, approved: None }
+    }
+
+    /// Without this, external audiences see nothing.
+    pub(crate) fn with_local_privacy(self, privacy: Privacy) -> Self {
+        Self { local_privacy: Some(privacy), ..self }
+    }
+
+    /// The input for [`Audience::ApprovedSubscriber`], which sees nothing of any other input.
+    pub(crate) fn approved_only(uid: &str, approved: Object) -> Self {
+        let working_copy = Content::Parsed(tombstone(uid));
+        Self { approved: Some(approved), ..Self::new(uid, String::new(), None, working_copy) }
+    }
+}
+
+impl Presented {
+    pub(crate) fn into_object(self) -> Object {
+        self.0.event.into_object()
+    }
+
+    pub(crate) fn into_view(self) -> EventView {
+        let EventView { uid, etag, office, event } = self.0;
+        EventView { uid, etag, office, event: event.into_object() }
+    }
+
+    pub(crate) fn into_text_view(self) -> EventView<EventText> {
+        let EventView { uid, etag, office, event } = self.0;
+        let json = match event {
+            Content::Json(json) => json,
+            Content::Parsed(object) => serde_json::to_string(&object).unwrap_or_default(),
+        };
+        EventView { uid, etag, office, event: EventText(json) }
+    }
+}
+
+impl Content {
+    fn into_object(self) -> Object {
+        match self {
+            Self::Json(json) => serde_json::from_str(&json).unwrap_or_default(),
+            Self::Parsed(object) => object,
+        }
+    }
+}
+
+fn restrict(event: Content, privacy: Privacy) -> Option<Content> {
+    match privacy {
+        Privacy::Public => Some(event),
+        Privacy::Private => {
+            let event = event.into_object();
+            let mut shared = event::unflatten(&privacy::redact(&event::flatten(&event).ok()?));
+            shared.extend(event.get("uid").map(|uid| ("uid".to_owned(), uid.clone())));
+            Some(Content::Parsed(shared))
+        }
+        Privacy::Secret => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    fn versions() -> Versions {
+        let event = json!({
+            "@type": "Event", "uid": "a", "title": "Draft", "start": "2024-05-01T09:00:00",
+            "fasti:calendar": "hr",
+        });
+        Versions::new("a", String::new(), None, Content::Json(event.to_string()))
+    }
+
+    fn title(versions: Versions, audience: Audience) -> Option<Value> {
+        present(versions, audience).map(|event| event.into_object()["title"].clone())
+    }
+
+    #[test]
+    fn each_audience_sees_its_version_of_a_private_event_with_a_pending_change() {
+        let approved = json!({ "title": "Approved" }).as_object().cloned();
+        for (audience, if_private, if_secret) in [
+            (Audience::Office, Some("Draft"), Some("Draft")),
+            (Audience::CalendarApp, Some("Draft"), Some("Draft")),
+            (Audience::Subscriber, Some("Draft"), Some("Draft")),
+            (Audience::ApprovedSubscriber, Some("Approved"), Some("Approved")),
+            (Audience::Feed, Some("Busy"), None),
+            (Audience::NewOffice, Some("Busy"), None),
+        ] {
+            for (privacy, expected) in
+                [(Privacy::Private, if_private), (Privacy::Secret, if_secret)]
+            {
+                let versions = Versions {
+                    approved: approved.clone(),
+                    ..versions().with_local_privacy(privacy)
+                };
+                assert_eq!(title(versions, audience), expected.map(Value::from), "{audience:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_output_that_omits_an_input_gets_nothing() {
+        for audience in [Audience::Feed, Audience::NewOffice, Audience::ApprovedSubscriber] {
+            assert_eq!(title(versions(), audience), None, "{audience:?}");
+        }
+    }
+}

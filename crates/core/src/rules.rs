@@ -1,0 +1,11 @@
+//! Rules that read the log and the calendar state, and change neither.
+
+pub(crate) mod bookings;
+pub(crate) mod conflicts;
+pub(crate) mod expiry;
+pub(crate) mod history;
+pub(crate) mod holds;
+pub(crate) mod invitations;
+pub(crate) mod permissions;
+pub(crate) mod policies;
+pub(crate) mod privacy;

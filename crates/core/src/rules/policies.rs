@@ -1,0 +1,214 @@
+//! A policy's approval state: its event, with the proposals and decisions about it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::history::signature;
+use crate::approvals::{self, What, content, object, version};
+use crate::error::{CommandError, Object};
+use crate::events::parsed::Event;
+use crate::events::policy;
+use crate::log::graph::Index;
+use crate::model::{ApprovalView, PolicyState, PolicyView};
+use crate::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::working_copy::WorkingCopy;
+
+/// The event of a policy ID. Any other event can be named by its UID.
+pub(crate) fn find(
+    log: &Replica,
+    calendars: &CalendarState,
+    id: &str,
+) -> Result<WorkingCopy, CommandError> {
+    match (calendars.event(log, &policy::uid(id)), calendars.event(log, id)) {
+        // The second event may have been created to pass for the policy.
+        (Some(policy), Some(_)) => Err(CommandError::NotAllowed(format!(
+            "{id:?} names a policy and an event: say {:?} for the policy",
+            policy.uid
+        ))),
+        (policy, event) => {
+            policy.or(event).ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
+        }
+    }
+}
+
+/// The policy ID of an event, or `None` for an ordinary event. Approved content counts too,
+/// because a report bundle contains a successor's approval but not its edits.
+pub(crate) fn id_of<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Option<&'a str> {
+    policy::candidate_id(uid)?;
+    let approved = || {
+        calendars.approvals().policy(uid)?.said.values().find_map(|said| match &said.what {
+            What::Approved(content) => policy::id_in(uid, &object(content)),
+            _ => None,
+        })
+    };
+    let declared = || policy::id_in(uid, calendars.event(log, uid)?.event.object());
+    policy::id_of(uid).or_else(approved).or_else(declared)
+}
+
+/// The policy ID, or else the UID.
+pub(crate) fn label<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) -> &'a str {
+    id_of(log, calendars, uid).unwrap_or(uid)
+}
+
+/// The UIDs of all published policies, and of the events that the included entries decide on.
+pub(crate) fn uids(
+    log: &Replica,
+    calendars: &CalendarState,
+    includes: &dyn Fn(Index) -> bool,
+) -> BTreeSet<String> {
+    let (prefix, mut published) = (policy::uid(""), Vec::new());
+    calendars.projection().each_uid(&prefix, |uid| {
+        let is_candidate = uid.starts_with(&prefix);
+        published.push(uid);
+        is_candidate
+    });
+    published.retain(|uid| id_of(log, calendars, uid).is_some());
+    let decided = calendars.approvals().policies();
+    let decided = decided.filter(|(_, policy)| policy.said.keys().any(|at| includes(*at)));
+    published.into_iter().chain(decided.map(|(uid, _)| uid.clone())).collect()
+}
+
+/// The current approval state, if the event exists.
+pub(crate) fn current(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<PolicyView> {
+    let WorkingCopy { etag, event, .. } = calendars.event(log, uid)?;
+    Some(state(log, calendars, uid, &event, &etag))
+}
+
+/// The approved content, if an approval is in effect.
+pub(crate) fn approved(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Object> {
+    calendars.approvals().policy(uid)?;
+    let policy =
+        current(log, calendars, uid).filter(|policy| policy.state == PolicyState::Approved)?;
+    policy.approved.into_iter().next().map(|version| version.content)
+}
+
+/// Whether approvers disagree, or the event was edited after its approval.
+pub(crate) fn is_contested(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    current(log, calendars, uid).is_some_and(|policy| policy.changed || policy.disputed)
+}
+
+/// Whether any accepted proposal or decision is about the event.
+pub(crate) fn has_approvals(calendars: &CalendarState, uid: &str) -> bool {
+    calendars.approvals().policy(uid).is_some_and(|policy| !policy.said.is_empty())
+}
+
+/// A policy that this one supersedes, and that erasing this one would bring back into effect.
+pub(crate) fn superseded_by<'a>(calendars: &'a CalendarState, uid: &str) -> Option<&'a str> {
+    calendars.approvals().policy(uid)?;
+    let is_by = |what: &What| matches!(what, What::Superseded(successor) if successor == uid);
+    let mut policies = calendars.approvals().policies();
+    let found = policies.find(|(_, old)| old.decisions.iter().any(|at| is_by(&old.said[at].what)));
+    found.map(|(old, _)| old.as_str())
+}
+
+/// The approval state of one version of an event.
+pub(crate) fn state(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+    etag: &str,
+) -> PolicyView {
+    let none = approvals::Policy::default();
+    let policy = calendars.approvals().policy(uid).unwrap_or(&none);
+    describe(log, calendars, policy, uid, event, etag)
+}
+
+/// Like [`state`], with only the included entries.
+pub(crate) fn state_at(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+    etag: &str,
+    includes: &dyn Fn(Index) -> bool,
+) -> PolicyView {
+    let mut policy = approvals::Policy::default();
+    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|all| &all.said);
+    for (at, statement) in statements.filter(|(at, _)| includes(**at)) {
+        policy.add(log.graph(), statement.clone(), *at);
+    }
+    describe(log, calendars, &policy, uid, event, etag)
+}
+
+fn describe(
+    log: &Replica,
+    calendars: &CalendarState,
+    policy: &approvals::Policy,
+    uid: &str,
+    event: &Event,
+    etag: &str,
+) -> PolicyView {
+    let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
+        What::Approved(content) => Some(content),
+        _ => None,
+    });
+    approved.sort_by(|a, b| a.version.cmp(&b.version));
+    let proposed = by_content(log, policy, &policy.proposals, |what| match what {
+        What::Proposed(content) => Some(content),
+        _ => None,
+    });
+    let decisions = || policy.decisions.iter().map(|at| (*at, &policy.said[at].what));
+    let successors = decisions().filter_map(|(at, what)| match what {
+        What::Superseded(successor) => Some((log.graph().node(at), successor)),
+        _ => None,
+    });
+    // Concurrent successors arrive in any order, so the earliest timestamp wins.
+    let superseded_by = successors
+        .min_by_key(|(node, _)| (node.time, node.hash))
+        .map(|(_, successor)| label(log, calendars, successor).to_owned());
+    let is_withdrawn = decisions().any(|(_, what)| matches!(what, What::Withdrawn));
+    let is_taken_back = policy.decisions.is_empty()
+        && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
+    let state = if !approved.is_empty() {
+        PolicyState::Approved
+    } else if superseded_by.is_some() {
+        PolicyState::Superseded
+    } else if !proposed.is_empty() {
+        PolicyState::Proposed
+    } else if is_withdrawn || is_taken_back {
+        PolicyState::Withdrawn
+    } else {
+        PolicyState::Draft
+    };
+    let content = content(event.object());
+    let version = version(&content);
+    let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
+    PolicyView {
+        policy: id.to_owned(),
+        uid: uid.to_owned(),
+        title: event.title().to_owned(),
+        etag: etag.to_owned(),
+        content: object(&content),
+        state,
+        changed: !approved.is_empty() && approved.iter().all(|other| other.version != version),
+        disputed: approved.len() > 1
+            || !approved.is_empty() && (is_withdrawn || superseded_by.is_some()),
+        version,
+        approved,
+        proposed,
+        superseded_by,
+        may: None,
+    }
+}
+
+/// Groups the live proposals or approvals by their content.
+fn by_content<'a>(
+    log: &Replica,
+    policy: &'a approvals::Policy,
+    live: &BTreeSet<Index>,
+    content_of: impl Fn(&'a What) -> Option<&'a Vec<u8>>,
+) -> Vec<ApprovalView> {
+    let mut groups: BTreeMap<&[u8], Vec<Index>> = BTreeMap::new();
+    for at in live {
+        if let Some(content) = policy.said.get(at).and_then(|said| content_of(&said.what)) {
+            groups.entry(content).or_default().push(*at);
+        }
+    }
+    let view = |(content, entries): (&[u8], Vec<Index>)| {
+        let mut by: Vec<_> = entries.into_iter().map(|at| signature(log, at)).collect();
+        by.sort_by_key(|signer| (signer.time, signer.entry));
+        ApprovalView { version: version(content), content: object(content), by }
+    };
+    groups.into_iter().map(view).collect()
+}

@@ -1,0 +1,160 @@
+//! The index of possible conflicts. `rules::conflicts` detects them and decides which are open.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::disk::{Pages, Table};
+use crate::ids::{EntryHash, OfficeId, ResourceId};
+use crate::log::graph::Index;
+
+pub(crate) struct Conflicts {
+    pages: Pages,
+    /// A copy of [`Table::Conflicts`]: UIDs, with marks in their stored form.
+    marks: BTreeSet<(String, String)>,
+    /// Policies that are disputed, or were edited after their approval.
+    policies: BTreeSet<String>,
+    stale_policies: BTreeSet<String>,
+    stale_bookings: BTreeSet<String>,
+    /// The forked histories that admins have reviewed, by the entry of each review.
+    reviews: BTreeMap<Index, Vec<EntryHash>>,
+}
+
+/// A possible conflict within one event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mark {
+    /// The field at this path has concurrent values.
+    Field(String),
+    /// The event was canceled and edited concurrently.
+    Canceled,
+    /// The start and the duration of this occurrence were edited concurrently. Empty for the event.
+    Time(String),
+    /// The override with this recurrence ID lost its occurrence.
+    Orphan(String),
+    /// Another office moved the event away from the booking that this office made.
+    Moved { resource: ResourceId, office: OfficeId },
+}
+
+impl Conflicts {
+    pub(super) fn open(pages: Pages) -> Self {
+        let mut marks = BTreeSet::new();
+        pages.each(Table::Conflicts, &[], |key, _| {
+            let key = String::from_utf8_lossy(key);
+            marks.extend(key.split_once('\0').map(|(uid, mark)| (uid.into(), mark.into())));
+            true
+        });
+        Self {
+            pages,
+            marks,
+            policies: BTreeSet::new(),
+            stale_policies: BTreeSet::new(),
+            stale_bookings: BTreeSet::new(),
+            reviews: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn pages(&self) -> &Pages {
+        &self.pages
+    }
+
+    pub(super) fn pages_mut(&mut self) -> &mut Pages {
+        &mut self.pages
+    }
+
+    pub(crate) fn marks(&self) -> impl Iterator<Item = (&str, Mark)> {
+        self.marks.iter().map(|(uid, mark)| (uid.as_str(), Mark::parse(mark)))
+    }
+
+    pub(crate) fn marks_of(&self, uid: &str) -> impl Iterator<Item = Mark> {
+        let rest = self.marks.range((uid.to_owned(), String::new())..);
+        rest.take_while(move |(of, _)| of == uid).map(|(_, mark)| Mark::parse(mark))
+    }
+
+    pub(crate) fn has(&self, uid: &str, mark: &Mark) -> bool {
+        self.marks.contains(&(uid.to_owned(), mark.to_string()))
+    }
+
+    pub(crate) fn set(&mut self, uid: &str, mark: &Mark, is_set: bool) {
+        let id = (uid.to_owned(), mark.to_string());
+        if self.marks.contains(&id) == is_set {
+            return;
+        }
+        let key = [uid.as_bytes(), &[0], id.1.as_bytes()].concat();
+        if is_set {
+            self.marks.insert(id);
+            self.pages.put(Table::Conflicts, &key, Vec::new());
+        } else {
+            self.marks.remove(&id);
+            self.pages.remove(Table::Conflicts, &key);
+        }
+    }
+
+    pub(crate) fn policies(&self) -> &BTreeSet<String> {
+        &self.policies
+    }
+
+    pub(crate) fn set_policy(&mut self, uid: String, is_contested: bool) {
+        if is_contested {
+            self.policies.insert(uid);
+        } else {
+            self.policies.remove(&uid);
+        }
+    }
+
+    pub(super) fn recheck_policies(&mut self, uids: impl IntoIterator<Item = String>) {
+        self.stale_policies.extend(uids);
+    }
+
+    pub(crate) fn take_stale_policies(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.stale_policies)
+    }
+
+    pub(crate) fn recheck_bookings(&mut self, uids: impl IntoIterator<Item = String>) {
+        self.stale_bookings.extend(uids);
+    }
+
+    pub(crate) fn take_stale_bookings(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.stale_bookings)
+    }
+
+    /// Whether an admin has reviewed the forked history that starts at this entry.
+    pub(crate) fn is_reviewed(&self, history: &EntryHash) -> bool {
+        self.reviews.values().any(|reviewed| reviewed.contains(history))
+    }
+
+    /// `None` removes a review that is no longer accepted.
+    pub(super) fn set_review(&mut self, at: Index, histories: Option<Vec<EntryHash>>) {
+        self.reviews.remove(&at);
+        self.reviews.extend(histories.map(|histories| (at, histories)));
+    }
+}
+
+impl Mark {
+    fn parse(text: &str) -> Self {
+        let moved = || {
+            let (resource, office) = text.strip_prefix("/moved/")?.split_once('/')?;
+            Some(Self::Moved { resource: resource.parse().ok()?, office: office.parse().ok()? })
+        };
+        if text.is_empty() {
+            Self::Canceled
+        } else if let Some(id) = text.strip_prefix("/time/") {
+            Self::Time(id.to_owned())
+        } else if let Some(id) = text.strip_prefix("/lost/") {
+            Self::Orphan(id.to_owned())
+        } else {
+            moved().unwrap_or_else(|| Self::Field(text.to_owned()))
+        }
+    }
+}
+
+/// The stored form, which is also part of a conflict's ID. No field's path is empty or starts with a slash.
+impl fmt::Display for Mark {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Field(path) => out.write_str(path),
+            Self::Canceled => Ok(()),
+            Self::Time(id) => write!(out, "/time/{id}"),
+            Self::Orphan(id) => write!(out, "/lost/{id}"),
+            Self::Moved { resource, office } => write!(out, "/moved/{resource}/{office}"),
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! Describes conflicts within one event. The caller adds their IDs.
+
+use std::collections::BTreeMap;
+
+use fasti_calendar::Kind;
+use serde_json::{Value, json};
+
+use crate::error::Object;
+use crate::events::event::{self, Flat};
+use crate::events::overrides::{self, OVERRIDES};
+use crate::events::place::{REMOVED, says_when};
+use crate::events::schedule::Schedule;
+use crate::events::status::Status;
+use crate::ids::{OfficeId, ResourceId};
+use crate::log::graph::Index;
+use crate::model::{ChoiceView, ConflictKind, ConflictView};
+use crate::replica::Replica;
+use crate::rules::conflicts::{self, ADD, DROP, moved, times};
+use crate::rules::history;
+use crate::state::CalendarState;
+use crate::views::choices::{choice, conflict_value};
+use crate::views::{event as presented, title};
+
+pub(super) fn field(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    path: &str,
+) -> ConflictView {
+    let (mut values, mut choices) = (Vec::new(), Vec::<ChoiceView>::new());
+    for written in calendars.documents().values(log.graph(), uid, path).into_iter().rev() {
+        let Some(at) = log.graph().index_by_prefix(&written.by) else { continue };
+        let value = written.leaf.to_json();
+        if choices.iter().all(|choice| choice.keep != value) {
+            choices.push(choice(value.clone(), format!("{value} shows at every office")));
+        }
+        let label =
+            if values.is_empty() { "shows until someone decides" } else { "written as well" };
+        values.push(conflict_value(log, at, value, label));
+    }
+    let problem = format!("{path} was edited by offices that did not know of each other's edits");
+    ConflictView {
+        path: path.to_owned(),
+        values,
+        choices,
+        ..base(log, calendars, uid, ConflictKind::Field, problem)
+    }
+}
+
+pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> ConflictView {
+    let (mut values, mut choices) = (Vec::new(), Vec::new());
+    for (writer, time) in times::choices(log, calendars, uid, id) {
+        let whole = json!({ "start": time.start, "duration": time.duration });
+        let span = whole.as_object().and_then(|whole| Schedule::of(whole).local_span());
+        let Some((start, end)) = span else { continue };
+        let value = json!({ "start": start.to_string(), "end": end.to_string() });
+        values.extend(writer.map(|at| conflict_value(log, at, value, "meant this time")));
+        let source = match writer {
+            Some(at) => format!("as {} meant it", log.name_of(&log.graph().author(at))),
+            None => "as it shows now".into(),
+        };
+        choices.push(choice(time.name(), format!("it is from {start} to {end}, {source}")));
+    }
+    let subject = if id.is_empty() { "it".into() } else { format!("its occurrence of {id}") };
+    let problem = format!(
+        "{subject} was moved while somebody changed its length: nobody wrote the end that shows"
+    );
+    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
+}
+
+pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {
+    let cancellations = conflicts::cancellations(log, calendars, uid);
+    let mut concurrent = history::edits(log, calendars, uid);
+    concurrent.retain(|at| log.is_concurrent(*at, &cancellations));
+    let (mut fields, mut values) = (fields_by_entry(log, calendars, uid), Vec::new());
+    for (entries, label) in [(cancellations, "cancelled"), (concurrent, "edited, not knowing that")]
+    {
+        let value = |at| {
+            conflict_value(log, at, Value::Object(fields.remove(&at).unwrap_or_default()), label)
+        };
+        let mut side: Vec<_> = entries.into_iter().map(value).collect();
+        side.sort_by_key(|value| (value.time, value.entry));
+        values.extend(side);
+    }
+    let kind = calendars.event(log, uid).map_or(Kind::Event, |copy| copy.event.kind());
+    let choices = vec![
+        choice(Status::CANCELED, "it stays cancelled, at every office"),
+        choice(
+            Status::reinstated(kind),
+            "it takes place, as edited, at every office; what it gave up has to be booked again",
+        ),
+    ];
+    let problem = "it was cancelled while somebody edited it who did not know that".into();
+    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Cancelled, problem) }
+}
+
+pub(super) fn orphan(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    id: &str,
+) -> ConflictView {
+    let prefix = overrides::prefix(id);
+    let fields = conflicts::orphan_fields(log, calendars, uid, id).into_iter();
+    let fields: Flat = fields.map(|(path, leaf)| (path[prefix.len()..].to_owned(), leaf)).collect();
+    let mut patch = event::unflatten(&fields);
+    patch.insert("recurrenceId".into(), id.into());
+    let mover = history::last_writer(log, calendars, uid, |path| {
+        says_when(path) && !path.starts_with(OVERRIDES)
+    });
+    // Private details have no entry, so the move stands in for it.
+    let editor = history::last_writer(log, calendars, uid, |path| {
+        overrides::recurrence_id(path) == Some(id)
+    })
+    .or(mover);
+    let event = presented(log, calendars, uid).map(|view| view.event).unwrap_or_default();
+    let start = event.get("start").cloned().unwrap_or_default();
+    let values = [
+        editor.map(|at| conflict_value(log, at, Value::Object(patch), "changed this occurrence")),
+        mover.map(|at| conflict_value(log, at, start, "changed when the series takes place")),
+    ];
+    let nearest = fasti_calendar::nearest(&event, id).map(|start| {
+        choice(start.to_string(), format!("what was changed holds for the occurrence of {start}"))
+    });
+    let others = [
+        choice(DROP, "the series takes place as it is; what was changed is dropped"),
+        choice(ADD, "it takes place as it was changed, beside the series"),
+    ];
+    let problem = format!("its occurrence of {id} was changed while somebody moved the series");
+    ConflictView {
+        values: values.into_iter().flatten().collect(),
+        choices: nearest.into_iter().chain(others).collect(),
+        ..base(log, calendars, uid, ConflictKind::Occurrence, problem)
+    }
+}
+
+pub(super) fn moved(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    resource: &ResourceId,
+    office: &OfficeId,
+) -> Option<ConflictView> {
+    let register = calendars.bookings().register(resource)?;
+    let at = moved::by_third_party(log, calendars, register, uid, office)?;
+    let (room, booker) = (&register.description().name, log.name_of(office));
+    let (path, value) = moved::moved_field(log, calendars, uid);
+    let (action, effect) = if Status::FIELDS.contains(&path) {
+        ("cancelled", format!("{room} is given up"))
+    } else {
+        ("moved", format!("{room} is booked for the time that the event has now"))
+    };
+    let deciders = format!("for {booker}, and the owner of {room}");
+    let mover = log.name_of(&log.graph().author(at));
+    let problem = format!("{mover} {action} it, which {room} doesn't follow: {booker} booked that");
+    Some(ConflictView {
+        resource: room.clone(),
+        values: vec![conflict_value(log, at, value, action)],
+        choices: vec![
+            choice("follow", format!("{effect} ({deciders})")),
+            choice("cancel", format!("{room} is given up; the event stays as it is ({deciders})")),
+        ],
+        ..base(log, calendars, uid, ConflictKind::Moved, problem)
+    })
+}
+
+/// A view without values or choices.
+pub(super) fn base(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    kind: ConflictKind,
+    problem: String,
+) -> ConflictView {
+    ConflictView {
+        id: String::new(),
+        kind,
+        problem,
+        uid: uid.to_owned(),
+        title: title(log, calendars, uid),
+        path: String::new(),
+        resource: String::new(),
+        values: Vec::new(),
+        choices: Vec::new(),
+    }
+}
+
+/// The winning values that users care about, by the entry that wrote each.
+fn fields_by_entry(log: &Replica, calendars: &CalendarState, uid: &str) -> BTreeMap<Index, Object> {
+    let mut by_entry: BTreeMap<Index, Object> = BTreeMap::new();
+    for (path, written) in calendars.documents().fields(log.graph(), uid).unwrap_or_default() {
+        if !event::is_kept(&path)
+            && path != REMOVED
+            && let Some(at) = log.graph().index_by_prefix(&written.by)
+        {
+            by_entry.entry(at).or_default().insert(path, written.leaf.to_json());
+        }
+    }
+    by_entry
+}

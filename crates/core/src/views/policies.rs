@@ -1,0 +1,67 @@
+//! Policies with their approval state, and the actions that the user can take.
+
+use crate::actor::Actor;
+use crate::command::{POLICIES_AT_ONCE, Policies};
+use crate::error::CommandError;
+use crate::events::parsed::Event;
+use crate::model::{Act, EventView, PolicyState, PolicyView};
+use crate::person::PersonRole;
+use crate::present::{Audience, present};
+use crate::replica::Replica;
+use crate::rules::{permissions, policies};
+use crate::state::CalendarState;
+use crate::state::working_copy::WorkingCopy;
+
+pub(crate) fn one(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    id: &str,
+) -> Result<PolicyView, CommandError> {
+    let policy = view(log, calendars, actor, policies::find(log, calendars, id)?);
+    policy.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
+}
+
+/// A page of the published policies, and of other events that were proposed or decided on.
+pub(crate) fn page(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    query: &Policies,
+) -> Vec<PolicyView> {
+    let matches = |uid: &String| {
+        let policy = calendars.approvals().policy(uid);
+        *uid > query.after
+            && (!query.proposed || policy.is_some_and(|policy| !policy.proposals.is_empty()))
+            && (!query.approved || policy.is_some_and(|policy| policy.approvals().next().is_some()))
+    };
+    let uids = policies::uids(log, calendars, &|_| true).into_iter().filter(matches);
+    let views = uids.filter_map(|uid| view(log, calendars, actor, calendars.event(log, &uid)?));
+    views.take(POLICIES_AT_ONCE).collect()
+}
+
+fn view(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    copy: WorkingCopy,
+) -> Option<PolicyView> {
+    let EventView { uid, etag, event, .. } =
+        present(copy.into_versions(), Audience::Office)?.into_view();
+    let view = policies::state(log, calendars, &uid, &Event::new(event), &etag);
+    if actor.is_node() {
+        return Some(view);
+    }
+    let is_settled = view.state == PolicyState::Approved && !view.changed && !view.disputed;
+    let is_open = !is_settled && permissions::check_public(calendars, &uid).is_ok();
+    let may_approve = is_open
+        && permissions::check_approver(log, actor, "").is_ok()
+        && permissions::check_four_eyes(log, calendars, actor, &uid).is_ok();
+    let actions = [
+        (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
+        (Act::Approve, may_approve),
+        (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, &uid).is_ok()),
+    ];
+    let may = actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act));
+    Some(PolicyView { may: Some(may.collect()), ..view })
+}

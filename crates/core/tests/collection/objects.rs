@@ -1,0 +1,87 @@
+//! CalDAV writes that share one step. The preconditions of RFC 4791, section 5.3.2.1, must hold
+//! although no reader has seen the earlier writes yet.
+
+use fasti_core::collection::CalendarObject;
+use fasti_core::command::{
+    CollectionError, DeleteObject, MoveObject, PutObject, SchedulingContext,
+};
+
+use super::*;
+
+fn put(uid: &str, title: &str, to: Place, condition: Condition) -> Command {
+    let body = TALK.replace("talk@app", uid).replace("SUMMARY:Talk", &format!("SUMMARY:{title}"));
+    let object = Box::new(CalendarObject::parse(body.as_bytes()).unwrap());
+    let scheduling = SchedulingContext { user: "ann".into(), users: [].into(), zone: "UTC".into() };
+    PutObject { place: to, object, condition, schedule_tag: None, scheduling }.into()
+}
+
+fn create(uid: &str, name: &str) -> Command {
+    put(uid, uid, place("default", name), Condition::Absent)
+}
+
+fn relocate(from: Place, to: Place) -> Command {
+    let condition = Condition::Always;
+    MoveObject { from, to, is_copy: false, overwrite: true, condition, schedule_tag: None }.into()
+}
+
+/// Each name in a calendar with its event's title. Also checks the lookup by UID.
+fn listing(apps: &Apps, calendar: &str) -> Vec<String> {
+    let reader = apps.reader(apps.denver);
+    let describe = |head: ItemHead| {
+        let event = reader.item(calendar, &head.name).unwrap().unwrap().event;
+        let by_uid = reader.item_known_as(calendar, event["uid"].as_str().unwrap()).unwrap();
+        assert_eq!(by_uid.map(|item| item.place.name), Some(head.name.clone()));
+        format!("{}={}", head.name, event["title"].as_str().unwrap())
+    };
+    reader.items(calendar, "", 100).unwrap().into_iter().map(describe).collect()
+}
+
+#[test]
+fn a_uid_gets_one_name_and_a_name_one_uid() {
+    let mut apps = Apps::new();
+    let requests = [create("a", "first.ics"), create("a", "second.ics"), create("b", "first.ics")];
+    let [first, same_uid, same_name] = apps.world.ask_at_once(apps.denver, requests);
+    first.unwrap();
+    let conflict =
+        CollectionError::UidConflict { calendar: "default".into(), name: "first.ics".into() };
+    assert_eq!(same_uid.unwrap_err(), conflict.clone().into());
+    assert_eq!(same_name.unwrap_err(), conflict.into());
+    assert_eq!(listing(&apps, "default"), ["first.ics=a"]);
+}
+
+#[test]
+fn a_deleted_name_is_free_at_once() {
+    let mut apps = Apps::new();
+    apps.world.ask(apps.denver, create("z", "shared.ics")).unwrap();
+    let (place, condition) = (place("default", "shared.ics"), Condition::Always);
+    let delete = DeleteObject { place, condition, schedule_tag: None }.into();
+    let replies = apps.world.ask_at_once(apps.denver, [delete, create("a", "shared.ics")]);
+    assert!(replies.iter().all(Result::is_ok), "{replies:?}");
+    assert_eq!(listing(&apps, "default"), ["shared.ics=a"]);
+}
+
+#[test]
+fn two_events_can_swap_their_names() {
+    let mut apps = Apps::new();
+    apps.world.ask(apps.denver, create("a", "1.ics")).unwrap();
+    apps.world.ask(apps.denver, create("b", "2.ics")).unwrap();
+    let rename = |from, to| relocate(place("default", from), place("default", to));
+    let moves =
+        [rename("1.ics", "spare.ics"), rename("2.ics", "1.ics"), rename("spare.ics", "2.ics")];
+    let replies = apps.world.ask_at_once(apps.denver, moves);
+    assert!(replies.iter().all(Result::is_ok), "{replies:?}");
+    assert_eq!(listing(&apps, "default"), ["1.ics=b", "2.ics=a"]);
+}
+
+#[test]
+fn a_move_replaces_the_event_with_the_same_uid_in_another_calendar() {
+    let mut apps = Apps::new();
+    let team = EditCalendar { calendar: "team".into(), patch: Some(Object::new()) };
+    apps.world.ask(apps.denver, team).unwrap();
+    let (source, destination) = (place("team", "a.ics"), place("default", "a.ics"));
+    apps.world.ask(apps.denver, put("z", "old", destination.clone(), Condition::Absent)).unwrap();
+    apps.world.ask(apps.denver, put("z", "new", source.clone(), Condition::Absent)).unwrap();
+    apps.world.ask(apps.denver, relocate(source, destination)).unwrap();
+    assert_eq!(listing(&apps, "default"), ["a.ics=new"]);
+    assert!(listing(&apps, "team").is_empty());
+}
