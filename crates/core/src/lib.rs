@@ -16,31 +16,25 @@
 //! group commit. [`Core::next_due`] says when a [`Input::Tick`] is due if nothing else comes.
 //!
 //! # Code map
-//! From the lowest to the highest: each module uses those above it in this table, and none below.
+//! A module uses only those in earlier rows, or in its own row.
 //!
-//! | module | what is there |
+//! | Modules | Content |
 //! |---|---|
-//! | `ids`, `time`, `codec` | names of things; time as an argument, and `Rng`, for jitter; postcard, read whole |
-//! | `disk` | the port to the disk: `get` and `range`, and a list of writes; one implementation of it in memory; a step's rows before they are written |
-//! | `level` | feature levels: which entries a network may write |
-//! | `error` | why a request is refused |
-//! | `log` | entries, and how they lie on each other (`graph`: branches, clocks, frontier, heads) and on the disk; chunks cut from them |
-//! | `events` | JSCalendar as flat fields; the fields in Automerge (`document`); where events are; policies as events |
-//! | `approvals`, `booking` | what members say of policies and of resources, and what of it stands |
-//! | `retention` | how long calendars are kept |
-//! | `statement` | all that an entry can say |
-//! | `membership` | who belongs to the network (`roster`), which removals count, tickets, joining |
-//! | `systems`, `model`, `notice` | external systems and what is owed to them; the shapes of answers; what each office says of itself |
-//! | `ledger` | one gate for all entries; events as they are merged, and as people read them (`projection`) |
-//! | `evidence`, `command`, `step`, `backup` | what a report is made of; the way in, a table of all requests; the way out; what a node takes along to another disk |
-//! | `gossip` | how entries and notices get around: pushing, passing on, fetching; who is whose neighbour |
-//! | `views` | answers, which change nothing |
-//! | `outbox` | what external systems are told, when, and what came of it |
-//! | `edit` | requests that write: events, calendars, bookings, approvals, conflicts, edits made in other systems |
-//! | `idempotency` | the record of completed requests, which makes retries harmless |
-//! | `reader` | what people read of events, beside the core |
-//! | `report` | what was approved and who held it, and the proof of that |
-//! | `machine` | the machine: inputs in, steps out |
+//! | `codec`, `ids`, `time`, `level`, `person`, `disk`, `error` | Basic types and the storage interface |
+//! | `log` | Entries, the causal graph and signing |
+//! | `actor`, `events`, `domain`, `collection` | Who acts; flattened JSCalendar, its Automerge documents and its typed views |
+//! | `approvals`, `approval`, `booking`, `retention` | State derived from entries on these subjects |
+//! | `statement`, `membership` | Entry bodies and the roster |
+//! | `replica` | The replicated log: stores and validates entries |
+//! | `systems`, `model`, `notice` | Subscriptions, response types and signed office status |
+//! | `present` | The version of an event that an audience sees |
+//! | `state`, `rules`, `derive` | Calendar state, the rules that read it, and the work that updates it after each step |
+//! | `interpret`, `transaction` | What a requested change means, and the handle that writes it |
+//! | `evidence`, `command`, `step`, `backup` | Report inputs, requests, effects and backups |
+//! | `gossip` | Push, forwarding, anti-entropy and topology |
+//! | `views`, `outbox`, `handlers`, `idempotency` | Queries, pending deliveries, writes and retry detection |
+//! | `reader`, `report` | Snapshot reads, reports and proofs |
+//! | `machine` | Inputs in, steps out |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

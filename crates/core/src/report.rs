@@ -124,7 +124,7 @@ pub(crate) fn evidence(
     Ok(Box::new(gather(log, calendars, latest, cut, question)))
 }
 
-/// The report of a ledger that holds what a question is about and nothing else.
+/// The report of a replica that holds only the entries that the question concerns.
 pub(crate) fn report_of_all(
     log: &Replica,
     calendars: &CalendarState,
