@@ -63,7 +63,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let last_number = calendars.changes().last();
     let number_of = |uid: &str| numbers.get(uid).copied().unwrap_or(last_number);
 
-    calendars.projection_mut().vacate_moved(number_of);
+    calendars.projection_mut().vacate_moved(edited.iter().map(|(uid, _)| uid.as_str()), number_of);
     for (uid, changed) in edited {
         project(log, calendars, &uid, &changed, number_of(&uid));
         if let Some(problem) = calendars.documents().problem(log.graph(), &uid)

@@ -1,7 +1,8 @@
 //! The one way in: what a requested change to an event means.
 //!
 //! Every input describes its change as a [`Change`] and calls [`interpret`]. Only that function can
-//! create an [`Edit`], and a transaction writes events only from an `Edit`.
+//! create an [`Edit`], and a transaction changes events only from an `Edit`. Erasure and retention
+//! bypass it, because they only remove data.
 
 mod change;
 mod import;

@@ -59,6 +59,8 @@ fn policies_in_effect_do_not_expire() {
     for policy in ["PUBLISHED", "APPROVED", "ENDED", "END-PENDING"] {
         world.publish(admin, policy, "2010-04-01");
     }
+    world.put(admin, "unreadable", old("Terms", "policies", "public"));
+    world.patch(admin, "unreadable", json!({"fasti:policy": "YSP-2024"}));
     approve(&mut world, admin, "APPROVED");
     approve(&mut world, admin, "END-PENDING");
     for policy in ["ENDED", "END-PENDING"] {
@@ -68,7 +70,7 @@ fn policies_in_effect_do_not_expire() {
     set(&mut world, admin, period("policies", 84));
     pass_days(&mut world, 40);
     assert!(world.event(admin, "policy-ENDED").is_none());
-    for uid in ["policy-PUBLISHED", "policy-APPROVED", "policy-END-PENDING"] {
+    for uid in ["policy-PUBLISHED", "policy-APPROVED", "policy-END-PENDING", "unreadable"] {
         assert!(world.event(admin, uid).is_some(), "{uid}");
     }
 }

@@ -67,11 +67,11 @@ pub(super) fn compare(
             edits.remove(&path);
         }
     }
+    let mut after = target.after(&edits)?;
+    mark_added(&base, &mut after, &mut edits);
     if edits.is_empty() {
         return Ok(Resolved::Outdated(seen_hashes));
     }
-    let mut after = target.after(&edits)?;
-    mark_added(&base, &mut after, &mut edits);
     Ok(Resolved::Concurrent {
         edits,
         branch: branch(log, calendars, uid, &seen, branch_log),

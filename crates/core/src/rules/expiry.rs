@@ -128,7 +128,9 @@ fn by_period(
     for version in [event].into_iter().chain(approved.map(|version| Event::new(version.content))) {
         let months = *rules.months.get(version.calendar())?;
         let mut end = last_second(&version)?;
-        if version.policy().is_some() || policies::id_of(log, calendars, uid).is_some() {
+        // Even terms that cannot be read protect the event, because expiry cannot be undone.
+        let has_terms = version.object().contains_key(Policy::FIELD);
+        if has_terms || policies::id_of(log, calendars, uid).is_some() {
             match policy_end(log, calendars, uid, &version).or(retired) {
                 Some(last) if last <= clock => end = end.max(last),
                 _ => return Some(Expiry::Kept(KeepReason::InEffect)),

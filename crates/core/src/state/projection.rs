@@ -125,9 +125,15 @@ impl Projection {
     }
 
     /// Frees the old addresses of the moved events, which others may take in the same step.
-    pub(crate) fn vacate_moved(&mut self, number_of: impl Fn(&str) -> u64) {
-        for uid in std::mem::take(&mut self.vacated) {
-            rows::vacate(&mut self.pages, &uid, number_of(&uid));
+    /// An event that is not stored again in this step, because its merge was postponed, keeps its address.
+    pub(crate) fn vacate_moved<'a>(
+        &mut self,
+        to_store: impl Iterator<Item = &'a str>,
+        number_of: impl Fn(&str) -> u64,
+    ) {
+        let vacated = std::mem::take(&mut self.vacated);
+        for uid in to_store.filter(|uid| vacated.contains(*uid)) {
+            rows::vacate(&mut self.pages, uid, number_of(uid));
         }
         self.moves.clear();
     }

@@ -85,3 +85,51 @@ fn a_move_replaces_the_event_with_the_same_uid_in_another_calendar() {
     assert_eq!(listing(&apps, "default"), ["a.ics=new"]);
     assert!(listing(&apps, "team").is_empty());
 }
+
+#[test]
+fn a_moved_event_stays_listed_while_its_merge_is_postponed() {
+    let mut apps = Apps::new();
+    let (denver, boston) = (apps.denver, apps.boston);
+    apps.world.ask(denver, create("zzz", "old.ics")).unwrap();
+    apps.world.settle();
+    // One bundle that is large enough to be merged over several steps.
+    let edits: [Command; 60] = std::array::from_fn(|number| {
+        let uid = if number == 59 { "zzz".to_owned() } else { format!("event-{number}") };
+        put(
+            &uid,
+            "edited",
+            place("default", if number == 59 { "old.ics" } else { &uid }),
+            Condition::Always,
+        )
+    });
+    assert!(apps.world.ask_at_once(boston, edits).iter().all(Result::is_ok));
+    let rename = relocate(place("default", "old.ics"), place("default", "new.ics"));
+    apps.world.ask_before_mail(denver, rename).unwrap();
+    assert_eq!(listing(&apps, "default").iter().filter(|item| item.contains(".ics=")).count(), 1);
+    apps.world.settle();
+    assert!(listing(&apps, "default").contains(&"new.ics=edited".to_owned()));
+}
+
+#[test]
+fn a_new_due_date_keeps_the_responses_that_the_organizer_has_not_seen() {
+    let mut apps = Apps::new();
+    let denver = apps.denver;
+    let upload = |due: &str, response: &str, schedule_tag: Option<String>| {
+        let body = format!(
+            "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//App//EN\nBEGIN:VTODO\nUID:task\nDTSTAMP:20300101T000000Z\n\
+             DUE:{due}T090000Z\nSUMMARY:Report\nORGANIZER:mailto:ann@example.org\n\
+             ATTENDEE;PARTSTAT={response}:mailto:bob@example.org\nEND:VTODO\nEND:VCALENDAR\n"
+        );
+        let object = Box::new(CalendarObject::parse(body.as_bytes()).unwrap());
+        let scheduling =
+            SchedulingContext { user: "ann".into(), users: [].into(), zone: "UTC".into() };
+        let (place, condition) = (place("default", "task.ics"), Condition::Always);
+        PutObject { place, object, condition, schedule_tag, scheduling }
+    };
+    apps.world.ask(denver, upload("20300401", "ACCEPTED", None)).unwrap();
+    let stored = apps.reader(denver).item("default", "task.ics").unwrap().unwrap().event;
+    let tag = fasti_core::scheduling::schedule_tag(&stored).unwrap();
+    apps.world.ask(denver, upload("20300402", "NEEDS-ACTION", Some(tag))).unwrap();
+    let text = ical::write(&[content(&apps.world.event(denver, "task").unwrap().event)]);
+    assert!(text.contains("20300402T090000Z") && text.contains("PARTSTAT=ACCEPTED"), "{text}");
+}

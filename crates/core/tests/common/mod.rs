@@ -470,6 +470,19 @@ impl World {
         requests.map(|request| self.reply(id, request))
     }
 
+    /// A command that shares its step with the frames that are on their way to the office.
+    pub fn ask_before_mail(&mut self, id: OfficeId, command: Command) -> Reply {
+        self.requests += 1;
+        let core = &mut self.offices.get_mut(&id).unwrap().core;
+        core.handle(self.now, Input::Command(self.requests, command));
+        for (from, _, frame) in self.mail.iter().filter(|(_, to, _)| *to == id) {
+            core.handle(self.now, Input::Received(*from, frame.clone()));
+        }
+        self.mail.retain(|(_, to, _)| *to != id);
+        self.step(id);
+        self.reply(id, self.requests)
+    }
+
     fn reply(&mut self, id: OfficeId, request: u64) -> Reply {
         // A write may wait until it is known which log to write it to.
         while !self.replies.contains_key(&request) {

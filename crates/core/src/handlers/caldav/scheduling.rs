@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_calendar::ical;
+use fasti_calendar::ical::{self, Line};
 use serde_json::json;
 
 use crate::command::SchedulingContext;
@@ -47,25 +47,30 @@ impl Upload<'_> {
         let is_public = Privacy::of(&uploaded).max(Privacy::of(self.calendar)) == Privacy::Public;
         let (responses, mut invites_resources) = (self.stored_responses(&uploaded), false);
         let ids = ical::recurrence_ids(&uploaded, &calendar);
+        let mut is_changed = false;
+        let mut set = |line: &mut Line, name: &str, value: &str| {
+            is_changed |= line.param(name).unwrap_or_default() != value;
+            line.set(name, value);
+        };
         for (component, id) in calendar.components.iter_mut().zip(ids) {
             let is_organizer = organizer(component).is_some_and(|address| address == user);
             for line in attendees(component) {
                 let address = address::in_uri(&line.value);
                 if address::is_of_resource(&address) {
                     invites_resources = true;
-                    RESOURCE_PARAMS.iter().for_each(|name| line.set(name, ""));
+                    RESOURCE_PARAMS.iter().for_each(|name| set(line, name, ""));
                 } else if address != user {
                     if is_organizer && is_left_to_server(line) {
-                        line.set(STATUS, self.delivery_status(&address, &users, is_public));
+                        set(line, STATUS, self.delivery_status(&address, &users, is_public));
                     }
                     if let Some(response) = responses.get(&(id.clone(), address)) {
-                        line.set("PARTSTAT", response);
+                        set(line, "PARTSTAT", response);
                     }
                 }
             }
         }
-        let mut event =
-            ical::read_parsed(&[calendar]).events.pop().map_or(uploaded, |(_, event)| event);
+        let changed = is_changed.then(|| ical::read_parsed(&[calendar]).events.pop()).flatten();
+        let mut event = changed.map_or(uploaded, |(_, event)| event);
         let has_booking_zone =
             self.existing.is_some_and(|event| Schedule::of(event).booking_zone().is_some());
         if invites_resources && Schedule::of(&event).is_floating() && !has_booking_zone {
@@ -103,7 +108,7 @@ impl Upload<'_> {
     /// The responses to keep, by recurrence ID and address. A new start time discards them.
     fn stored_responses(&self, uploaded: &Object) -> BTreeMap<(Option<String>, String), String> {
         let mut responses = BTreeMap::new();
-        let start = |event: &Object| Schedule::of(event).local_span().map(|(start, _)| start);
+        let start = |event: &Object| event.get("start").cloned();
         let existing =
             self.existing.filter(|event| self.keeps_responses && start(event) == start(uploaded));
         let Some(existing) = existing else { return responses };
