@@ -18,6 +18,7 @@ mod lost;
 mod membership;
 mod outbox;
 mod people;
+mod policy_days;
 mod private;
 mod proof;
 mod publishing;

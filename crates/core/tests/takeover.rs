@@ -410,3 +410,16 @@ fn a_copy_of_unknown_age_takes_nothing_from_a_private_event() {
     assert!(it.takes_over("p", copy("Surgery").as_object().cloned(), None).unwrap());
     assert_eq!(it.at(it.denver, "p"), before);
 }
+
+#[test]
+fn moving_a_policy_in_a_synced_calendar_moves_its_first_day() {
+    for is_concurrent in [false, true] {
+        let mut it = Beside::new();
+        if is_concurrent {
+            it.world.patch(it.denver, UID, json!({"title": "Youth Sports"}));
+            it.refuse_all();
+        }
+        assert!(it.says(UID, &json!({"start": "2030-05-01T00:00:00"})).unwrap());
+        assert_eq!(it.at(it.boston, UID)["fasti:policy"]["start"], "2030-05-01");
+    }
+}

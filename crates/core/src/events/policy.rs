@@ -2,12 +2,14 @@
 //! event of the calendar, `policy-<ID>`, which every publication about it changes field by field, so
 //! that two offices that publish different things about it at once keep both.
 
+mod days;
 mod id;
 mod payload;
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
+pub(crate) use self::days::complete_edit;
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
 pub(crate) use self::payload::{is_verbatim, payload, published};
@@ -213,15 +215,17 @@ impl PolicyEvent {
         policy.insert("type".into(), json!(self.kind.as_str()));
         if let Some(start) = self.start {
             policy.insert("start".into(), json!(start.to_string()));
-            patch.insert("start".into(), json!(format!("{start}T00:00:00")));
         }
         let mut data = self.data.clone();
         if self.end.is_some() || self.open_ended {
             data.entry("end_date").or_insert(Value::Null);
             policy.insert("end".into(), json!(self.end.map(|end| end.to_string())));
         }
-        if let Some(start) = start {
-            patch.insert("duration".into(), json!(days(start, end)?));
+        if self.start.is_some() || self.end.is_some() || self.open_ended {
+            days::check_order(start, end, "end_date")?;
+            let previous_end = known.as_ref().and_then(Policy::end);
+            let event = present.unwrap_or(&patch);
+            patch.extend(days::schedule_patch(event, self.start, end, previous_end));
         }
         if !data.is_empty() {
             policy.insert("payload".into(), Value::Object(data));
@@ -237,19 +241,6 @@ impl PolicyEvent {
         }
         Ok(patch)
     }
-}
-
-/// The duration of whole days from the first to the last, which counts; one day if there is no end.
-fn days(start: Date, end: Option<Date>) -> Result<String, CommandError> {
-    let Some(end) = end.filter(|end| *end != Date::MAX) else { return Ok("P1D".into()) };
-    if end < start {
-        return Err(invalid(
-            "end_date",
-            format!("the policy would end on {end}, before its start on {start}"),
-        ));
-    }
-    let days = start.until(end).map_or(0, |span| span.get_days());
-    Ok(format!("P{}D", days + 1))
 }
 
 fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandError> {

@@ -77,20 +77,22 @@ pub(super) fn resolve(
             let is_change = edits.keys().any(|path| !is_verbatim(path));
             Ok(if is_change { edits } else { FieldEdits::new() })
         }
-        Change::Replace(event) => target.replace_with(event, condition),
+        Change::Replace(event) => target.complete(target.replace_with(event, condition)?),
         Change::Patch(mut patch) => {
             target.existing(condition)?;
             if patch.get("uid").is_some_and(|other| other != uid) {
                 return Err(invalid("uid", "an event keeps its uid; put a new one instead"));
             }
             remove_derived(&mut patch);
-            event::merge_patch(fields, &patch)
+            target.complete(event::merge_patch(fields, &patch)?)
         }
         Change::Cancel => event::merge_patch(
             fields,
             &Status::cancellation(target.existing(condition)?.event.kind()),
         ),
-        Change::Upload { event, place } => upload(target, &event, &place, condition),
+        Change::Upload { event, place } => {
+            target.complete(upload(target, &event, &place, condition)?)
+        }
         Change::Remove => {
             let listed =
                 target.listed().ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?;

@@ -51,7 +51,9 @@ pub(super) fn compare(
     let heads = history::heads(log, calendars, uid);
     // Private details have no history, and so no concurrent values.
     if seen_hashes == heads || has_private_part(calendars, uid, target.fields(), &wanted) {
-        return Ok(Resolved::Current(event::carried_over(target.fields(), &wanted)));
+        return target
+            .complete(event::carried_over(target.fields(), &wanted))
+            .map(Resolved::Current);
     }
     let was_seen = |at: Index| graph.is_ancestor(at, &seen);
     let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
@@ -67,6 +69,7 @@ pub(super) fn compare(
             edits.remove(&path);
         }
     }
+    let mut edits = target.complete(edits)?;
     let mut after = target.after(&edits)?;
     mark_added(&base, &mut after, &mut edits);
     if edits.is_empty() {

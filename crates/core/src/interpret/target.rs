@@ -5,6 +5,7 @@ use fasti_calendar::Kind;
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{Place, is_calendar};
+use crate::events::policy;
 use crate::ids::EntryHash;
 use crate::replica::{Branch, Replica};
 use crate::state::CalendarState;
@@ -85,6 +86,23 @@ impl<'a> Target<'a> {
         remove_derived(&mut event);
         event.entry("@type").or_insert(Kind::Event.name().into());
         Ok(event::replace(&self.fields, &event::flatten(&event)?))
+    }
+
+    /// Adds the edits that keep a policy's days and its calendar schedule the same.
+    pub(super) fn complete(&self, mut edits: FieldEdits) -> Result<FieldEdits, CommandError> {
+        let Some(current) = self.current().filter(|copy| copy.event.policy().is_some()) else {
+            return Ok(edits);
+        };
+        let fields = event::edited(self.fields.clone(), &edits);
+        let patch = policy::complete_edit(current.event.object(), &event::unflatten(&fields))?;
+        for (path, leaf) in event::merge_patch(&fields, &patch)? {
+            if self.fields.get(&path) == leaf.as_ref() {
+                edits.remove(&path);
+            } else {
+                edits.insert(path, leaf);
+            }
+        }
+        Ok(edits)
     }
 
     /// The result of these edits, if it is valid.

@@ -1,6 +1,5 @@
 // What people write of a policy, and what that changes of it.
 
-import { dayAfter, duration, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { datesOf, textOf } from './text';
 
@@ -20,10 +19,8 @@ export function changes(form: Form, before: Form): JsonObject {
   return {
     ...(form.title !== before.title && { title: form.title.trim() }),
     ...(form.text !== before.text && { description: form.text }),
-    // The event takes place on the days that its publisher says.
+    // The node derives the event's start, duration and recurrence end from the days.
     ...((form.first !== before.first || form.last !== before.last) && {
-      start: `${form.first}T00:00:00`,
-      duration: duration(wall(dayAfter(form.last || form.first)) - wall(form.first), true),
       'fasti:policy': { start: form.first, end: form.last || null },
     }),
   };
