@@ -147,7 +147,6 @@ fn impossible_days_are_refused() {
     let before = policy.event();
     for (patch, message) in [
         (json!({"fasti:policy": {"end": "2030-04-02"}}), "before its start"),
-        (json!({"fasti:policy": {"end": "2030-02-30"}}), "a day that exists"),
         (
             json!({"start": "2030-04-05T00:00:00", "fasti:policy": {"start": "2030-04-06"}}),
             "does not match",
@@ -158,6 +157,16 @@ fn impossible_days_are_refused() {
         assert!(error.contains(message), "{error}");
     }
     assert_eq!(policy.event(), before);
+}
+
+#[test]
+fn text_in_place_of_a_day_leaves_the_schedule_alone() {
+    let mut policy = Policy::new(Some("2030-04-30"));
+    policy.patch(json!({"fasti:policy": {"end": "to be decided"}})).unwrap();
+    assert_eq!(
+        policy.schedule(),
+        json!(["2030-04-03", "to be decided", "2030-04-03T00:00:00", "P28D"])
+    );
 }
 
 #[test]

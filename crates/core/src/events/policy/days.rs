@@ -8,7 +8,6 @@ use jiff::ToSpan as _;
 use jiff::civil::{Date, DateTime, Time};
 use serde_json::{Value, json};
 
-use super::not_a_date;
 use crate::error::{CommandError, Object, invalid};
 use crate::events::overrides::OVERRIDES;
 use crate::events::policy_terms::Policy;
@@ -96,13 +95,13 @@ pub(super) fn schedule_patch(
 /// The merge patch that completes an edit of a policy's event, so that both forms agree.
 ///
 /// # Errors
-/// The edit sets an invalid day, contradicts itself, or ends the policy before it starts.
+/// The edit contradicts itself, or ends the policy before it starts.
 pub(crate) fn complete_edit(before: &Object, after: &Object) -> Result<Object, CommandError> {
     let (Some(old), Some(new)) = (Policy::of(before), Policy::of(after)) else {
         return Ok(Object::new());
     };
-    let sets_first = sets_day(before, after, "start", new.start())?;
-    let sets_last = sets_day(before, after, "end", new.end())?;
+    let sets_first = sets_day(before, after, "start", new.start());
+    let sets_last = sets_day(before, after, "end", new.end());
     let date_of = |event| start_of(event).map(DateTime::date);
     let moved_first = date_of(after).filter(|day| !sets_first && Some(*day) != date_of(before));
     let moved_last = moved_last_day(before, after, finite(old.end())).filter(|_| !sets_last);
@@ -135,18 +134,11 @@ pub(crate) fn complete_edit(before: &Object, after: &Object) -> Result<Object, C
     Ok(patch)
 }
 
-/// Whether an edit changes a day in `fasti:policy`. `parsed` is its new value.
-fn sets_day(
-    before: &Object,
-    after: &Object,
-    name: &str,
-    parsed: Option<Date>,
-) -> Result<bool, CommandError> {
+/// Whether an edit sets or removes a day in `fasti:policy`. `parsed` is its new value.
+/// Text that is not a date is stored as it is, and does not change the schedule.
+fn sets_day(before: &Object, after: &Object, name: &str, parsed: Option<Date>) -> bool {
     let [old, new] = [before, after].map(|event| event[Policy::FIELD].get(name));
-    if old != new && new.is_some() && parsed.is_none() {
-        return Err(not_a_date(&format!("{}/{name}", Policy::FIELD)));
-    }
-    Ok(old != new)
+    old != new && new.is_some() == parsed.is_some()
 }
 
 /// The new last day, if an edit of the schedule gives the policy one.
