@@ -12,11 +12,12 @@ use serde_json::Value;
 /// Makes the document of events, each with its uid, and of what `/v1/conflicts` says.
 pub(crate) fn document(events: &[Object], conflicts: &[ConflictView]) -> anyhow::Result<Vec<u8>> {
     let by_uid = events.iter().filter_map(|event| Some((event.get("uid")?.as_str()?, map(event))));
-    let mut document = AutoCommit::new().with_actor(actor(0));
+    let export = ActorId::random();
+    let mut document = AutoCommit::new().with_actor(actor(&export, 0));
     document.init_root_from_hydrate(&hydrate::Map::from(by_uid.collect::<HashMap<_, _>>()))?;
     let of_fields = conflicts.iter().filter(|it| it.kind == ConflictKind::Field);
     for ConflictView { uid, path, values, .. } in of_fields {
-        add_sides(&mut document, uid, path, values)
+        add_sides(&mut document, &export, uid, path, values)
             .with_context(|| format!("the values of {path:?} of event {uid:?}"))?;
     }
     Ok(document.save())
@@ -25,6 +26,7 @@ pub(crate) fn document(events: &[Object], conflicts: &[ConflictView]) -> anyhow:
 /// The first one has the highest actor, and so shows.
 fn add_sides(
     document: &mut AutoCommit,
+    export: &ActorId,
     uid: &str,
     path: &str,
     values: &[ConflictValue],
@@ -43,7 +45,7 @@ fn add_sides(
     let mut sides: Vec<AutoCommit> = sides
         .zip(1..)
         .map(|(value, rank)| {
-            let mut side = document.fork().with_actor(actor(rank));
+            let mut side = document.fork().with_actor(actor(export, rank));
             put(&mut side, &at, &last, value).map(|()| side)
         })
         .collect::<Result<_, _>>()?;
@@ -51,8 +53,9 @@ fn add_sides(
     Ok(())
 }
 
-fn actor(rank: u16) -> ActorId {
-    ActorId::from(rank.to_be_bytes())
+/// Each export has its own actors, because Automerge refuses to merge different changes by one actor.
+fn actor(export: &ActorId, rank: u16) -> ActorId {
+    ActorId::from([export.to_bytes(), &rank.to_be_bytes()].concat())
 }
 
 fn put(
@@ -94,6 +97,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn two_exports_can_be_merged() {
+        let export = |uids: [&str; 2]| {
+            let events = uids.map(|uid| Object::from_iter([("uid".to_owned(), json!(uid))]));
+            Automerge::load(&document(&events, &[]).unwrap()).unwrap()
+        };
+        let mut merged = export(["a", "b"]);
+        merged.merge(&mut export(["a", "c"])).unwrap();
+        assert_eq!(merged.keys(ROOT).collect::<Vec<_>>(), ["a", "b", "c"]);
+    }
 
     #[test]
     fn a_field_that_was_edited_two_ways_has_both_values() {
