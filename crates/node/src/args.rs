@@ -27,14 +27,14 @@ pub use self::run::*;
 pub use self::systems::*;
 pub use self::times::*;
 
-/// A policy calendar that every office holds
+/// A peer-to-peer calendar for policies, events and room bookings
 #[derive(Debug, Parser)]
 #[command(name = "fasti", version)]
 pub struct Cli {
-    /// The node's folder [default: ~/.local/share/fasti on Linux]
+    /// Data directory [default: ~/.local/share/fasti on Linux]
     #[arg(long, env = "FASTI_DIR", hide_env = true, global = true, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// Print facts as JSON, and errors too
+    /// Print results and errors as JSON
     #[arg(long, global = true)]
     pub json: bool,
     /// What to do.
@@ -45,49 +45,49 @@ pub struct Cli {
 /// What to do. `help` says what stands under which heading.
 #[derive(Debug, Subcommand)]
 pub enum Call {
-    /// Show the node at a glance, or how far a policy has come
+    /// Show the node's status or a policy's delivery status
     ///
     ///   fasti status
-    ///   fasti status --policy YSP-2024      (which offices hold it, and which systems confirmed it)
+    ///   fasti status --policy YSP-2024      (offices that hold it and systems that confirmed it)
     #[command(verbatim_doc_comment)]
     Status {
-        /// The publisher's number for it, or an event's uid
+        /// Show the delivery status of this policy ID or event UID
         #[arg(long, value_name = "ID")]
         policy: Option<String>,
     },
-    /// Take back what somebody did, by new edits
+    /// Revert a user's edits
+    ///
+    /// Writes new edits and leaves history intact. Fields that others have changed since are skipped and listed.
     ///
     ///   fasti undo --person ann --since 10:00 --preview
     ///   fasti undo --person ann --since 10:00
-    ///   fasti undo --since 2024-04-01T09:00       (what was done with this command line)
-    ///
-    /// What others have changed meanwhile stays, and is listed.
+    ///   fasti undo --since 2024-04-01T09:00       (edits made with the node's token)
     #[command(verbatim_doc_comment)]
     Undo(UndoArgs),
-    /// Show what takes place, day by day
+    /// Show events day by day
     ///
     ///   fasti agenda
     ///   fasti agenda --from 2024-04-01 --to 2024-04-30 --time-zone America/Denver
     #[command(verbatim_doc_comment)]
     Agenda(AgendaArgs),
-    /// Show what needs a person, and decide it
+    /// List and resolve conflicts
     ///
-    /// That is fields edited two ways, displaced bookings, edits of what was cancelled or approved, and offices that
-    /// signed two histories.
+    /// Conflicts include concurrent edits to one field, displaced bookings, edits to canceled events or approved
+    /// policies, and forked logs.
     ///
     ///   fasti conflicts
     ///   fasti conflicts resolve 3f9a --keep "Room 2"
     #[command(verbatim_doc_comment)]
     #[command(args_conflicts_with_subcommands = true)]
     Conflicts {
-        /// Show those that others have to decide.
+        /// List the conflicts that other offices must resolve
         #[arg(long)]
         others: bool,
         /// What to do with them; nothing shows them.
         #[command(subcommand)]
         call: Option<ConflictsCall>,
     },
-    /// Policies: publish, list, show, propose, approve, withdraw
+    /// Publish, approve and withdraw policies
     ///
     ///   fasti policy publish policy_start --policy YSP-2024 --start 2024-04-01 --title "Youth sports"
     ///   fasti policy approve YSP-2024
@@ -97,7 +97,7 @@ pub enum Call {
         #[command(subcommand)]
         call: PolicyCall,
     },
-    /// Events: add, show, list, edit, cancel, import, export
+    /// Add, edit, import, export and erase events
     ///
     ///   fasti event add --title Call --start 2024-05-06T09:00 --duration 1h
     ///   fasti event import holidays.ics --calendar holidays
@@ -107,7 +107,7 @@ pub enum Call {
         #[command(subcommand)]
         call: EventCall,
     },
-    /// Bookings of rooms and the like: add, list, cancel
+    /// Book rooms and other resources
     ///
     ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Round
     ///   fasti booking list "Room 1"
@@ -117,7 +117,7 @@ pub enum Call {
         #[command(subcommand)]
         call: BookingCall,
     },
-    /// What can be booked: add, list, edit, free
+    /// Manage rooms and other bookable resources
     ///
     ///   fasti resource add "Room 1" --buffer 10m
     ///   fasti resource add Van --kind vehicle --owner Boston
@@ -128,7 +128,9 @@ pub enum Call {
         #[command(subcommand)]
         call: ResourceCall,
     },
-    /// Report which versions of policies were approved, and who had them
+    /// Create or verify a report of policy approvals
+    ///
+    /// A report shows each policy's approved version, its authors and approvers, and the offices that hold it.
     ///
     ///   fasti report
     ///   fasti report --policy YSP-2024 --as-of 2024-04-01
@@ -137,8 +139,9 @@ pub enum Call {
     ///   fasti report verify report.fasti
     ///   fasti report --person "Kim Lee" --from 2024-01-01
     ///
-    /// A bundle proves itself. With --policy it holds what was said of that policy, and of all else only who wrote
-    /// something and when. Without, whoever has it can read the whole calendar.
+    /// A bundle is a report that can be verified offline. With --policy, it contains that policy, membership and
+    /// erasure records, and the author and time of other entries. Without --policy, it contains the whole shared
+    /// calendar.
     #[command(verbatim_doc_comment)]
     Report {
         /// What to do with a report that is there; nothing makes one.
@@ -148,123 +151,126 @@ pub enum Call {
         #[command(flatten)]
         args: ReportArgs,
     },
-    /// Print a link that opens the web page and logs you in, once
+    /// Print a single-use login link for the web UI
     ///
-    /// For whoever runs the node: in the page you may do all that the command line may. The link ends after ten
-    /// minutes.
+    /// The link logs you in as the operator, with the same rights as the command line. It expires after ten minutes.
     Login,
-    /// People's passwords for this node: add, list, remove
+    /// Manage users, their roles and app passwords
     ///
-    /// For the web page, calendar apps and the HTTP API. A password is printed once, and kept as a hash. It is good at this node, and for what an office may
-    /// do; members and users are managed with the node's token alone.
+    /// An app password works for the web UI, calendar apps and the HTTP API, on this node only. It is printed once and
+    /// stored as a hash.
     User {
         /// What to do with users.
         #[command(subcommand)]
         call: UserCall,
     },
-    /// Read-only addresses of calendars: add, list, remove
+    /// Manage read-only calendar feeds
     ///
-    ///   fasti feed add policies             (prints the address, with its secret; it is shown this once)
+    /// A feed is a secret iCalendar URL for apps that can only subscribe. Anyone with the URL can read the calendar
+    /// until the feed is removed.
+    ///
+    ///   fasti feed add policies             (prints the URL once)
     ///   fasti feed list
-    ///
-    /// For apps that can subscribe and nothing else. Whoever has the address reads the calendar until the feed is
-    /// removed.
     #[command(verbatim_doc_comment)]
     Feed {
         /// What to do with feeds.
         #[command(subcommand)]
         call: FeedCall,
     },
-    /// Systems that get every change: add, list, test, replay, ...
+    /// Deliver changes to external systems
     ///
-    /// Each event's newest state is delivered, at least once, until the system confirms it.
+    /// A subscription delivers each event's latest state at least once, and retries until the system confirms it.
     ///
     ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
-    ///   fasti system deliveries CRM         (what is owed, and why it failed)
-    #[command(verbatim_doc_comment)]
+    ///   fasti system deliveries CRM         (unconfirmed deliveries and their errors)
+    #[command(verbatim_doc_comment, visible_alias = "subscription")]
     System {
         /// What to do with systems.
         #[command(subcommand)]
         call: SystemCall,
     },
-    /// Found a network, with this office as its first member
+    /// Create a network with this office as its first member
     ///
-    /// Prints the network's id. The office is an admin and an approver.
+    /// Prints the network ID. The office gets the admin and approver roles.
     Init(InitArgs),
-    /// Become a member of the network that a ticket is for
+    /// Join a network with a ticket
     Join {
-        /// The line that `fasti member invite` printed; - reads it from standard input, where nobody else on this
-        /// machine sees it
+        /// The ticket from `fasti member invite`, or - to read it from standard input, which hides it from other local
+        /// users
         ticket: Secret,
     },
-    /// The network's offices: invite, list, remove, activate-level
+    /// Manage the network's offices and feature level
     ///
-    ///   fasti member invite --office Boston (prints a ticket, for `fasti join`)
-    ///   fasti member list                   (who is there, and who holds all that this node holds)
+    ///   fasti member invite --office Boston (prints a ticket for `fasti join`)
+    ///   fasti member list                   (shows which offices are connected and up to date)
     #[command(verbatim_doc_comment)]
     Member {
         /// What to do with members.
         #[command(subcommand)]
         call: MemberCall,
     },
-    /// Say how long calendars are kept, or that something must not go
+    /// Set retention periods and legal holds
     ///
-    /// For admins; a calendar of which nobody said anything is kept for ever. What has been kept long enough is erased at every office.
+    /// Changes require an admin office. Expired events are erased at every office. A calendar without a retention
+    /// period is kept forever.
     ///
-    ///   fasti keep                          (what goes when)
+    ///   fasti keep                          (shows periods and holds)
     ///   fasti keep default 7y
     ///   fasti keep default --hold "audit of 2024"
     ///   fasti keep --event UID --hold "case 12"
-    #[command(verbatim_doc_comment)]
+    #[command(verbatim_doc_comment, visible_alias = "retention")]
     Keep(KeepArgs),
-    /// Who did what here: log-ins, refusals, approvals, exports
+    /// Show this node's audit log
+    ///
+    /// The log records logins, refused requests, approvals and exports.
     ///
     ///   fasti audit                         (the last seven days)
     ///   fasti audit --from 2024-04-01 --person ann
-    ///   fasti audit --json                  (one object a line, as in the node's folder)
+    ///   fasti audit --json                  (one JSON object per line)
     #[command(verbatim_doc_comment)]
     Audit(AuditArgs),
-    /// This office's key: rotate
+    /// Rotate this office's signing key
     Key {
         /// What to do with it.
         #[command(subcommand)]
         call: KeyCall,
     },
-    /// Run the node, until SIGTERM or Ctrl-C
+    /// Run the node until SIGTERM or Ctrl-C
     Run(Box<RunArgs>),
-    /// Write all that this office needs to go on elsewhere into one file
+    /// Back up this node to a file
+    ///
+    /// The node can be running or stopped. The file contains the office's private key, so anyone who has it can act
+    /// as the office.
     ///
     ///   fasti backup denver.backup
     ///   fasti backup - | ssh vault 'cat > denver.backup'
-    ///
-    /// The node may run meanwhile. The file holds the office's secret key: whoever has it is the office.
     #[command(verbatim_doc_comment)]
     Backup(BackupArgs),
-    /// Make a node's folder from a backup, here or on another machine
+    /// Restore a data directory from a backup
+    ///
+    /// Stop the original node permanently first: two nodes with one key take over each other's connections.
     ///
     ///   fasti restore --check denver.backup
     ///   fasti restore denver.backup --dir D && fasti run --dir D
-    ///
-    /// Stop the node that the backup is of first, for good: two nodes with one key disturb each other.
     #[command(verbatim_doc_comment)]
     Restore(RestoreArgs),
-    /// Show Fasti at work: offices as real nodes, in ten seconds
+    /// Run a local network through a partition and a crash
     ///
-    /// Starts a core platform and its offices on this machine, publishes a policy, cuts two offices off, lets both sides
-    /// edit, heals, kills a node in the middle of a burst, and compares what all hold in the end. Ends with status 1 if
-    /// anything was lost or differs. Leaves nothing behind.
+    /// Starts a core platform and several offices on this machine, publishes a policy, and partitions two offices. Both
+    /// sides edit, the partition heals, and a node is killed during a burst of writes. Exits with status 1 if any data
+    /// was lost or the nodes differ. Without --keep, all data is deleted at exit.
     Demo(DemoArgs),
-    /// Print a script that lets a shell complete calls and options
+    /// Print a shell completion script
     ///
     ///   fasti completions bash > ~/.local/share/bash-completion/completions/fasti
     ///   fasti completions zsh > ~/.zfunc/_fasti            (with ~/.zfunc in fpath)
     ///   fasti completions fish > ~/.config/fish/completions/fasti.fish
     #[command(verbatim_doc_comment)]
     Completions {
-        /// For which shell
+        /// The shell to generate the script for
         shell: Shell,
     },
-    /// Print the manual page of a call, or write those of all calls
+    /// Print or install man pages
     ///
     ///   fasti man | man -l -
     ///   fasti man event add | man -l -
@@ -276,26 +282,26 @@ pub enum Call {
 /// `fasti member`
 #[derive(Debug, Subcommand)]
 pub enum MemberCall {
-    /// Print a ticket with which an office can join; it can be used once, and expires
+    /// Print a single-use ticket that lets an office join; requires an admin office
     Invite(InviteArgs),
-    /// Show who belongs to the network, and who holds all that this node holds
+    /// List offices and show which are connected and up to date
     List {
-        /// Show those who were members and are no more
+        /// List removed offices instead
         #[arg(long)]
         former: bool,
     },
-    /// End an office's membership, for ever; for admins, and for an office that leaves
+    /// Remove an office permanently; requires an admin office, unless an office removes itself
     ///
-    /// It is cut off at once, and its key and its open tickets are worth nothing any more. What it wrote stays, as
-    /// far as this node has heard of it.
+    /// The office is disconnected immediately, and its key and unused tickets become invalid. Its changes stay only if
+    /// this node has already received them.
     Remove {
-        /// Its name, or the beginning of its id
+        /// The office's name or ID prefix
         office: String,
-        /// Don't ask first
+        /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
     },
-    /// Enable new features for the whole network after all offices have upgraded; for admins
+    /// Enable new features after all offices have upgraded; requires an admin office
     ///
     /// Activation is permanent. Afterward, releases that do not support the level cannot join. `fasti status` shows
     /// the active level and the offices that still need to upgrade.
@@ -323,24 +329,24 @@ fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
 /// `fasti keep`
 #[derive(Debug, Args)]
 pub struct KeepArgs {
-    /// The calendar's id, such as default or policies
+    /// The calendar ID, such as default or policies
     pub calendar: Option<String>,
-    /// For how long after the end of each event: 7y, 18m or ever
-    #[arg(value_name = "TERM")]
+    /// How long to keep each event after it ends, such as 7y, 18m (months) or ever
+    #[arg(value_name = "PERIOD")]
     pub term: Option<Term>,
-    /// One event, by its uid, in place of a calendar
+    /// Apply the hold or release to one event instead of a calendar
     #[arg(long, value_name = "UID", conflicts_with = "calendar")]
     pub event: Option<String>,
-    /// Why nothing of it may go until that is released
+    /// Place a legal hold, which suspends erasure until it is released
     #[arg(long, value_name = "REASON", conflicts_with = "release")]
     pub hold: Option<String>,
-    /// End a hold
+    /// Release a legal hold
     #[arg(long)]
     pub release: bool,
     /// Show what would be erased, and change nothing
     #[arg(long)]
     pub dry_run: bool,
-    /// Don't ask first, where something may be erased at once
+    /// Skip the confirmation prompt
     #[arg(long, short)]
     pub yes: bool,
 }
@@ -348,20 +354,20 @@ pub struct KeepArgs {
 /// `fasti key`
 #[derive(Debug, Subcommand)]
 pub enum KeyCall {
-    /// Let this office go on under a new key, for when the old one may have been seen; the node must run
+    /// Replace this office's key if it may have been exposed; the node must be running
     ///
-    /// The new key is used from the node's next start on, and makes the old one worth nothing. If
-    /// somebody else has the old key already, have an admin remove the office and invite it again.
+    /// The node uses the new key from its next start, which invalidates the old key. If the old key was stolen, have an
+    /// admin remove the office and invite it again instead.
     Rotate,
 }
 
 /// `fasti demo`
 #[derive(Debug, Args)]
 pub struct DemoArgs {
-    /// Offices beside the core platform; two of them will be cut off
+    /// Number of offices besides the core platform; two of them are partitioned
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u8).range(2..=29), value_name = "N")]
     pub offices: u8,
-    /// Leave the nodes running, with a link to each office's page; on a terminal, ask what is to happen between two of them
+    /// Leave the nodes running and print a link to each web UI; on a terminal, offer interactive scenarios
     #[arg(long)]
     pub keep: bool,
 }
@@ -369,20 +375,20 @@ pub struct DemoArgs {
 /// `fasti man`
 #[derive(Debug, Args)]
 pub struct ManArgs {
-    /// The call, such as event add [default: the page about fasti itself]
-    #[arg(value_name = "CALL", conflicts_with = "output")]
+    /// The command, such as event add [default: the main page]
+    #[arg(value_name = "COMMAND", conflicts_with = "output")]
     pub call: Vec<String>,
-    /// The folder for all pages; it is made if need be
-    #[arg(long, short, value_name = "FOLDER")]
+    /// Write all pages to this directory, creating it if needed
+    #[arg(long, short, value_name = "DIR")]
     pub output: Option<PathBuf>,
 }
 
 /// `fasti backup`
 #[derive(Debug, Args)]
 pub struct BackupArgs {
-    /// The file to write, or (-) standard output
+    /// The file to write, or - for standard output
     pub file: PathBuf,
-    /// Replace the file if it is there
+    /// Overwrite an existing file
     #[arg(long)]
     pub force: bool,
 }
@@ -390,14 +396,14 @@ pub struct BackupArgs {
 /// `fasti restore`
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// What `fasti backup` wrote
+    /// A file written by `fasti backup`
     #[arg(
         required_unless_present = "skip_catch_up",
         default_value = "-",
         hide_default_value = true
     )]
     pub file: PathBuf,
-    /// Only restore it to see whether that works, into a file that is gone afterwards, and say what is in it
+    /// Verify the backup by restoring it to a temporary file, and summarize its contents
     #[arg(long)]
     pub check: bool,
     /// Show the users, feeds and subscriptions that a restore would bring back, and change nothing
@@ -427,7 +433,7 @@ impl std::fmt::Debug for Secret {
 /// `fasti init`
 #[derive(Debug, Args)]
 pub struct InitArgs {
-    /// What people call this office
+    /// This office's name
     #[arg(long, value_name = "NAME")]
     pub office: String,
     /// The network's feature level; use 1 if offices that run Fasti 0.1 must join
@@ -438,13 +444,13 @@ pub struct InitArgs {
 /// `fasti member invite`
 #[derive(Debug, Args)]
 pub struct InviteArgs {
-    /// What people call the new office
+    /// The new office's name
     #[arg(long, value_name = "NAME")]
     pub office: String,
-    /// What it may do: admin, approver, office or auditor; repeat for several [default: office]
+    /// The office's role: admin, approver, office or auditor (repeatable) [default: office]
     #[arg(long = "role", value_name = "ROLE")]
     pub roles: Vec<Role>,
-    /// How long the ticket can be used, such as 30m, 24h or 7d
+    /// How long the ticket is valid, such as 30m, 24h or 7d
     #[arg(long, default_value = "24h", value_parser = some_time, value_name = "DURATION")]
     pub ttl: Duration,
 }
@@ -452,16 +458,16 @@ pub struct InviteArgs {
 /// `fasti feed`
 #[derive(Debug, Subcommand)]
 pub enum FeedCall {
-    /// Print a new address of a calendar; it is shown this once
+    /// Create a feed and print its secret URL once
     Add {
-        /// The calendar's id, such as default or policies
+        /// The calendar ID, such as default or policies
         calendar: String,
     },
-    /// List the feeds that there are
+    /// List feeds
     List,
-    /// End a feed; its address leads nowhere at once
+    /// Remove a feed; its URL stops working immediately
     Remove {
-        /// Its id, as the list has it
+        /// The feed ID from `fasti feed list`
         id: String,
     },
 }
@@ -469,16 +475,16 @@ pub enum FeedCall {
 /// `fasti undo`
 #[derive(Debug, Args)]
 pub struct UndoArgs {
-    /// Whose edits [default: those that were made with the node's token, as this command line has it]
+    /// The user whose edits to revert [default: edits made with the node's token, including the command line's]
     #[arg(long, value_name = "NAME")]
     pub person: Option<String>,
-    /// From when on: a time of today, a day, or a date and time
+    /// Start of the period: a time today, a date, or a date and time
     #[arg(long, value_name = "WHEN", value_parser = lately)]
     pub since: Local,
-    /// Until when [default: now]
+    /// End of the period [default: now]
     #[arg(long, value_name = "WHEN", value_parser = lately)]
     pub until: Option<Local>,
-    /// Say what would be done, and do nothing
+    /// Show what would be reverted, and change nothing
     #[arg(long)]
     pub preview: bool,
 }
@@ -492,7 +498,7 @@ pub struct AuditArgs {
     /// The last day, or a local date-time
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// Only what this person did
+    /// Filter by user
     #[arg(long, value_name = "NAME")]
     pub person: Option<String>,
 }
@@ -503,27 +509,27 @@ const ROLES: [&str; 4] = ["reader", "editor", "approver", "operator"];
 /// `fasti user`
 #[derive(Debug, Subcommand)]
 pub enum UserCall {
-    /// Print a new app password for a person; it is shown this once
+    /// Add a user and print a new app password once
     Add {
-        /// What they log in as
+        /// The user name
         name: String,
-        /// What they may do: each all that those before it may
+        /// The user's role; each role includes those before it
         #[arg(long, value_name = "ROLE", value_parser = ROLES, default_value = "editor")]
         role: String,
     },
-    /// Give a person another role; their password stays
+    /// Change a user's role; passwords stay valid
     Edit {
-        /// What they log in as
+        /// The user name
         name: String,
-        /// What they may do from now on
+        /// The new role
         #[arg(long, value_name = "ROLE", value_parser = ROLES)]
         role: String,
     },
-    /// List the office's people
+    /// List users
     List,
-    /// Take all of a person's passwords back; what is open for them ends at once
+    /// Remove a user and revoke their passwords and sessions immediately
     Remove {
-        /// What they log in as
+        /// The user name
         name: String,
     },
 }
@@ -570,6 +576,19 @@ mod tests {
             let cli = parse(line).unwrap();
             assert_eq!((cli.dir, cli.json), (Some("d".into()), true), "{line}");
         }
+    }
+
+    #[test]
+    fn aliases_parse_like_the_original_commands() {
+        for (alias, original) in [
+            ("retention default 7y --dry-run", "keep default 7y --dry-run"),
+            ("subscription pause CRM", "system pause CRM"),
+        ] {
+            let [alias, original] = [alias, original].map(|line| parse(line).unwrap());
+            assert_eq!(format!("{alias:?}"), format!("{original:?}"));
+        }
+        let help = parse("--help").unwrap_err().to_string();
+        assert!(help.contains("[alias: retention]") && help.contains("[alias: subscription]"));
     }
 
     #[test]

@@ -7,25 +7,25 @@ use super::*;
 /// `fasti policy`
 #[derive(Debug, Subcommand)]
 pub enum PolicyCall {
-    /// Publish a policy event
+    /// Publish a policy
     ///
-    /// Publishing the same policy again updates it:
+    /// Publishing the same policy ID again updates the policy.
     ///
     ///   fasti policy publish policy_start --policy YSP-2024 --start 2024-04-01 --title "Youth sports"
     ///   fasti policy publish policy_update --policy YSP-2024 --data '{"budget": 12000}'
     ///   fasti policy publish policy_end --policy YSP-2024 --end 2024-12-31
     #[command(verbatim_doc_comment)]
     Publish(PublishArgs),
-    /// List policies and their approval
+    /// List policies and their approval states
     List,
-    /// Show a policy: who approved it, and what was changed since
+    /// Show a policy, its approvals and any changes since approval
     Show {
-        /// The publisher's number for it, such as YSP-2024
+        /// The policy ID, such as YSP-2024
         policy: String,
     },
-    /// Ask approvers to approve a policy as it stands
+    /// Request approval of a policy's current version
     Propose(ApprovalArgs),
-    /// Approve a policy as it stands, and sign that; for approvers
+    /// Approve and sign a policy's current version; requires an approver office
     ///
     ///   fasti policy approve YSP-2024
     ///   fasti policy approve YSP-2025 --supersedes YSP-2024
@@ -34,20 +34,20 @@ pub enum PolicyCall {
         /// Which policy.
         #[command(flatten)]
         args: ApprovalArgs,
-        /// A policy that it takes the place of; may be repeated
+        /// A policy that this one replaces (repeatable)
         #[arg(long, value_name = "POLICY")]
         supersedes: Vec<String>,
     },
-    /// End what was proposed or approved; for approvers, and for who proposed it
+    /// Withdraw a proposal or an approval; requires an approver office or the proposing office
     Withdraw {
-        /// The publisher's number for it
+        /// The policy ID, such as YSP-2024
         policy: String,
     },
-    /// Say whether policies take four eyes; for admins
+    /// Turn the four-eyes rule on or off for the network; requires an admin office
     ///
-    /// They do unless an admin says otherwise: nobody approves what they wrote or proposed themselves.
+    /// The rule is on by default: users cannot approve content that they wrote or proposed.
     FourEyes {
-        /// Whether they do
+        /// The new setting
         #[arg(value_enum)]
         on: Switch,
     },
@@ -56,9 +56,9 @@ pub enum PolicyCall {
 /// On or off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Switch {
-    /// It holds.
+    /// Require a second person to approve
     On,
-    /// It doesn't.
+    /// Let users approve their own changes
     Off,
 }
 
@@ -68,19 +68,19 @@ pub struct PublishArgs {
     /// policy_start, policy_update, policy_end or policy_cancel
     #[arg(value_name = "TYPE")]
     pub kind: PolicyKind,
-    /// The policy's id, such as YSP-2024
+    /// The policy ID, such as YSP-2024
     #[arg(long, value_name = "ID")]
     pub policy: String,
-    /// Its first day, such as 2024-04-01; needed for policy_start
+    /// The policy's first day, such as 2024-04-01; required for policy_start
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub start: Option<Date>,
-    /// Its last day, or 9999-12-31 for no end; required for policy_end
+    /// The policy's last day, or 9999-12-31 for no end; required for policy_end
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub end: Option<Date>,
-    /// What people call it
+    /// The policy's title
     #[arg(long)]
     pub title: Option<String>,
-    /// Whatever else there is to say: a JSON object
+    /// Additional payload fields, as a JSON object
     #[arg(long, value_parser = object, value_name = "JSON")]
     pub data: Option<Object>,
     /// Publish only if the policy still has this ETag, as shown by `fasti policy show`
@@ -98,12 +98,12 @@ pub enum EventCall {
     ///   fasti event add --json-event event.json
     #[command(verbatim_doc_comment)]
     Add(AddArgs),
-    /// Show an event, with the etag that `--if-match` takes
+    /// Show an event and its ETag
     Show {
-        /// The event's uid
+        /// The event UID
         uid: String,
     },
-    /// List events by their start; between two ends, each of their occurrences
+    /// List events by start time; with both --from and --to, list each occurrence
     ///
     ///   fasti event list --from 2024-04-01 --to 2024-04-30
     #[command(verbatim_doc_comment)]
@@ -117,52 +117,52 @@ pub enum EventCall {
     },
     /// Change fields of an event
     ///
-    /// A path leads to a field of the event (JSCalendar, RFC 8984) through slashes. A value is JSON, or
-    /// else a string; null removes the field:
+    /// PATH is a slash-separated path to a JSCalendar (RFC 8984) field. VALUE is parsed as JSON, or else taken as a
+    /// string. The value null removes the field.
     ///
     ///   fasti event edit UID title="All hands" locations/1/name="Room 2"
     ///   fasti event edit UID 'keywords={"budget": true}' description=null
     ///   fasti event edit UID --merge '{"title": "All hands"}'
     #[command(verbatim_doc_comment)]
     Edit(EditArgs),
-    /// Cancel an event: its status becomes "cancelled"
+    /// Cancel an event by setting its status to "cancelled"
     Cancel {
-        /// The event's uid
+        /// The event UID
         uid: String,
-        /// Only if the event's etag is still this one
+        /// Fail unless the event still has this ETag, as shown by `fasti event show`
         #[arg(long, value_name = "ETAG")]
         if_match: Option<String>,
     },
     /// Show who edited an event, and when
     History {
-        /// The event's uid
+        /// The event UID
         uid: String,
     },
-    /// Make an event, or parts of it, what it was
+    /// Restore an event, field or occurrence to an earlier version
     ///
     ///   fasti event restore UID --as-of 2024-05-06T09:00
-    ///   fasti event restore UID --as-of ENTRY --field title        (ENTRY is named by `fasti event history`)
+    ///   fasti event restore UID --as-of ENTRY --field title        (ENTRY is from `fasti event history`)
     ///   fasti event restore UID --as-of 2024-05-06 --occurrence 2024-05-20T09:00
     #[command(verbatim_doc_comment)]
     Restore(RestoreEventArgs),
-    /// Destroy what was said of events, at every office; for admins
+    /// Permanently erase events or a person at every office; requires an admin office
     ///
-    /// Nobody is shown them any more, and external systems are sent cancellations. Their text is destroyed once all
-    /// offices have heard of it. It stays in backups that were made before.
+    /// Erased events disappear immediately, and subscriptions receive cancellations. The content is destroyed once
+    /// every writing office has received the erasure. Earlier backups still contain it.
     ///
     ///   fasti event erase UID
-    ///   fasti event erase UID --past        (what stands now stays; what it once said goes, and approvals)
+    ///   fasti event erase UID --past        (erases only the history and approvals)
     ///   fasti event erase --person "Kim Lee"
-    ///   fasti event erase                   (what was erased, and who has yet to hear of it)
+    ///   fasti event erase                   (lists erasures, and offices that have not received them)
     #[command(verbatim_doc_comment)]
     Erase {
-        /// Their uids; none shows what was erased
+        /// The events to erase; omit to list erasures
         #[arg(value_name = "UID")]
         uids: Vec<String>,
-        /// Keep what stands now, and erase only what was before
+        /// Keep the current version, and erase only the history and approvals
         #[arg(long, requires = "uids")]
         past: bool,
-        /// Take a person out of all events, and erase what these said before
+        /// Remove a person, by name or email address, from events and erase those events' history
         #[arg(long, value_name = "NAME", conflicts_with = "uids")]
         person: Option<String>,
         /// With --person: also erase this event's history, which voids its approvals (repeatable)
@@ -171,19 +171,19 @@ pub enum EventCall {
         /// Show what would be erased, and change nothing
         #[arg(long)]
         dry_run: bool,
-        /// Don't ask first
+        /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
     },
     /// Import events and tasks from an iCalendar file (.ics)
     ///
-    /// Events that are there are changed where the file differs. What can't be read is named, and the rest
-    /// is imported; the call ends with status 1 then.
+    /// Existing events are updated where the file differs. If some items are invalid, the command lists them, imports
+    /// the rest and exits with status 1.
     ///
     ///   fasti event import holidays.ics --calendar holidays
     #[command(verbatim_doc_comment)]
     Import(ImportArgs),
-    /// Write events and tasks as an iCalendar file (.ics)
+    /// Export events and tasks as an iCalendar file (.ics)
     ///
     ///   fasti event export > all.ics
     ///   fasti event export --calendar policies --output policies.ics
@@ -194,22 +194,22 @@ pub enum EventCall {
 /// `fasti event add`
 #[derive(Debug, Args)]
 pub struct AddArgs {
-    /// What people call it
+    /// The event's title
     #[arg(long, required_unless_present = "json_event")]
     pub title: Option<String>,
-    /// When it begins: a day, or a local date-time such as 2024-05-06T09:00
+    /// The start: a date, or a local date-time such as 2024-05-06T09:00
     #[arg(long, required_unless_present = "json_event", value_name = "WHEN")]
     pub start: Option<Local>,
-    /// How long it takes, such as 30m, 1h30m or 2d [default: 1d if it starts on a day]
+    /// The duration, such as 30m, 1h30m or 2d [default: 1d if --start is a date]
     #[arg(long)]
     pub duration: Option<Duration>,
-    /// The time zone of its start, such as America/Denver [default: this machine's]
+    /// The time zone of --start, such as America/Denver [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
-    /// The calendar that it belongs to
+    /// The calendar to add the event to
     #[arg(long)]
     pub calendar: Option<String>,
-    /// The whole event in JSCalendar, from a file or (-) from standard input
+    /// Read the whole event as JSCalendar from this file, or - for standard input
     #[arg(long, value_name = "FILE", conflicts_with_all = ["title", "start", "duration", "time_zone", "calendar"])]
     pub json_event: Option<PathBuf>,
 }
@@ -217,35 +217,35 @@ pub struct AddArgs {
 /// `fasti resource`
 #[derive(Debug, Subcommand)]
 pub enum ResourceCall {
-    /// Add something that can be booked
+    /// Add a bookable resource
     Add {
-        /// As people call it
+        /// The resource's name
         name: String,
         /// What it is
         #[command(flatten)]
         terms: TermsArgs,
-        /// The office that it belongs to, by name or id: its node grants what others book [default: this one]
+        /// The owning office, by name or ID; its node grants booking requests [default: this office]
         #[arg(long, value_name = "OFFICE")]
         owner: Option<String>,
     },
-    /// List them
+    /// List resources
     List,
-    /// Change one; capacity and buffers bind later bookings only
+    /// Change a resource; a new capacity or buffer applies only to later bookings
     Edit {
-        /// Its name or id
+        /// The resource's name or ID
         resource: String,
-        /// Another name
+        /// The new name
         #[arg(long)]
         name: Option<String>,
         /// What it is
         #[command(flatten)]
         terms: TermsArgs,
-        /// Let it belong to another office from now on. Its owner hands it on; an admin takes it over where the owner is
-        /// lost. If that is only cut off, what it believes settled may be displaced
+        /// Transfer the resource to this office. At the owner, this is a handover. At an admin office, it is a takeover,
+        /// which can displace settled bookings if the owner is only partitioned
         #[arg(long, value_name = "OFFICE")]
         owner: Option<String>,
     },
-    /// Show when one is free
+    /// Show a resource's free times
     Free(FreeArgs),
 }
 
@@ -255,10 +255,10 @@ pub struct TermsArgs {
     /// room, person or vehicle [default: room]
     #[arg(long)]
     pub kind: Option<String>,
-    /// How many bookings it takes at a time [default: 1]
+    /// Maximum number of simultaneous bookings [default: 1]
     #[arg(long)]
     pub capacity: Option<u32>,
-    /// Time that it needs before and after each booking, such as 10m
+    /// Time reserved before and after each booking, such as 10m
     #[arg(long, value_name = "DURATION")]
     pub buffer: Option<Duration>,
 }
@@ -266,20 +266,20 @@ pub struct TermsArgs {
 /// `fasti booking`
 #[derive(Debug, Subcommand)]
 pub enum BookingCall {
-    /// Book a resource, for a new event or one that is there
+    /// Book a resource for a new or existing event
     ///
-    /// A booking of one's own room is settled at once. What is displaced says who has the time, and when it is
-    /// free next.
+    /// A booking of this office's own resource settles immediately. For a displaced booking, the output shows the
+    /// competing booking and the next free time.
     ///
     ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Round
     ///   fasti booking add Van --event UID
     #[command(verbatim_doc_comment)]
     Add(BookArgs),
-    /// List bookings, and what is final of them
+    /// List bookings and their states
     List(BookingsArgs),
-    /// Give up all that an event has booked, and cancel the event
+    /// Release all of an event's bookings and cancel the event
     Cancel {
-        /// The event's uid
+        /// The event UID
         uid: String,
     },
 }
@@ -287,21 +287,21 @@ pub enum BookingCall {
 /// `fasti booking add`
 #[derive(Debug, Args)]
 pub struct BookArgs {
-    /// The resource's name or id
+    /// The resource's name or ID
     pub resource: String,
-    /// An event that is there, by its uid: it is booked for when it takes place
+    /// Book the times of this existing event
     #[arg(long, value_name = "UID")]
     pub event: Option<String>,
-    /// When a new event begins, such as 2024-05-06T09:00
+    /// The new event's start, such as 2024-05-06T09:00
     #[arg(long, required_unless_present = "event", conflicts_with = "event", value_name = "WHEN")]
     pub start: Option<Local>,
-    /// How long it takes, such as 30m or 1h30m
+    /// The new event's duration, such as 30m or 1h30m
     #[arg(long, conflicts_with = "event", default_value = "1h")]
     pub duration: Duration,
-    /// What people call it
+    /// The new event's title
     #[arg(long, required_unless_present = "event", conflicts_with = "event")]
     pub title: Option<String>,
-    /// The time zone of its start [default: this machine's]
+    /// The time zone of --start, such as America/Denver [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }
@@ -309,12 +309,12 @@ pub struct BookArgs {
 /// `fasti booking list`
 #[derive(Debug, Args)]
 pub struct BookingsArgs {
-    /// Only of this resource, by name or id
+    /// Filter by resource name or ID
     pub resource: Option<String>,
-    /// Only those in this state: tentative, settled, displaced or cancelled
+    /// Filter by state: tentative, settled, displaced or cancelled
     #[arg(long)]
     pub state: Option<String>,
-    /// The time zone to tell times in [default: this machine's]
+    /// The time zone for displayed times [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }
@@ -322,15 +322,15 @@ pub struct BookingsArgs {
 /// `fasti resource free`
 #[derive(Debug, Args)]
 pub struct FreeArgs {
-    /// The resource's name or id
+    /// The resource's name or ID
     pub resource: String,
-    /// From this day or local date-time on [default: today]
+    /// The first day, or a local date-time [default: today]
     #[arg(long, value_name = "WHEN")]
     pub from: Option<Local>,
-    /// To this day, or until this local date-time [default: the same day]
+    /// The last day, or a local date-time [default: the same day]
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// The time zone to ask and to tell times in [default: this machine's]
+    /// The time zone for --from, --to and displayed times [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }
@@ -344,10 +344,10 @@ pub struct AgendaArgs {
     /// The last day, or a local date-time [default: six days later]
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// The time zone to tell times in [default: this machine's]
+    /// The time zone for displayed times [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
-    /// Only events of this calendar
+    /// Filter by calendar
     #[arg(long)]
     pub calendar: Option<String>,
 }
@@ -355,9 +355,9 @@ pub struct AgendaArgs {
 /// `fasti policy propose` and `fasti policy approve`
 #[derive(Debug, Args)]
 pub struct ApprovalArgs {
-    /// The publisher's number for it, or the uid of any other event
+    /// The policy ID, or the UID of any other event
     pub policy: String,
-    /// Only if the etag of its event is still this one: what was looked at is what is signed
+    /// Fail unless the event still has this ETag, so that you sign the version that you reviewed
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
 }
@@ -365,13 +365,13 @@ pub struct ApprovalArgs {
 /// `fasti report` about a report that is there.
 #[derive(Debug, Subcommand)]
 pub enum ReportCall {
-    /// Check a report that proves itself, on any machine: without a node, a folder or the network
+    /// Verify a report bundle offline, without a node or data directory
+    ///
+    /// Checks every signature, revalidates the entries, and compares the recomputed report with the one in the file.
+    /// Only the network ID is trusted: compare it with the ID that you know, or pass --network.
     ///
     ///   fasti report verify report.fasti
     ///   fasti report verify report.fasti --network 1f0c...
-    ///
-    /// Checks all signatures, judges all entries anew as a node does, and makes the report of them, which must be
-    /// the one in the file. Trusts nothing but the network's id: compare it with the one that you know.
     #[command(verbatim_doc_comment)]
     Verify(VerifyArgs),
 }
@@ -379,15 +379,15 @@ pub enum ReportCall {
 /// `fasti event restore`
 #[derive(Debug, Args)]
 pub struct RestoreEventArgs {
-    /// The event's uid
+    /// The event UID
     pub uid: String,
-    /// As it was at the end of a day or at a moment, both in UTC, or right after an edit: its entry
+    /// The version to restore: a date (end of day, UTC), a UTC date-time, or an entry from `fasti event history`
     #[arg(long, value_name = "WHEN")]
     pub as_of: AsOf,
-    /// Only this field, with all that lies in it [default: all of them]
+    /// Restore only this field and its subfields (repeatable) [default: all fields]
     #[arg(long = "field", value_name = "PATH")]
     pub fields: Vec<String>,
-    /// Only the occurrence of a series that began then, by the series
+    /// Restore only the occurrence with this original start time (repeatable)
     #[arg(long = "occurrence", value_name = "START")]
     pub occurrences: Vec<Local>,
 }
@@ -395,23 +395,22 @@ pub struct RestoreEventArgs {
 /// `fasti report`
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// One policy [default: all of them]
+    /// Report on one policy [default: all policies]
     #[arg(long)]
     pub policy: Option<String>,
-    /// As it was at the end of a day or at a moment, both in UTC, or when these entries were all: their hashes, with
-    /// commas between them [default: now]
+    /// Report as of a date (end of day, UTC), a UTC date-time, or comma-separated entry hashes [default: now]
     #[arg(long, value_name = "WHEN")]
     pub as_of: Option<AsOf>,
-    /// In which shape
+    /// The output format
     #[arg(long, default_value = "text")]
     pub format: ReportFormat,
-    /// All that is held of a person instead, by name or mail address, with others' names blacked out
+    /// Instead, export the records about a person, by name or email address, with other people redacted
     #[arg(long, value_name = "NAME", conflicts_with_all = ["policy", "as_of"])]
     pub person: Option<String>,
-    /// What was written of the person from this day on
+    /// With --person: the first day of records to include
     #[arg(long, value_name = "DAY", requires = "person")]
     pub from: Option<Date>,
-    /// What was written of the person until the end of this day
+    /// With --person: the last day of records to include
     #[arg(long, value_name = "DAY", requires = "person")]
     pub to: Option<Date>,
 }
@@ -436,24 +435,24 @@ impl ReportArgs {
 /// The shapes of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ReportFormat {
-    /// For the terminal.
+    /// Plain text
     Text,
-    /// For programs.
+    /// JSON
     Json,
-    /// For spreadsheets.
+    /// CSV for spreadsheets
     Csv,
-    /// A page to print.
+    /// A printable HTML page
     Html,
-    /// A file that proves itself: with all entries and signatures that the report follows from.
+    /// The report with the signed entries that `fasti report verify` needs
     Bundle,
 }
 
 /// `fasti report verify`
 #[derive(Debug, Args)]
 pub struct VerifyArgs {
-    /// What `fasti report --format bundle` wrote, or (-) standard input
+    /// A file written by `fasti report --format bundle`, or - for standard input
     pub file: PathBuf,
-    /// Fail unless it is about this network
+    /// Fail unless the bundle is from this network
     #[arg(long, value_name = "ID")]
     pub network: Option<String>,
 }
@@ -461,13 +460,13 @@ pub struct VerifyArgs {
 /// `fasti event import`
 #[derive(Debug, Args)]
 pub struct ImportArgs {
-    /// The file; - reads it from standard input
+    /// The file to import, or - for standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// The calendar that its events go into [default: the one that they are in, or none]
+    /// The calendar to import into [default: each event's current calendar, if any]
     #[arg(long)]
     pub calendar: Option<String>,
-    /// Only say what would be imported, and what can't be read
+    /// Show what would be imported and which items are invalid, and change nothing
     #[arg(long)]
     pub dry_run: bool,
 }
@@ -475,13 +474,13 @@ pub struct ImportArgs {
 /// `fasti event export`
 #[derive(Debug, Args)]
 pub struct ExportArgs {
-    /// Only events of this calendar
+    /// Filter by calendar
     #[arg(long)]
     pub calendar: Option<String>,
-    /// The file [default: standard output]
+    /// The file to write [default: standard output]
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// As what
+    /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub format: ExportFormat,
 }
@@ -489,25 +488,25 @@ pub struct ExportArgs {
 /// What events are exported as.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum ExportFormat {
-    /// iCalendar, which all calendar programs read
+    /// iCalendar (RFC 5545)
     #[default]
     Ics,
-    /// One Automerge document, with both values of what was edited two ways
+    /// A snapshot as one Automerge document, including conflicting values
     Automerge,
 }
 
 /// `fasti event edit`
 #[derive(Debug, Args)]
 pub struct EditArgs {
-    /// The event's uid
+    /// The event UID
     pub uid: String,
     /// Fields and their new values
     #[arg(value_name = "PATH=VALUE", value_parser = assignment, required_unless_present = "merge")]
     pub assignments: Vec<Assignment>,
-    /// A JSON Merge Patch (RFC 7396) instead
+    /// Apply a JSON Merge Patch (RFC 7396) instead
     #[arg(long, value_name = "JSON", value_parser = object, conflicts_with = "assignments")]
     pub merge: Option<Object>,
-    /// Only if the event's etag is still this one
+    /// Fail unless the event still has this ETag, as shown by `fasti event show`
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
 }
@@ -524,12 +523,11 @@ pub struct Assignment {
 /// `fasti conflicts`
 #[derive(Debug, Subcommand)]
 pub enum ConflictsCall {
-    /// Decide a conflict
+    /// Resolve a conflict
     Resolve {
-        /// The conflict's id
+        /// The conflict ID from `fasti conflicts`
         id: String,
-        /// One of the choices that `fasti conflicts` shows; of a field any value: JSON, or else a string; null
-        /// for none
+        /// One of the choices that `fasti conflicts` lists. For a field, any value: JSON, a string, or null to remove it
         #[arg(long, allow_hyphen_values = true, value_parser = |text: &str| Ok::<_, String>(value(text)))]
         keep: Value,
     },

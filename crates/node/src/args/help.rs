@@ -13,7 +13,7 @@ use super::Cli;
 /// All calls, under their headings: what an office does every day first.
 const HEADINGS: [(&str, &[&str]); 4] = [
     (
-        "Every day",
+        "Calendar",
         &[
             "status",
             "agenda",
@@ -26,9 +26,9 @@ const HEADINGS: [(&str, &[&str]); 4] = [
             "report",
         ],
     ),
-    ("People and systems", &["login", "user", "audit", "feed", "system"]),
-    ("The network", &["init", "join", "member", "keep", "key"]),
-    ("This node", &["run", "backup", "restore", "demo", "completions", "man"]),
+    ("Users and integrations", &["login", "user", "audit", "feed", "system"]),
+    ("Network", &["init", "join", "member", "keep", "key"]),
+    ("Node", &["run", "backup", "restore", "demo", "completions", "man"]),
 ];
 
 /// What people try that is called otherwise here, as their word for it isn't one of ours.
@@ -48,14 +48,17 @@ pub fn command() -> Command {
     for (name, of_it) in HEADINGS {
         let _ = writeln!(calls, "\n{heading}{name}:{heading:#}");
         for call in of_it {
-            let about = command.find_subcommand(call).and_then(Command::get_about);
-            let about = about.map(ToString::to_string).unwrap_or_default();
+            let Some(subcommand) = command.find_subcommand(call) else { continue };
+            let mut about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
+            for alias in subcommand.get_visible_aliases() {
+                let _ = write!(about, " [alias: {alias}]");
+            }
             let _ = writeln!(calls, "  {bold}{call:<11}{bold:#}  {about}");
         }
     }
     command.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n{calls}\n{heading}Options:{heading:#}\n{{options}}\n\n\
-         To begin: {bold}fasti demo{bold:#}, or {bold}fasti init --office NAME && fasti run{bold:#}"
+         Get started: {bold}fasti demo{bold:#}, or {bold}fasti init --office NAME && fasti run{bold:#}"
     ))
 }
 

@@ -16,15 +16,13 @@ use super::times::{Duration, some_time};
 /// Nothing but this knows the options: `config` reads the file by what clap says of them.
 #[derive(Debug, Args)]
 pub struct RunArgs {
-    /// A file with these options: `http = "0.0.0.0:8377"` for --http. What is given here or in the environment
-    /// comes before it [default: /etc/fasti/fasti.toml, if it is there and --dir isn't given]
+    /// A TOML file of these options, such as `http = "0.0.0.0:8377"`. Flags and environment variables take precedence
+    /// [default: /etc/fasti/fasti.toml, if it exists and --dir is not given]
     #[arg(long, env = "FASTI_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Where to listen for other offices, such as /ip4/0.0.0.0/tcp/8378; port 0 picks a free
-    /// one; repeat for several
+    /// Listen address for other offices; port 0 picks a free port (repeatable)
     ///
-    /// The port is fixed unless told otherwise, so that others find this node again after both sides
-    /// restarted, and a firewall can be told of it.
+    /// Use a fixed port so that peers can reconnect after both sides restart, and so that a firewall can allow it.
     #[arg(
         long,
         env = "FASTI_LISTEN",
@@ -34,8 +32,8 @@ pub struct RunArgs {
         value_parser = address
     )]
     pub listen: Vec<Multiaddr>,
-    /// An address at which others reach this node besides those it listens at, such as
-    /// /dns4/office.example.org/tcp/8378, where a router forwards the port; repeat for several
+    /// An additional address to advertise to other offices, such as /dns4/office.example.org/tcp/8378 for a forwarded
+    /// port (repeatable)
     #[arg(
         long,
         env = "FASTI_ANNOUNCE",
@@ -44,24 +42,23 @@ pub struct RunArgs {
         value_parser = address
     )]
     pub announce: Vec<Multiaddr>,
-    /// Don't look for other offices on the local network
+    /// Disable multicast DNS discovery of offices on the local network
     #[arg(long, env = "FASTI_NO_MDNS", value_parser = BoolishValueParser::new())]
     pub no_mdns: bool,
-    /// Deliver to external systems at public addresses alone: not to this machine, nor within private networks
+    /// Refuse deliveries to loopback and private network addresses
     #[arg(long, env = "FASTI_PUBLIC_TARGETS_ONLY", value_parser = BoolishValueParser::new())]
     pub public_targets_only: bool,
-    /// Where to serve HTTP; port 0 picks a free one. On another address than this machine's own (127.0.0.1,
-    /// ::1) it is HTTPS, with a certificate that the node makes unless --tls-cert names one
+    /// Listen address for the web UI, CalDAV and HTTP API; port 0 picks a free port. Addresses other than loopback use
+    /// HTTPS, with a self-signed certificate unless --tls-cert is given
     #[arg(long, env = "FASTI_HTTP", default_value = "127.0.0.1:8377", value_name = "ADDR")]
     pub http: SocketAddr,
-    /// The certificate for HTTPS, with those that it was issued by, in PEM; read again when it changes
+    /// The HTTPS certificate chain, in PEM format; reloaded when the file changes
     #[arg(long, env = "FASTI_TLS_CERT", value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
-    /// The certificate's private key, in PEM
+    /// The certificate's private key, in PEM format
     #[arg(long, env = "FASTI_TLS_KEY", value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// A name, besides localhost, under which people ask for this node, such as calendar.example.org;
-    /// repeat for several
+    /// A host name that clients use for this node besides localhost, such as calendar.example.org (repeatable)
     #[arg(
         long = "http-name",
         env = "FASTI_HTTP_NAME",
@@ -70,9 +67,9 @@ pub struct RunArgs {
         value_parser = host_name
     )]
     pub http_names: Vec<String>,
-    /// Serve plain HTTP on any address, for a proxy that ends TLS and says in X-Forwarded-For who asks.
-    /// DANGER: whoever reaches that address without the proxy sends tokens and passwords in clear, and can
-    /// say to be anyone; let a firewall admit the proxy alone
+    /// Serve plain HTTP on any address, behind a reverse proxy that terminates TLS and sets X-Forwarded-For. WARNING:
+    /// firewall the port so that only the proxy reaches it. Direct clients would send credentials unencrypted and could
+    /// forge their address
     #[arg(
         long,
         env = "FASTI_HTTP_BEHIND_PROXY",
@@ -83,17 +80,16 @@ pub struct RunArgs {
     /// Who says who people are, besides the node.
     #[command(flatten)]
     pub sign_on: SignOnArgs,
-    /// A folder for backups, which the node then takes by itself, and restores each to check it. They hold the office's secret
-    /// key: whoever has one is the office
+    /// Write scheduled backups to this directory, and verify each one. Backups contain the office's private key
     #[arg(long, env = "FASTI_BACKUP_DIR", value_name = "DIR")]
     pub backup_dir: Option<PathBuf>,
-    /// How often it takes one, such as 12h or 7d
+    /// Interval between scheduled backups, such as 12h or 7d
     #[arg(long, env = "FASTI_BACKUP_EVERY", default_value = "1d", value_parser = some_time, value_name = "DURATION")]
     pub backup_every: Duration,
-    /// How long it keeps each; the last good one stays, however old
+    /// How long to keep scheduled backups; the latest good one is always kept
     #[arg(long, env = "FASTI_BACKUP_KEEP", default_value = "30d", value_parser = some_time, value_name = "DURATION")]
     pub backup_keep: Duration,
-    /// Write the audit log to this machine's syslog as well, by its socket
+    /// Also send the audit log to syslog through this Unix socket (/dev/log if no value is given)
     #[arg(
         long,
         env = "FASTI_AUDIT_SYSLOG",
@@ -102,13 +98,13 @@ pub struct RunArgs {
         default_missing_value = "/dev/log"
     )]
     pub audit_syslog: Option<PathBuf>,
-    /// How much of the store to keep in memory, in MiB: more if people often read many old events
+    /// Database cache size in MiB; increase it if users often read many old events
     #[arg(long, env = "FASTI_CACHE_MB", default_value_t = fasti_store::CACHE_BYTES >> 20, value_name = "MB")]
     pub cache_mb: usize,
-    /// How log lines look
+    /// The log format
     #[arg(long, env = "FASTI_LOG_FORMAT", value_enum, default_value_t, value_name = "FORMAT")]
     pub log_format: LogFormat,
-    /// What to log, such as info or fasti_net=debug,info
+    /// The log filter, such as info or fasti_net=debug,info
     #[arg(long, env = "FASTI_LOG", default_value = "warn,fasti=info", value_name = "FILTER", value_parser = filter)]
     pub log: Targets,
 }
@@ -116,9 +112,8 @@ pub struct RunArgs {
 /// Who says who people are, besides the node.
 #[derive(Debug, Args)]
 pub struct SignOnArgs {
-    /// An identity provider (OpenID Connect) with which people sign on to the web page, such as
-    /// https://login.example.org/realms/office. It has to know this node as a client whose browsers come back to
-    /// https://NAME/sign-on/done
+    /// OpenID Connect issuer for single sign-on to the web UI, such as https://login.example.org/realms/office. Register
+    /// https://NAME/sign-on/done as the client's redirect URI
     #[arg(
         long = "sign-on",
         env = "FASTI_SIGN_ON",
@@ -127,7 +122,7 @@ pub struct SignOnArgs {
         conflicts_with = "proxy"
     )]
     pub issuer: Option<String>,
-    /// As which client the provider knows this node
+    /// The OpenID Connect client ID
     #[arg(
         long = "sign-on-client",
         env = "FASTI_SIGN_ON_CLIENT",
@@ -135,7 +130,7 @@ pub struct SignOnArgs {
         requires = "issuer"
     )]
     pub client: Option<String>,
-    /// A file with that client's secret, if it has one
+    /// A file that contains the client secret, if the client has one
     #[arg(
         long = "sign-on-secret",
         env = "FASTI_SIGN_ON_SECRET",
@@ -143,7 +138,7 @@ pub struct SignOnArgs {
         requires = "issuer"
     )]
     pub secret: Option<PathBuf>,
-    /// What the provider calls the list of a person's groups
+    /// The token claim that lists a user's groups
     #[arg(
         long = "sign-on-groups",
         env = "FASTI_SIGN_ON_GROUPS",
@@ -151,12 +146,12 @@ pub struct SignOnArgs {
         default_value = "groups"
     )]
     pub groups: String,
-    /// A file with a secret for a proxy that knows who people are, by SAML, Kerberos or smart cards. With each request it
-    /// sends the secret as Fasti-Proxy, the person as Remote-User, and their groups, if any, as Remote-Groups
+    /// A file that contains the shared secret of an authenticating proxy (SAML, Kerberos, smart cards). The proxy sends
+    /// the secret in Fasti-Proxy, the user name in Remote-User and any groups in Remote-Groups
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]
     pub proxy: Option<PathBuf>,
-    /// What the people of a group may do: reader, editor, approver or operator; repeat for several. Who is in none of
-    /// them gets in no more. Without any, whoever signs on may edit, and `fasti user edit` gives them other roles
+    /// Map a group to a role: reader, editor, approver or operator (repeatable). Users in no listed group are refused.
+    /// Without this option, users start as editors and `fasti user edit` changes their role
     #[arg(
         long = "sign-on-role",
         env = "FASTI_SIGN_ON_ROLE",
@@ -165,7 +160,7 @@ pub struct SignOnArgs {
         value_parser = group
     )]
     pub roles: Vec<(String, PersonRole)>,
-    /// For how long app passwords are good after their person signed on last
+    /// How long a single sign-on user's app passwords stay valid after the last sign-in
     #[arg(
         long = "sign-on-lapse",
         env = "FASTI_SIGN_ON_LAPSE",
@@ -188,10 +183,10 @@ fn group(text: &str) -> Result<(String, PersonRole), String> {
 /// How log lines look.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text
     #[default]
     Human,
-    /// For programs: one JSON object a line.
+    /// One JSON object per line
     Json,
 }
 

@@ -10,23 +10,23 @@ use super::{Assignment, Moment, Secret, assignment};
 /// What a system wants to be told.
 #[derive(Debug, Args)]
 pub struct FilterArgs {
-    /// Only these kinds of changes: policy_start, policy_update, policy_end, policy_cancel, event_update,
-    /// event_cancel; with commas between them
+    /// Filter by change type (comma-separated): policy_start, policy_update, policy_end, policy_cancel, event_update,
+    /// event_cancel
     #[arg(long, value_delimiter = ',', value_name = "TYPES")]
     pub types: Option<Vec<String>>,
-    /// Only events of these calendars, with commas between them
+    /// Filter by calendar (comma-separated)
     #[arg(long, value_delimiter = ',', value_name = "NAMES")]
     pub calendars: Option<Vec<String>>,
-    /// Only what these offices changed: names or beginnings of ids, with commas between them
+    /// Filter by the office that made the change (comma-separated names or ID prefixes)
     #[arg(long, value_delimiter = ',', value_name = "OFFICES")]
     pub offices: Option<Vec<String>>,
-    /// How the system is reached, such as timeout_s=30 or headers/X-Key=abc: see docs/systems.md; may be repeated
+    /// A target option, such as timeout_s=30 or headers/X-Key=abc; see docs/systems.md (repeatable)
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = assignment)]
     pub options: Vec<Assignment>,
-    /// Trust the certificates in this file (PEM) and not the system's
+    /// Trust the CA certificates in this PEM file instead of the operating system's
     #[arg(long, value_name = "FILE")]
     pub ca: Option<PathBuf>,
-    /// Log in to a calendar with tokens, as this file says (JSON): the key of a Google service account, or see docs/systems.md
+    /// A JSON file with OAuth 2.0 credentials for a calendar, such as a Google service account key; see docs/systems.md
     #[arg(long, value_name = "FILE")]
     pub oauth: Option<PathBuf>,
     /// Webhook body format: cloudevents (the default), or plain for one {"type", "payload"} call per publication
@@ -40,26 +40,25 @@ pub struct FilterArgs {
 /// `fasti system add`
 #[derive(Debug, Args)]
 pub struct SystemArgs {
-    /// What people call the system
+    /// The subscription's name
     pub name: String,
-    /// Where to: https://... (a webhook), amqps://... (RabbitMQ), tls://... (NATS JetStream), kafka+tls://...
-    /// (Kafka), caldavs://..., microsoft://... or google://... (a calendar), https://....ics (one that is only read),
-    /// smtps://... (mailboxes), file:///... (a folder)
+    /// The target: https://... (webhook), amqps://... (RabbitMQ), tls://... (NATS JetStream), kafka+tls://... (Kafka),
+    /// caldavs://..., microsoft://... or google://... (synced calendar), https://....ics (read-only feed), smtps://...
+    /// (mail) or file:///... (directory)
     pub url: String,
     /// What it wants, and how it is reached.
     #[command(flatten)]
     pub filter: FilterArgs,
-    /// Only policies, as they were approved
+    /// Deliver only approved versions of policies
     #[arg(long)]
     pub approved: bool,
-    /// It is the calendar of this room: it gets the events that book it, and what people put there books it
+    /// Treat the target as this room's calendar: it receives the room's bookings, and events created there book the room
     #[arg(long, value_name = "NAME", conflicts_with = "approved")]
     pub room: Option<String>,
-    /// Begin with what changes from now on, with all that there is (beginning), or with what was changed since a day
-    /// or a moment, in UTC
+    /// The starting point: now, beginning (all events), or changes since a UTC date or date-time
     #[arg(long, default_value = "now", value_name = "WHEN")]
     pub from: Moment,
-    /// Sign with this secret (whsec_...) instead of a new one; - reads it from standard input
+    /// Sign with this secret (whsec_...) instead of a generated one; - reads it from standard input
     #[arg(long, value_name = "SECRET")]
     pub secret: Option<Secret>,
 }
@@ -67,78 +66,78 @@ pub struct SystemArgs {
 /// `fasti system`
 #[derive(Debug, Subcommand)]
 pub enum SystemCall {
-    /// Deliver changes to an external system, from now on or from the beginning
+    /// Add a subscription
     ///
-    /// Each event's newest state is delivered, at least once, until the system confirms it. Prints the secret that
-    /// deliveries are signed with.
+    /// The node delivers each event's latest state at least once, and retries until the system confirms it. For a
+    /// webhook, the command prints the signing secret once.
     ///
     ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
     ///   fasti system add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from beginning
     #[command(verbatim_doc_comment)]
     Add(Box<SystemArgs>),
-    /// List the systems of this office, and how each fares
+    /// List this office's subscriptions and their status
     List,
-    /// Show one of them
+    /// Show a subscription
     Show {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Change what a system is told, or how it is reached
+    /// Change a subscription's name, URL, filters or options
     Edit {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
-        /// Another name
+        /// The new name
         #[arg(long = "name", value_name = "NAME")]
         new_name: Option<String>,
-        /// Another URL
+        /// The new URL
         #[arg(long)]
         url: Option<String>,
         /// What it wants, and how it is reached.
         #[command(flatten)]
         filter: FilterArgs,
-        /// Whether it wants only policies, as they were approved
+        /// Whether to deliver only approved versions of policies
         #[arg(long, value_name = "BOOL")]
         approved: Option<bool>,
     },
-    /// Deliver nothing for now; what changes is owed
+    /// Pause delivery; changes stay queued
     Pause {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Deliver again, what is owed first; also to a system that said that it is gone
+    /// Resume delivery, including to a target that reported itself gone
     Resume {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Deliver nothing more, and forget what was delivered
+    /// Remove a subscription and its delivery records
     Remove {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Send a message that is no delivery, and show what the system answers
+    /// Send a test message and show the response
     Test {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Find out whether a calendar does all that is asked of it
+    /// Check that a synced calendar supports every operation that Fasti needs
     ///
-    /// Writes, reads, changes and deletes events of its own there. They invite nobody, and reach no office.
+    /// Creates, reads, updates and deletes test events in the calendar. They have no attendees and are not replicated.
     Check {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Make a new secret and print it; for a day deliveries are signed with the old one as well
+    /// Create and print a new signing secret; deliveries are signed with both secrets for a day
     Rotate {
-        /// Its name or id
+        /// The subscription's name or ID
         name: String,
     },
-    /// Show what systems are owed, and what they confirmed
+    /// List deliveries and their status; by default, only unconfirmed ones
     ///
     ///   fasti system deliveries
     ///   fasti system deliveries CRM --event policy-YSP-2024 --body
     #[command(verbatim_doc_comment)]
     Deliveries(DeliveriesArgs),
-    /// Deliver again: what was given up, one event, or all since then
+    /// Deliver again: dead deliveries (the default), one event, or all changes since a date
     ///
     ///   fasti system replay CRM
     ///   fasti system replay CRM --from 2024-04-01 --to 2024-04-08
@@ -146,9 +145,9 @@ pub enum SystemCall {
     ///   fasti system replay CRM --since beginning
     #[command(verbatim_doc_comment)]
     Replay(ReplayArgs),
-    /// Decide the changes that were held because a synced calendar was rolled back or emptied
+    /// Accept or reject the changes held because a synced calendar was rolled back or emptied
     Resolve {
-        /// The system's name or id
+        /// The subscription's name or ID
         name: String,
         /// fasti writes Fasti's versions back to the calendar; remote applies its changes at every office
         #[arg(long, value_name = "SIDE", value_parser = ["fasti", "remote"], hide_possible_values = true)]
@@ -162,22 +161,22 @@ pub enum SystemCall {
 /// `fasti system deliveries`
 #[derive(Debug, Args)]
 pub struct DeliveriesArgs {
-    /// Only to this system, by name or id
+    /// Filter by subscription name or ID
     #[arg(value_name = "NAME")]
     pub system: Option<String>,
-    /// Only of this event; also those that were confirmed
+    /// Filter by event, and include confirmed deliveries
     #[arg(long, value_name = "UID")]
     pub event: Option<String>,
-    /// Only those that stand so
+    /// Filter by status
     #[arg(long, value_enum)]
     pub status: Option<Status>,
-    /// What systems of another office have not confirmed, as its node says, by its name or key
+    /// Show the unconfirmed deliveries that another office reports, by office name or ID
     #[arg(long, value_name = "OFFICE", conflicts_with_all = ["system", "event", "status"])]
     pub office: Option<String>,
-    /// What is sent of an event that is owed, as it would be sent now
+    /// Print the body of an unconfirmed delivery as it would be sent now
     #[arg(long, requires_all = ["system", "event"], conflicts_with = "status")]
     pub body: bool,
-    /// At most so many
+    /// Maximum number of deliveries to list
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     pub limit: usize,
 }
@@ -185,31 +184,31 @@ pub struct DeliveriesArgs {
 /// Where deliveries stand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Status {
-    /// Owed, and being tried.
+    /// Queued or being retried
     Pending,
-    /// The system has them.
+    /// Confirmed by the system
     Confirmed,
-    /// Given up, and waiting to be replayed.
+    /// No longer retried; waiting for a replay
     Dead,
-    /// Being retried, because the system reported an older version.
+    /// Being retried because the system reported an older version
     Behind,
 }
 
 /// `fasti system replay`
 #[derive(Debug, Args)]
 pub struct ReplayArgs {
-    /// The system's name or id
+    /// The subscription's name or ID
     pub system: String,
-    /// One event, confirmed or not
+    /// Replay one event, even if it was confirmed
     #[arg(long, value_name = "UID", conflicts_with_all = ["since", "from", "to"])]
     pub event: Option<String>,
-    /// All events that were changed since a day or a moment (in UTC), or since the beginning, confirmed or not
+    /// Replay all events changed since a UTC date or date-time, or since the beginning, even if they were confirmed
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["from", "to"])]
     pub since: Option<Moment>,
-    /// Of what was given up only what came about from here on
+    /// Replay only dead deliveries queued at or after this time
     #[arg(long, value_name = "WHEN")]
     pub from: Option<Moment>,
-    /// Of what was given up only what came about before
+    /// Replay only dead deliveries queued before this time
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Moment>,
 }

@@ -43,10 +43,10 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
         "TIMES",
         &[
             ("30m, 1h30m, 7d", "Durations. PT1H30M, as in ISO 8601, means the same as 1h30m."),
-            ("2024-04-01", "A day."),
+            ("2024-04-01", "A date."),
             (
                 "2024-04-01T09:00",
-                "A date and time in the zone of --time-zone; of the history, in UTC.",
+                "A date and time in the zone of --time-zone. Times that select a point in history are in UTC.",
             ),
             ("America/Denver", "A time zone, by its IANA name."),
         ],
@@ -55,44 +55,41 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
         "ERRORS",
         &[(
             "--json",
-            "With it an error is an object on standard error as well. It has the message (error), what led to it (causes), \
-             and, where the node refused, which problem it names (type) with the status of HTTP (status).",
+            "Prints errors as a JSON object on standard error, with the message (error) and its causes (causes). If the node \
+             refused the request, the object also has the problem type (type) and the HTTP status (status).",
         )],
     ),
     (
         "EXIT STATUS",
         &[
-            ("0", "What was asked is done."),
-            ("1", "It is not; the message says why, and what to do."),
-            ("2", "It was called wrongly, and nothing was done."),
+            ("0", "Success."),
+            ("1", "Failure. The error message gives the reason."),
+            ("2", "Invalid usage. Nothing was changed."),
         ],
     ),
     (
         "ENVIRONMENT",
         &[
-            ("FASTI_DIR", "The node's folder, unless --dir names another."),
+            ("FASTI_DIR", "The data directory, unless --dir is given."),
             ("FASTI_…", "The options of `fasti run`: FASTI_HTTP for --http, and so on."),
-            ("NO_COLOR", "If it is set, nothing is printed in colour."),
+            ("NO_COLOR", "If set, disables colored output."),
         ],
     ),
     (
         "FILES",
         &[
-            ("~/.local/share/fasti", "The node's folder on Linux, unless --dir names another."),
+            ("~/.local/share/fasti", "The default data directory on Linux."),
             (
                 "/etc/fasti/fasti.toml",
-                "How this machine's node is run, and (dir) where its folder is: see fasti-run(1).",
+                "The configuration file; its dir key sets the data directory. See fasti-run(1).",
             ),
-            ("/var/lib/fasti", "The node's folder where fasti was installed as a package."),
+            ("/var/lib/fasti", "The data directory of a package installation."),
             (
                 "office.key",
-                "In the node's folder: the office's secret key. Whoever has it is the office.",
+                "In the data directory: the office's private key. Anyone who has it can act as the office.",
             ),
-            ("fasti.redb", "In the node's folder: the log, and the calendar."),
-            (
-                "node.json",
-                "In the node's folder while it runs: where it is, and the token for its HTTP API.",
-            ),
+            ("fasti.redb", "In the data directory: the database, with the log and the calendar."),
+            ("node.json", "In the data directory while the node runs: its address and API token."),
         ],
     ),
 ];
