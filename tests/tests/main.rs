@@ -26,6 +26,7 @@ mod layers;
 mod level_two;
 mod levels;
 mod mail;
+mod manual;
 mod members;
 mod memory;
 mod monitoring;

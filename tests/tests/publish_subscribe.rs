@@ -10,7 +10,7 @@ use fasti_tests::{Cluster, Dav, Node, fasti, says, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 /// Kills a script and everything that it started.
-struct ProcessGroup(Child);
+pub(crate) struct ProcessGroup(pub(crate) Child);
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
@@ -19,13 +19,13 @@ impl Drop for ProcessGroup {
     }
 }
 
-fn code_blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+pub(crate) fn code_blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
     let blocks = page.split("```").skip(1).step_by(2);
     blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
 }
 
 /// Keeps the developer's own node out of the test.
-fn isolated(command: &mut Command) -> &mut Command {
+pub(crate) fn isolated(command: &mut Command) -> &mut Command {
     command.env_remove("FASTI_URL").env_remove("FASTI_TOKEN").env_remove("FASTI_DIR")
 }
 

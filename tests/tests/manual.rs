@@ -1,0 +1,10 @@
+//! Checks the manual: its generated reference, its links and paths, and the tutorial's commands.
+#![allow(clippy::unwrap_used)]
+
+mod links;
+mod reference;
+mod tutorial;
+
+fn repository() -> std::path::PathBuf {
+    fasti_tests::tests_dir().join("..").canonicalize().unwrap()
+}

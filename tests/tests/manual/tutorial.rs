@@ -1,0 +1,71 @@
+//! Runs the commands of docs/tutorial.md and checks the results that its text promises.
+
+use std::fs::{self, File};
+use std::net::TcpListener;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use crate::publish_subscribe::{ProcessGroup, code_blocks, isolated};
+
+const SEPARATOR: &str = "--- end of block ---";
+
+/// Replaces the reader's pause between blocks: waits until the running nodes answer and have acknowledged each other's entries.
+const SETTLE: &str = r#"
+settle() {
+  local running=() office
+  for office in denver boston; do
+    if kill -0 "${!office:-none}" 2>/dev/null; then running+=("$office"); fi
+  done
+  for office in "${running[@]}"; do
+    until fasti --dir "$office" member list --json 2>/dev/null |
+      jq -se "[.[].members[] | select(.connected and .acknowledged)] | length >= ${#running[@]}" >/dev/null
+    do sleep 0.1; done
+  done
+}
+"#;
+
+#[test]
+#[ignore = "needs jq: .ci/test has it"]
+fn the_tutorial_does_what_it_says() {
+    let mut page = fs::read_to_string(super::repository().join("docs/tutorial.md")).unwrap();
+    // Fixed ports, unlike port 0, let the restarted nodes find each other.
+    let free = ["18377", "18378", "28377", "28378"]
+        .map(|port| (port, TcpListener::bind("127.0.0.1:0").unwrap()));
+    for (port, listener) in free {
+        assert!(page.contains(port), "the tutorial no longer uses port {port}");
+        page = page.replace(port, &listener.local_addr().unwrap().port().to_string());
+    }
+    let blocks = code_blocks(&page, "sh");
+    let script =
+        SETTLE.to_owned() + &blocks.join(&format!("echo '{SEPARATOR}'; settle\n")) + "wait";
+
+    let scratch = tempfile::tempdir().unwrap();
+    let binaries = Path::new(env!("CARGO_BIN_EXE_fasti")).parent().unwrap();
+    let log = File::create(scratch.path().join("output")).unwrap();
+    let shell = isolated(&mut Command::new("timeout"))
+        .args(["170", "bash", "-eo", "pipefail", "-c", &script])
+        .env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()))
+        .current_dir(scratch.path())
+        .stderr(log.try_clone().unwrap())
+        .stdout(log)
+        .process_group(0)
+        .spawn();
+    let status = ProcessGroup(shell.unwrap()).0.wait().unwrap();
+    let output = fs::read_to_string(scratch.path().join("output")).unwrap();
+    assert!(status.success(), "{status}\n{output}");
+
+    for (command, expected) in [
+        ("member list", &["Boston", "connected"][..]),
+        ("denver agenda", &["Youth sports"]),
+        ("report verify", &["approved", "2 of 2 offices"]),
+        ("event show", &["Bring figures", "Library", "Spring review", "Annual review"]),
+        ("boston agenda", &["Spring review", "http://127.0.0.1:"]),
+    ] {
+        let index = blocks.iter().position(|block| block.contains(command)).unwrap();
+        let printed = output.split(SEPARATOR).nth(index).unwrap();
+        for text in expected {
+            assert!(printed.contains(text), "`{command}` should print {text:?}:\n{printed}");
+        }
+    }
+}
