@@ -97,11 +97,13 @@ fn repository_path(root: &Path, word: &str) -> Option<PathBuf> {
     }
     let word = word.trim_matches(['"', '\'', '(', ')', ',', ';']);
     let (first, rest) = word.split_once('/')?;
+    let is_web_ui = matches!(rest.rsplit('.').next()?, "ts" | "svelte");
     let base = match (first, rest.split('/').next()?) {
         (".ci" | ".config" | "crates" | "docs" | "examples" | "tests", _) => "",
         ("" | "." | ".." | "~" | "target", _) => return None,
         (_, "src" | "tests" | "page" | "packaging") => "crates",
-        _ if matches!(rest.rsplit('.').next()?, "ts" | "svelte") => "crates/api/page/src",
+        ("src", _) if is_web_ui => "crates/api/page",
+        _ if is_web_ui => "crates/api/page/src",
         _ => return None,
     };
     Some(root.join(base).join(word))

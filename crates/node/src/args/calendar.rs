@@ -240,7 +240,7 @@ pub enum ResourceCall {
         /// What it is
         #[command(flatten)]
         terms: TermsArgs,
-        /// Transfer the resource to this office. At the owner, this is a handover. At an admin office, it is a takeover,
+        /// The new owning office. Run at the current owner, this is a handover. Run at an admin office, it is a takeover,
         /// which can displace settled bookings if the owner is only partitioned
         #[arg(long, value_name = "OFFICE")]
         owner: Option<String>,
