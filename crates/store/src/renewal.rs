@@ -30,8 +30,18 @@ const PATIENCE: Duration = Duration::from_secs(300);
 /// The new file until it takes the old one's place.
 const SUFFIX: &str = "renewed";
 
+/// Removes the file of an interrupted renewal, unless the store is in use and may be writing it.
+/// Call it before opening the store, which may need the disk space.
+pub(crate) fn clear_if_abandoned(path: &Path) {
+    let new = path.with_extension(SUFFIX);
+    if new.exists() {
+        // Opening the store reports a missing or locked database.
+        let _ = reopenable::while_locked(path, |_| std::fs::remove_file(new));
+    }
+}
+
 /// Removes what a renewal left that was cut short.
-pub(crate) fn clear(path: &Path) {
+fn clear(path: &Path) {
     let _ = std::fs::remove_file(path.with_extension(SUFFIX));
 }
 

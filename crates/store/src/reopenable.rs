@@ -298,17 +298,24 @@ pub(crate) fn guarded<T>(read: impl FnOnce() -> T) -> Option<T> {
 /// a crash in the failed commit could not have left. Blocks of zeros are skipped: they hold nothing,
 /// and those that were never written would need room.
 fn rewrite(path: &Path) -> Result<(), OpenError> {
+    // Locked against other processes: old blocks must not be written over theirs.
+    while_locked(path, rewrite_blocks)
+}
+
+/// Runs `work` with the lock that an open database holds, without opening the database.
+pub(crate) fn while_locked(
+    path: &Path,
+    work: impl FnOnce(&FileBackend) -> io::Result<()>,
+) -> Result<(), OpenError> {
     let open = File::options().read(true).write(true).open(path);
     let file = open.map_err(|source| io_error(path, source))?;
     let backend = FileBackend::new(file).map_err(|error| open_error(path, error))?;
-    // Locked against other processes: old blocks must not be written over theirs.
     match backend.try_lock_range(Bound::Unbounded, Bound::Unbounded) {
         Ok(true) | Err(BackendError::Unsupported) => {}
         Ok(false) => return Err(OpenError::InUse { path: path.to_owned() }),
         Err(error) => return Err(io_error(path, error.into())),
     }
-    let result = rewrite_blocks(&backend);
-    result.and(backend.close()).map_err(|source| io_error(path, source))
+    work(&backend).and(backend.close()).map_err(|source| io_error(path, source))
 }
 
 fn rewrite_blocks(backend: &FileBackend) -> io::Result<()> {

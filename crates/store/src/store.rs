@@ -76,7 +76,7 @@ impl Store {
     /// # Errors
     /// See [`OpenError`]: each says what to do.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, OpenError> {
-        renewal::clear(&folder.join(FILE));
+        renewal::clear_if_abandoned(&folder.join(FILE));
         Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes)?, cache_bytes)
     }
 

@@ -215,6 +215,20 @@ fn two_stores_can_t_have_one_folder() {
 }
 
 #[test]
+fn a_second_start_leaves_a_running_compaction_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = denver(folder.path());
+    let compacted = folder.path().join("fasti.renewed");
+    std::fs::write(&compacted, "half of a copy").unwrap();
+    assert!(matches!(open(folder.path()), Err(OpenError::InUse { .. })));
+    assert!(compacted.exists());
+
+    drop(store);
+    open(folder.path()).unwrap();
+    assert!(!compacted.exists());
+}
+
+#[test]
 fn two_processes_can_t_have_one_folder() {
     const FOLDER: &str = "FASTI_TEST_FOLDER";
     if let Some(folder) = std::env::var_os(FOLDER) {
