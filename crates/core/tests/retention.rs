@@ -2,10 +2,11 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepReason, PlanRetention, Split,
+    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, PlanRetention, Split,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
+use fasti_core::retention::Kept;
 use serde_json::json;
 
 use crate::common::World;
@@ -154,6 +155,60 @@ fn editors_cannot_end_a_hold() {
     }
     set(&mut world, admin, hold("legal", None));
     assert!(!stores(&world, boston, "Evidence"));
+}
+
+#[test]
+fn a_split_cannot_take_occurrences_out_of_a_hold() {
+    let (mut world, [admin, _, boston]) = network();
+    for (uid, calendar, privacy) in [
+        ("held", "default", "public"),
+        ("held-private", "default", "private"),
+        ("filed", "legal", "public"),
+        ("filed-private", "legal", "private"),
+        ("moved", "legal", "public"),
+    ] {
+        let mut series = old("Evidence", calendar, privacy);
+        series["recurrenceRules"] = json!([{"frequency": "weekly", "count": 10}]);
+        world.put(boston, uid, series);
+    }
+    world.settle();
+    set(&mut world, admin, hold("legal", Some("case 12")));
+    for uid in ["held", "held-private"] {
+        let edit = KeepEdit { what: Kept::Event(uid.into()), ..hold("", Some("case 12")) };
+        set(&mut world, admin, edit);
+    }
+    let away = json!({"fasti:calendar": "default"});
+    world.patch(boston, "moved", away.clone());
+    let split = |uid: &str, patch: &serde_json::Value| Split {
+        uid: uid.into(),
+        recurrence_id: "2010-04-15T09:00:00".parse().unwrap(),
+        new_uid: "new".into(),
+        patch: patch.as_object().cloned().unwrap(),
+        condition: Default::default(),
+        dry_run: false,
+    };
+    let before = world.status(boston).frontier;
+    for request in [
+        split("held", &json!({})),
+        split("held", &json!({"fasti:calendar": "legal"})),
+        split("held-private", &json!({})),
+        split("filed", &away),
+        split("filed", &json!({"fasti:calendar": null})),
+        split("filed-private", &away),
+        split("moved", &json!({})),
+    ] {
+        for dry_run in [true, false] {
+            let error = world.ask(boston, Split { dry_run, ..request.clone() }).unwrap_err();
+            assert!(error.to_string().contains("legal hold (case 12)"), "{request:?}: {error}");
+        }
+    }
+    assert_eq!(world.status(boston).frontier, before);
+
+    // A new series that stays in the held calendar is covered.
+    world.ask(boston, split("filed", &json!({}))).unwrap();
+    set(&mut world, admin, period("legal", 1));
+    pass_days(&mut world, 70);
+    assert_eq!(world.event(boston, "new").unwrap().event["title"], "Evidence");
 }
 
 #[test]

@@ -17,9 +17,10 @@ use crate::ids::ResourceId;
 use crate::interpret::{Change, Target, check_uid};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::EventView;
+use crate::retention::Kept;
 use crate::rules::bookings::{self, Times};
 use crate::rules::invitations::{Invited, times_to_book};
-use crate::rules::{permissions, privacy};
+use crate::rules::{holds, permissions, privacy};
 use crate::state::working_copy::remove_derived;
 use crate::transaction::Transaction;
 use crate::views;
@@ -45,6 +46,7 @@ pub(crate) fn split(
     let edits = event::merge_patch(&fields, &patch)?;
     let fields = event::edited(fields, &edits);
     let following = check_new(tx, &new_uid, &fields)?;
+    check_holds(tx, &uid, Event::new(following.clone()).calendar())?;
     let rooms = claims_from(tx, &uid, &first_id)?;
     if !rooms.is_empty() && privacy::effective(tx.calendars(), &new_uid, &fields) == Privacy::Secret
     {
@@ -91,6 +93,19 @@ fn check_splittable(
         return Ok(());
     };
     Err(CommandError::NotAllowed(problem.into()))
+}
+
+/// Refuses to move occurrences out of a legal hold. Only its own calendar's hold covers a new series.
+fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<(), CommandError> {
+    let mut rules = tx.calendars().retention().rules(tx.log().graph());
+    rules.holds.remove(&Kept::Calendar(new_calendar.into()));
+    match holds::on_event(tx.log(), tx.calendars(), &rules, uid).first() {
+        None => Ok(()),
+        Some(hold) => Err(CommandError::NotAllowed(format!(
+            "event {uid:?} is under a legal hold ({}) that would not cover a new series in calendar {new_calendar:?}; edit single occurrences or the whole series instead",
+            hold.reason
+        ))),
+    }
 }
 
 /// The new event, if it is valid and fits into an entry.
