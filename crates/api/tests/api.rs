@@ -348,3 +348,36 @@ fn a_backup_is_streamed_to_whoever_has_the_token() {
     let read = common::agent().run(request).and_then(|mut answer| answer.body_mut().read_to_vec());
     assert!(read.is_err(), "{read:?}");
 }
+
+#[test]
+fn a_path_is_refused_as_a_property_name() {
+    let node = TestNode::start();
+    let write = |request: &str, body: &Value| json(&node, request, &body.to_string());
+    let series =
+        json!({"start": "2030-03-25T09:00:00", "recurrenceRules": [{"frequency": "weekly"}]});
+    assert_eq!(write("PUT /v1/events/a", &series).status, 201);
+    let private = json!({"privacy": "private", "title": "Dentist"});
+    let occurrence = r#"{"recurrenceOverrides": {"2030-04-01T09:00:00": ...}}"#;
+    for (name, nested) in [
+        ("recurrenceOverrides/2030-04-01T09:00:00", occurrence),
+        ("/recurrenceOverrides/2030-04-01T09:00:00", occurrence),
+        ("recurenceOverrides/2030-04-01T09:00:00", occurrence),
+        (
+            "recurrenceOverrides/2030-04-01T09:00:00/locations/1",
+            r#"{"recurrenceOverrides": {"2030-04-01T09:00:00": {"locations/1": ...}}}"#,
+        ),
+        (
+            "participants/a@example.org/name",
+            r#"{"participants": {"a@example.org": {"name": ...}}}"#,
+        ),
+        ("fasti:policy/end", r#"{"fasti:policy": {"end": ...}}"#),
+    ] {
+        let mut whole = series.clone();
+        whole[name] = private.clone();
+        write("PATCH /v1/events/a", &json!({name: private})).assert_problem(422, "invalid", nested);
+        write("PUT /v1/events/a", &whole).assert_problem(422, "invalid", nested);
+    }
+    let patch = json!({"recurrenceOverrides": {"2030-04-01T09:00:00": private}});
+    assert_eq!(write("PATCH /v1/events/a", &patch).status, 200);
+    assert_eq!(send(&node, "GET /v1/events/a", &[], "").json()["privacy"], "private");
+}

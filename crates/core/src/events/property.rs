@@ -63,16 +63,41 @@ pub(crate) fn check(name: &str) -> Result<(), CommandError> {
     if PROPERTIES.contains(&name) {
         return Ok(());
     }
-    let nearest = PROPERTIES.iter().map(|known| (typos(name, known), *known)).min();
-    let meant = nearest.filter(|(typos, _)| *typos <= TYPOS_MAX && name.len() > TYPOS_MAX);
-    let problem = match meant {
-        Some((_, meant)) => format!("events have no such property; did you mean {meant:?}?"),
+    if let Some(nested) = nested_form(name) {
+        let problem = format!("a property name cannot be a path; nest it instead: {nested}");
+        return Err(CommandError::Invalid { path: name.into(), problem });
+    }
+    let problem = match closest(name) {
+        Some(meant) => format!("events have no such property; did you mean {meant:?}?"),
         None if name.contains([':', '.']) => return Ok(()),
         None => format!(
             "events have no such property (RFC 8984); one of your own has a prefix, such as \"example.org:{name}\""
         ),
     };
     Err(CommandError::Invalid { path: name.into(), problem })
+}
+
+/// The property with this name or a very similar one.
+fn closest(name: &str) -> Option<&'static str> {
+    let (typos, known) = PROPERTIES.iter().map(|known| (typos(name, known), *known)).min()?;
+    (typos <= TYPOS_MAX && name.len() > TYPOS_MAX).then_some(known)
+}
+
+/// The JSON that a path into a property stands for, as in a PatchObject (RFC 8984, section 1.4.9).
+/// Such paths often contain a colon or a dot, and would pass for custom properties.
+fn nested_form(name: &str) -> Option<String> {
+    let (first, rest) = name.trim_start_matches('/').split_once('/')?;
+    let property = closest(first)?;
+    let unescape = |key: &str| key.replace("~1", "/").replace("~0", "~");
+    let mut keys = vec![property.to_owned()];
+    match (property, rest.split_once('/')) {
+        // Their values are PatchObjects, whose keys are paths.
+        ("recurrenceOverrides" | "localizations", Some((id, path))) => {
+            keys.extend([unescape(id), path.to_owned()]);
+        }
+        _ => keys.extend(rest.split('/').map(unescape)),
+    }
+    Some(keys.iter().rev().fold("...".into(), |inner, key| format!("{{{key:?}: {inner}}}")))
 }
 
 /// How many letters have to be put in, taken out or changed to make one name of the other (Levenshtein's distance). Upper and
@@ -117,7 +142,9 @@ mod tests {
 
     #[test]
     fn what_others_call_their_own_is_theirs() {
-        for name in ["title", "example.org:budget", "fasti:icalendar", "x:y"] {
+        for name in
+            ["title", "example.org:budget", "fasti:icalendar", "x:y", "example.org/a", "x.org:a/b"]
+        {
             check(name).unwrap();
         }
     }
