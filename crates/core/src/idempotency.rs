@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actor::Actor;
 use crate::command::{Answer, IdempotencyKey, Reply};
-use crate::disk::{Pages, Table};
+use crate::disk::{Disk, DiskError, Pages, Table};
 use crate::error::{CommandError, Written};
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, ResourceId};
@@ -36,6 +36,16 @@ pub(crate) const REUSED_ID: &str = "this source and id were also used for a diff
 const BY_KEY: &[u8] = b"idempotency/key/";
 const BY_TIME: &[u8] = b"idempotency/time/";
 
+impl IdempotencyKey {
+    /// Whether a request with this key and body has succeeded.
+    ///
+    /// # Errors
+    /// If the disk cannot be read.
+    pub fn is_recorded(&self, disk: &dyn Disk) -> Result<bool, DiskError> {
+        Ok(disk.get(Table::Meta, &by_key(self))?.is_some())
+    }
+}
+
 /// What a completed request created.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Created {
@@ -44,6 +54,7 @@ pub(crate) enum Created {
     Bookings(Option<(String, ResourceId)>),
     Subscription(SubscriptionId),
     Erasure(EntryHash),
+    PersonErasure(EntryHash),
     Parts([String; 2]),
     /// The result cannot be returned again.
     Opaque,
@@ -59,6 +70,7 @@ impl Created {
             }
             Answer::Subscription(subscription) => Self::Subscription(subscription.id),
             Answer::Erased(erasure) => Self::Erasure(erasure.by.entry),
+            Answer::PersonErasure(request) => Self::PersonErasure(request.by.entry),
             Answer::Parts(parts) => Self::Parts(parts.each_ref().map(|part| part.uid.clone())),
             _ => Self::Opaque,
         }
@@ -93,6 +105,10 @@ impl Created {
             Self::Erasure(entry) => {
                 let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
                 Answer::Erased(views::erasures::one(log, calendars, gossip, at, time))
+            }
+            Self::PersonErasure(entry) => {
+                let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
+                Answer::PersonErasure(views::erasures::of_person(log, calendars, at))
             }
             Self::Parts(uids) => {
                 let [old, new] = uids.map(|uid| {

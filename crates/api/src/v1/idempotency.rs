@@ -8,7 +8,7 @@ use fasti_core::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, ReleaseKey};
 use schemars::{JsonSchema, json_schema};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::http::body;
 use crate::http::json::JsonObject;
@@ -47,6 +47,11 @@ impl KeyHeader {
     /// The key of the request with this body, if it has the header.
     pub(crate) fn key(&self, body: &Value) -> Option<IdempotencyKey> {
         self.text.as_ref().map(|text| IdempotencyKey::new(text, &self.path, body))
+    }
+
+    /// Like [`Self::key`], but the stored hash cannot confirm a guess of the body without the header.
+    pub(crate) fn salted_key(&self, body: &Value) -> Option<IdempotencyKey> {
+        self.key(&json!([self.text, body]))
     }
 }
 

@@ -6,13 +6,14 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasePerson, ErasurePlan, ErasureView, Erasures, PERSON_EVENTS_AT_ONCE, PersonErasureView,
-    RequestPersonErasure, Status,
+    ClaimKey, ErasePerson, ErasurePlan, ErasureView, Erasures, Once, PERSON_EVENTS_AT_ONCE,
+    PersonErasureView, RequestPersonErasure, Status,
 };
 use fasti_core::reader::PersonMatches;
 use fasti_core::retention::cleanup::PERSON_ERASURE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
@@ -20,6 +21,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
+use crate::v1::idempotency::KeyHeader;
 use crate::v1::records::{check_person, other_offices};
 
 #[derive(Deserialize, JsonSchema)]
@@ -58,6 +60,9 @@ pub(crate) struct PersonOutcome {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ErasureView")]
     erasure: Option<ErasureView>,
+    /// An earlier request with this `Idempotency-Key` succeeded. Nothing was changed, and `plan` is that of a dry run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    replayed: bool,
 }
 
 responses! {
@@ -76,20 +81,34 @@ pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every off
 
 pub(crate) async fn add(
     State(app): State<AppState>,
+    header: KeyHeader,
     JsonBody(request): JsonBody<ErasePersonBody>,
 ) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let ErasePersonBody { person, void_approvals, dry_run } = request;
     check_person(&person)?;
+    // An erasure takes several transactions. `key` is recorded before the first, which rejects its
+    // reuse in time, and `done` with the last, so that a retry finishes an interrupted erasure.
+    let key = header.salted_key(&json!([person, void_approvals])).filter(|_| !dry_run);
+    let done = key.map(|key| key.item(0));
+    let replayed = match done {
+        Some(done) => {
+            app.handle.read(move |reader| Ok::<_, Problem>(done.is_recorded(reader.0)?)).await?
+        }
+        None => false,
+    };
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&person)?));
     let PersonMatches { names, uids, other_records } = search.await?;
     let batch = |uids: &[String]| ErasePerson {
         names: names.clone(),
         uids: uids.iter().cloned().collect(),
         void_approvals: void_approvals.clone(),
-        dry_run,
+        dry_run: dry_run || replayed,
     };
     // The empty batch checks the names and the office's role, even if nothing matches.
     let mut plan = app.handle.ask(batch(&[])).await?;
+    if let Some(key) = key {
+        app.handle.ask(ClaimKey { key }).await?;
+    }
     let earlier: BTreeSet<_> =
         app.handle.ask(Erasures).await?.iter().map(|erasure| erasure.by.entry).collect();
     let uids: Vec<String> = uids.into_iter().collect();
@@ -107,12 +126,17 @@ pub(crate) async fn add(
         not_requested: None,
         request: None,
         erasure: None,
+        replayed,
     };
     if active < PERSON_ERASURE.level {
         let refusal = CommandError::FeatureInactive { feature: PERSON_ERASURE, active };
         outcome.not_requested = Some(refusal.to_string());
+        if let Some(key) = done {
+            app.handle.ask(ClaimKey { key }).await?;
+        }
     } else if !dry_run {
-        let request = app.handle.ask(RequestPersonErasure { names }).await?;
+        let request =
+            app.handle.ask(Once { key: done, request: RequestPersonErasure { names } }).await?;
         action.push_str(&format!(" and sent request {:?} to all offices", request.by.entry));
         outcome.request = Some(request);
     }
@@ -122,7 +146,11 @@ pub(crate) async fn add(
             EraseResponse::Plan(Json(outcome)),
         ));
     }
-    let mut erasures = app.handle.ask(Erasures).await?.into_iter();
-    outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
+    if replayed {
+        action = "retried a completed erasure of a person".into();
+    } else {
+        let mut erasures = app.handle.ask(Erasures).await?.into_iter();
+        outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
+    }
     Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))
 }
