@@ -10,8 +10,8 @@ use fasti_tests::{Cluster, Dav, fasti, refuses, says, wait_for};
 const CALENDAR: &str = "\u{feff}BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:1\r\n\
     DTSTART;VALUE=DATE:20900704\r\nSUMMARY:Parade\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
 
-/// Serves an unlabeled calendar under /events, and elsewhere an error that quotes the request.
-/// Returns its address and the request lines.
+/// Serves an unlabeled calendar under /events, a redirect to `X` at /redirect?X, a redirect loop at
+/// /loop, and elsewhere an error that quotes the request. Returns its address and the request heads.
 fn server() -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -27,11 +27,13 @@ fn server() -> (String, Arc<Mutex<Vec<String>>>) {
                 .iter()
                 .find_map(|line| line.strip_prefix("content-length: ")?.parse::<usize>().ok());
             let _ = reader.read_exact(&mut vec![0; length.unwrap_or(0)]);
-            log.lock().unwrap().push(request.clone());
-            let (status, body) = if request.contains(" /events") {
-                ("200 OK", CALENDAR)
-            } else {
-                ("404 Not Found", request.as_str())
+            log.lock().unwrap().push(head.join("\n"));
+            let path = request.split(' ').nth(1).unwrap_or_default();
+            let location = path.strip_prefix("/redirect?").or((path == "/loop").then_some(path));
+            let (status, body) = match location {
+                Some(location) => (format!("302 Found\r\nLocation: {location}"), ""),
+                None if path.starts_with("/events") => ("200 OK".into(), CALENDAR),
+                None => ("404 Not Found".into(), request.as_str()),
             };
             let _ = write!(&stream, "HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{body}");
         }
@@ -48,6 +50,7 @@ fn a_feed_url_never_becomes_a_webhook_by_accident() {
     let url = format!("http://{address}/events/?ical=1");
     let add = ["system", "add", "Town", &url, "--from", "beginning"];
     refuses(dir, &add, "--kind feed");
+    refuses(dir, &[&add[..], &["--format", "plain"]].concat(), "--kind feed");
     let added = says(dir, &[&add[..], &["--kind", "feed"]].concat());
     assert!(added.contains("imports events from") && !added.contains("secret"), "{added}");
     wait_for("the import", || Ok(api.text("/v1/events")?.contains("Parade"))).unwrap();
@@ -67,13 +70,47 @@ fn a_feed_url_never_becomes_a_webhook_by_accident() {
 }
 
 #[test]
+fn the_probe_follows_redirects_and_keeps_credentials_at_their_origin() {
+    let ((address, requests), (other, other_requests)) = (server(), server());
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let subscribe = |name: &str, path: &str| {
+        let body = serde_json::json!({
+            "name": name,
+            "callback_url": format!("http://ann:secret@{address}{path}"),
+            "options": { "headers": { "x-api-key": "secret" } },
+        });
+        let (api, headers) = (cluster.nodes[0].api(), [("content-type", "application/json")]);
+        api.ask("POST", "/v1/subscriptions", &headers, &body.to_string()).unwrap()
+    };
+    for location in ["/events", "a/../events", &format!("http://{other}/redirect?/events")] {
+        let response = subscribe("Town", &format!("/redirect?{location}"));
+        assert_eq!(response.status, 422, "{location}: {}", response.body);
+        assert!(response.body.to_string().contains("serves an iCalendar feed"));
+    }
+    let credentials = |requests: &Mutex<Vec<String>>| -> Vec<usize> {
+        let count = |head: &String| {
+            ["authorization:", "x-api-key:"].iter().filter(|name| head.contains(**name)).count()
+        };
+        requests.lock().unwrap().drain(..).map(|head| count(&head)).collect()
+    };
+    assert_eq!((credentials(&requests), credentials(&other_requests)), (vec![2; 5], vec![0; 2]));
+
+    assert_eq!(subscribe("Loop", "/loop").body["kind"], "webhook");
+    assert_eq!(requests.lock().unwrap().len(), 6, "one request and five redirects");
+    for (name, location) in [("Missing", "/hook"), ("Ftp", &format!("ftp://{other}/events"))] {
+        assert_eq!(subscribe(name, &format!("/redirect?{location}")).body["kind"], "webhook");
+    }
+    assert!(other_requests.lock().unwrap().is_empty());
+}
+
+#[test]
 fn declared_webhooks_and_refused_addresses_are_not_probed() {
     let (address, requests) = server();
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &mut cluster.nodes[0];
     let url = format!("http://{address}/events");
     says(node.dir(), &["system", "add", "A", &format!("{url}.ics"), "--kind", "webhook"]);
-    says(node.dir(), &["system", "add", "B", &url, "--format", "plain"]);
+    says(node.dir(), &["system", "add", "B", &url, "--format", "plain", "--kind", "webhook"]);
     // This server never answers.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     says(node.dir(), &["system", "add", "C", &format!("http://{}/", silent.local_addr().unwrap())]);

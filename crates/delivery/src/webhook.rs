@@ -14,6 +14,7 @@ use hyper::header::{
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use url::Url;
 
 use crate::envelope;
 use crate::error::DeliveryError;
@@ -25,7 +26,9 @@ use crate::target::{TIMEOUT_S, TargetError, timeout};
 /// How much of an answer is read: what it says is one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 16;
+/// For the whole probe, including redirects.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+const PROBE_REDIRECTS_MAX: usize = 5;
 /// Enough for the first line of a calendar.
 const PROBE_BYTES: usize = 64;
 
@@ -112,21 +115,41 @@ impl Webhook {
         confirmation(&answer).map(|_| answer.summary().to_string())
     }
 
-    /// Whether a GET returns iCalendar. Any failure counts as no.
+    /// Whether a GET returns iCalendar, possibly after redirects. Any failure counts as no.
     pub(crate) async fn serves_calendar(&self) -> bool {
-        let mut request = Request::new(Full::default());
-        *request.uri_mut() = self.uri.clone();
-        *request.headers_mut() = self.headers.clone();
-        request.headers_mut().remove(CONTENT_TYPE);
-        request.headers_mut().insert(ACCEPT, HeaderValue::from_static("text/calendar, */*"));
-        let response = tokio::time::timeout(PROBE_TIMEOUT, self.http.send(request, PROBE_BYTES));
-        let Ok(Ok(answer)) = response.await else { return false };
+        let response = tokio::time::timeout(PROBE_TIMEOUT, self.get_following_redirects());
+        let Ok(Some(answer)) = response.await else { return false };
         let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
             value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
         });
         let text = String::from_utf8_lossy(&answer.body).to_ascii_uppercase();
         let text = text.trim_start_matches('\u{feff}').trim_start();
         answer.status.is_success() && (is_labeled || text.starts_with("BEGIN:VCALENDAR"))
+    }
+
+    /// The first response that is not a redirect. The client checks the address of every request.
+    async fn get_following_redirects(&self) -> Option<Answer> {
+        let (mut uri, mut headers) = (self.uri.clone(), self.headers.clone());
+        headers.remove(CONTENT_TYPE);
+        for _ in 0..=PROBE_REDIRECTS_MAX {
+            headers.insert(ACCEPT, HeaderValue::from_static("text/calendar, */*"));
+            headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
+            let mut request = Request::new(Full::default());
+            *request.uri_mut() = uri.clone();
+            *request.headers_mut() = headers.clone();
+            let answer = self.http.send(request, PROBE_BYTES).await.ok()?;
+            if !answer.status.is_redirection() {
+                return Some(answer);
+            }
+            let from = Url::parse(&uri.to_string()).ok()?;
+            let to = from.join(answer.headers.get(LOCATION)?.to_str().ok()?).ok()?;
+            if to.origin() != from.origin() {
+                // Any configured header may be a credential.
+                headers.clear();
+            }
+            uri = matches!(to.scheme(), "http" | "https").then(|| to.as_str().parse().ok())??;
+        }
+        None
     }
 
     async fn post(

@@ -5,7 +5,7 @@ import uuid
 import warnings
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 from urllib.parse import quote
 
 from .discovery import Locator
@@ -41,16 +41,21 @@ class SyncEngine:
         types: list[str] | None = None,
         approved: bool | None = None,
         start: str = "now",
+        kind: Literal["webhook"] | None = None,
     ) -> Subscription:
         """Makes the node POST each publication to `callback_url` as {"type", "payload"}.
 
         Repeating the call updates the subscription with this name and keeps its queue,
         its secret and any filter that is not given. `start` ("now", "beginning" or a
         date) applies only to a new subscription.
+
+        The node first sends a GET to `callback_url`, waits up to three seconds, and
+        refuses a URL that serves a calendar. `kind="webhook"` skips this check.
         """
         given = {
             "callback_url": callback_url,
             "format": "plain",
+            "kind": kind,
             "types": types,
             "approved": approved,
         }

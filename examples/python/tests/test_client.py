@@ -81,6 +81,19 @@ class ClientTest(unittest.TestCase):
             self.assertEqual(payloads.get_nowait(), payload)
         self.assertTrue(payloads.empty())
 
+    def test_a_feed_is_refused_unless_it_is_declared_a_webhook(self):
+        app = Flask("town")
+
+        @app.get("/")
+        def feed():
+            return "BEGIN:VCALENDAR\r\nEND:VCALENDAR\r\n"
+
+        url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
+        with self.assertRaisesRegex(RequestError, "serves an iCalendar feed"):
+            engine.subscribe("Town", url)
+        declared = engine.subscribe("Town", url, kind="webhook")
+        call("DELETE", f"/v1/subscriptions/{declared.id}")
+
     def test_a_retry_after_a_lost_response_keeps_the_edit_in_between(self):
         direct, attempts = SyncEngine(), []
 

@@ -50,8 +50,8 @@ pub(crate) struct SubscribeBody {
     name: String,
     /// A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned.
     callback_url: String,
-    /// If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets one GET, unless the format is
-    /// `plain`, and is refused if it returns iCalendar.
+    /// If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets a GET, which follows
+    /// redirects, and is refused if it returns iCalendar.
     kind: Option<Kind>,
     /// Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
     /// system's) and `headers`.

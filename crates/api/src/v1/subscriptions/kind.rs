@@ -1,6 +1,6 @@
 //! Tells webhooks from feeds: both have HTTP URLs, but events flow in opposite directions.
 
-use fasti_core::outbox::{Format, Target};
+use fasti_core::outbox::Target;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -68,11 +68,9 @@ pub(super) fn direction(kind: Option<Kind>, target: &Target) -> Direction {
     }
 }
 
-/// Refuses a presumed webhook that serves a calendar. Only webhooks have the plain format.
+/// Refuses a presumed webhook that serves a calendar.
 pub(super) async fn probe(app: &AppState, target: &Target) -> Result<(), Problem> {
-    if target.format() != Format::Plain
-        && app.handle.services().targets.serves_calendar(target.clone()).await
-    {
+    if app.handle.services().targets.serves_calendar(target.clone()).await {
         let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
                        (--kind feed), or to \"webhook\" to send this office's events to it";
         return Err(invalid("kind", problem));
