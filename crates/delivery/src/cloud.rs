@@ -11,6 +11,7 @@ mod pattern;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Object, Zone, ical};
+use fasti_core::domain::Status;
 use futures::future::try_join_all;
 use hyper::{Method, StatusCode};
 use jiff::civil::DateTime;
@@ -20,7 +21,6 @@ use self::api::Api;
 use self::event::{Event, Fields};
 pub(crate) use self::google::Google;
 pub(crate) use self::microsoft::Microsoft;
-use crate::envelope;
 use crate::error::{CalendarError, DeliveryError, EventError, Retry};
 use crate::remote::{Asked, Changes, Fetched, Options, Remote, Resource, Write, Written, event_in};
 
@@ -187,7 +187,7 @@ impl<S: Service> Cloud<S> {
     async fn put(&self, write: Write<'_>) -> Result<Written, DeliveryError> {
         let event = event_in(write.text)?;
         let has_place =
-            !envelope::is_cancelled(&event) && event.get("@type") == Some(&json!("Event"));
+            !Status::has_cancellation(&event) && event.get("@type") == Some(&json!("Event"));
         let mut wanted = has_place.then(|| Event::of(&event, &self.zone)).transpose()?;
         let stored = match (write.href, write.etag) {
             (Some(id), Some(_)) => self.service.get(id).await??,

@@ -1,5 +1,6 @@
 //! The JSON body of a delivery: a CloudEvent 1.0, or the plain format.
 
+use fasti_core::domain::Status;
 use fasti_core::outbox::{Delivery, DeliveryState, Format};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -57,21 +58,9 @@ pub(crate) fn data(delivery: &Delivery) -> Map<String, Value> {
 pub(crate) fn for_calendars(delivery: &Delivery) -> Map<String, Value> {
     let mut event = delivery.event.clone();
     if delivery.state == DeliveryState::Cancelled {
-        cancel(&mut event);
+        Status::cancel(&mut event);
     }
     event
-}
-
-pub(crate) fn is_cancelled(event: &Map<String, Value>) -> bool {
-    ["status", "progress"].iter().any(|it| event.get(*it) == Some(&json!("cancelled")))
-}
-
-pub(crate) fn cancel(event: &mut Map<String, Value>) {
-    let name = match event.get("@type").and_then(Value::as_str) {
-        Some("Task") => "progress",
-        _ => "status",
-    };
-    event.insert(name.into(), json!("cancelled"));
 }
 
 /// The CloudEvent.

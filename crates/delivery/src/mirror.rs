@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::ical;
+use fasti_core::domain::Status;
 use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, SubscriptionId};
 use fasti_core::{Disk, EntryHash};
 use serde::{Deserialize, Serialize};
@@ -84,7 +85,7 @@ impl Receipt {
     }
 
     fn is_canceled(&self) -> bool {
-        event_in(&self.text).is_ok_and(|event| envelope::is_cancelled(&event))
+        event_in(&self.text).is_ok_and(|event| Status::has_cancellation(&event))
     }
 
     fn next_trail(&self) -> Trail {
@@ -261,7 +262,7 @@ pub(crate) fn written(delivery: &Delivery) -> String {
 fn cancelled(text: &str) -> String {
     match event_in(text) {
         Ok(mut event) => {
-            envelope::cancel(&mut event);
+            Status::cancel(&mut event);
             ical::write(&[event])
         }
         Err(_) => text.to_owned(),

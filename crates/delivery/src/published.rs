@@ -8,6 +8,7 @@ use std::time::Duration;
 use fasti_calendar::{Object, Series, ical};
 use fasti_core::collection::uid_beside;
 use fasti_core::command::ImportEdit;
+use fasti_core::domain::Status;
 use fasti_core::outbox::{Agreed, Subscription, Target, all_agreed};
 use fasti_core::{Disk, EntryHash};
 use http_body_util::Full;
@@ -21,12 +22,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use crate::Report;
 use crate::error::{DeliveryError, FeedError, ImportError};
 use crate::http::{self, Answer, Http};
 use crate::import::{Obstacle, Refusal, import};
 use crate::reach::Reach;
 use crate::target::{TIMEOUT_S, TargetError, declared_kind, timeout};
-use crate::{Report, envelope};
 
 pub(crate) const EXAMPLE: &str = "webcal://calendars.example.org/holidays.ics";
 
@@ -303,7 +304,7 @@ impl Follower {
         let now = Timestamp::now().as_second();
         let is_ahead = |it: &Known| {
             let series = Series::new(Arc::new(it.event.clone()));
-            !envelope::is_cancelled(&it.event)
+            !Status::has_cancellation(&it.event)
                 && series.is_ok_and(|it| it.last_second().is_none_or(|last| last > now))
         };
         let ahead: Vec<&str> =
@@ -324,7 +325,7 @@ impl Follower {
     ) -> Result<bool, Refusal> {
         let mut receipt = event.or(known.map(|it| &it.event)).cloned().unwrap_or_default();
         if event.is_none() {
-            envelope::cancel(&mut receipt);
+            Status::cancel(&mut receipt);
         }
         let said = ImportEdit {
             subscription: self.subscription.id,

@@ -7,7 +7,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::ical::{Component, Line};
 use fasti_calendar::{Kind, Object, Occurrence, Zone};
-use fasti_core::collection::ZONE;
+use fasti_core::domain::{Schedule, Status};
 use jiff::Timestamp;
 
 use super::event::Event;
@@ -18,7 +18,6 @@ use super::reports::{is_inside, zone_of_calendar};
 use super::request::{Asked, Refusal};
 use super::view::View;
 use super::xml::{CALDAV, Element};
-use crate::listing;
 
 /// Most occurrences that are looked at for an answer.
 const BUSY_MAX: usize = 20_000;
@@ -64,7 +63,8 @@ pub(crate) fn taken(
             Entry::Vacant(new) => new.insert(zone_of_calendar(view, &event.place.calendar)?),
         };
         // An event without a zone takes the time for which it has booked.
-        let zone = event.member(ZONE).and_then(Zone::iana).unwrap_or_else(|| of_calendar.clone());
+        let zone = Schedule::of(&event.object).booking_zone().and_then(Zone::iana);
+        let zone = zone.unwrap_or_else(|| of_calendar.clone());
         let found = series.occurrences(range.clone(), &zone, BUSY_MAX - busy.len());
         if found.is_partial {
             let detail = "there is more in this range than one answer holds: ask for less";
@@ -74,12 +74,9 @@ pub(crate) fn taken(
         for Occurrence { recurrence_id, starts_at, ends_at, .. } in found.occurrences {
             let instance = series.is_recurring().then(|| series.instance(recurrence_id));
             let instance = instance.as_ref().unwrap_or(&event.object);
-            let text = |name| listing::text(instance, name);
-            let is_free =
-                text("freeBusyStatus") == Some("free") || text("status") == Some("cancelled");
             let (start, end) = (starts_at.max(range.start), ends_at.min(range.end));
-            if !is_free && start < end && counts(instance) {
-                busy.push((text("status") == Some("tentative"), start, end));
+            if Status::blocks_time(instance) && start < end && counts(instance) {
+                busy.push((Status::of(instance) == Status::Tentative, start, end));
             }
         }
     }

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use fasti_calendar::ical::{self, Component, Line, components_of};
 use fasti_calendar::{Kind, Occurrence, Zone};
+use fasti_core::domain::Schedule;
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
 
@@ -217,7 +218,8 @@ pub(crate) fn with_edges(range: &TimeRange) -> TimeRange {
 fn is_task_in(event: &Event, at: &Occurrence, range: &TimeRange) -> bool {
     let (start, end) = (range.start, range.end);
     let (from, to) = (at.starts_at, at.ends_at);
-    match (event.object.contains_key("start"), event.object.contains_key("due")) {
+    let schedule = Schedule::of(&event.object);
+    match (schedule.has_start(), schedule.has_due()) {
         // In JSCalendar it is due then, too.
         (true, true) if start == to && from < to => {
             let calendars = components_of(event.text().as_bytes());

@@ -8,6 +8,7 @@ use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_core::address;
 use fasti_core::command::{Free, FreeView};
+use fasti_core::domain::{self, Participant};
 use fasti_core::resource::SPAN_MAX;
 use jiff::Timestamp;
 
@@ -85,8 +86,10 @@ fn of_people(
     }
     let of_one = |(person, uids): (&&str, Vec<String>)| {
         let takes_part = |event: &Object| {
-            address::participants(event)
-                .any(|it| it.0 == *person && it.1["participationStatus"] != "declined")
+            Participant::all(event).iter().any(|participant| {
+                participant.address() == Some(*person)
+                    && participant.response() != domain::Response::Declined
+            })
         };
         Ok(((*person).to_owned(), busy::taken(view, &Target::Home, uids, range, takes_part)?))
     };

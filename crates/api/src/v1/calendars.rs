@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::Reader;
 use fasti_core::collection::is_name;
 use fasti_core::command::{EditCalendar, Object};
+use fasti_core::{Reader, domain};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -73,7 +73,7 @@ fn shown(id: &str, about: &Object, hidden: &BTreeSet<String>) -> Calendar {
         title: title(id, about).to_owned(),
         color: text(about, "color").map(str::to_owned),
         description: text(about, "description").map(str::to_owned),
-        privacy: text(about, "privacy").unwrap_or("public").to_owned(),
+        privacy: domain::Privacy::of(about).as_str().to_owned(),
         hidden: hidden.contains(id),
     }
 }

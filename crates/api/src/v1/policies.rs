@@ -7,7 +7,7 @@ use fasti_core::command::{
     AgendaView, Approve, EventView, FourEyes, POLICIES_AT_ONCE, Policies, Policy, PolicyView,
     Propose, Withdraw,
 };
-use fasti_core::{CommandError, Reader};
+use fasti_core::{CommandError, Reader, domain};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -89,7 +89,7 @@ async fn in_range(
     let read = move |reader: Reader<'_>| {
         let AgendaView { events, more, .. } = reader.agenda(&range)?;
         let policies = events.into_iter().map(EventView::read);
-        let policies = policies.filter(|it| it.event.contains_key("fasti:policy"));
+        let policies = policies.filter(|view| domain::Policy::of(&view.event).is_some());
         Ok::<_, Problem>((policies.map(|it| it.uid).collect::<Vec<_>>(), more))
     };
     let (uids, more) = app.handle.read(read).await?;

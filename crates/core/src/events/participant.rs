@@ -15,7 +15,7 @@ const PARTICIPANTS: &str = "participants";
 pub struct Participant {
     id: String,
     name: Option<String>,
-    uri: Option<String>,
+    email: Option<String>,
     address: Option<String>,
     response: Response,
 }
@@ -71,9 +71,9 @@ impl Participant {
         self.name.as_deref()
     }
 
-    /// The URI for invitations by mail, as it was written.
-    pub fn uri(&self) -> Option<&str> {
-        self.uri.as_deref()
+    /// The address for invitations by mail, or else the contact address. It keeps its letter case.
+    pub fn email(&self) -> Option<&str> {
+        self.email.as_deref()
     }
 
     /// The calendar user address, in lowercase and without `mailto:`.
@@ -96,7 +96,7 @@ impl Participant {
         Self {
             id: id.to_owned(),
             name: fields["name"].as_str().map(str::to_owned),
-            uri: uri.map(str::to_owned),
+            email: uri.or(fields["email"].as_str()).map(|text| without_mailto(text).to_owned()),
             address: uri.map(address::in_uri),
             response: match fields["participationStatus"].as_str() {
                 Some("accepted") => Response::Accepted,
@@ -106,5 +106,31 @@ impl Participant {
                 _ => Response::NeedsAction,
             },
         }
+    }
+}
+
+fn without_mailto(text: &str) -> &str {
+    match text.split_once(':') {
+        Some((scheme, address)) if scheme.eq_ignore_ascii_case("mailto") => address,
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn mail_goes_to_the_imip_address_or_else_the_contact_address() {
+        let event = json!({ "participants": {
+            "a": { "sendTo": { "imip": "MAILTO:Ann@example.org" }, "email": "other@example.org" },
+            "b": { "email": "Bob@example.org" },
+            "c": { "name": "Cy" },
+        } });
+        let all = Participant::all(event.as_object().unwrap());
+        let emails: Vec<_> = all.iter().map(Participant::email).collect();
+        assert_eq!(emails, [Some("Ann@example.org"), Some("Bob@example.org"), None]);
     }
 }

@@ -18,6 +18,8 @@ pub struct Schedule {
     duration: Option<Span>,
     time_zone: Option<String>,
     booking_zone: Option<String>,
+    has_start: bool,
+    has_due: bool,
     is_all_day: bool,
     has_rules: bool,
     has_overrides: bool,
@@ -33,6 +35,8 @@ impl Schedule {
             duration: text("duration").and_then(|duration| duration.parse().ok()),
             time_zone: text("timeZone").map(str::to_owned),
             booking_zone: text(ZONE).map(str::to_owned),
+            has_start: event.contains_key("start"),
+            has_due: event.contains_key("due"),
             is_all_day: event.get("showWithoutTime") == Some(&Value::Bool(true)),
             has_rules: event.contains_key("recurrenceRules"),
             has_overrides: event.contains_key("recurrenceOverrides"),
@@ -46,6 +50,16 @@ impl Schedule {
         Some((start, end.unwrap_or(start)))
     }
 
+    /// Whether it has a start. Tasks and journal entries need none.
+    pub fn has_start(&self) -> bool {
+        self.has_start
+    }
+
+    /// Whether it has a due time, as tasks may.
+    pub fn has_due(&self) -> bool {
+        self.has_due
+    }
+
     /// Whether it covers whole days, which are the same in every time zone.
     pub fn is_all_day(&self) -> bool {
         self.is_all_day
@@ -54,6 +68,11 @@ impl Schedule {
     /// Whether it has no time zone, and so follows the reader's.
     pub fn is_floating(&self) -> bool {
         self.time_zone.is_none()
+    }
+
+    /// The name of its own time zone, which need not be an IANA zone.
+    pub fn time_zone(&self) -> Option<&str> {
+        self.time_zone.as_deref()
     }
 
     /// The name of the time zone in which it is booked if it is floating.

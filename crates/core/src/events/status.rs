@@ -38,6 +38,17 @@ impl Status {
             .any(|name| event.get(*name).is_some_and(|value| value == Self::CANCELED))
     }
 
+    /// Whether the object makes its participants busy: it is neither canceled nor marked as free.
+    pub fn blocks_time(event: &Object) -> bool {
+        Self::of(event) != Self::Canceled
+            && event.get("freeBusyStatus").is_none_or(|value| value != "free")
+    }
+
+    /// Cancels the object through the field that applies to its type.
+    pub fn cancel(event: &mut Object) {
+        event.extend(Self::cancellation(Kind::of(event)));
+    }
+
     pub(crate) fn field(kind: Kind) -> &'static str {
         Self::FIELDS[usize::from(kind == Kind::Task)]
     }

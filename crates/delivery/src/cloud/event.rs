@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_calendar::{ADDED, Object, Rule, Series, Zone, ical};
+use fasti_core::domain::Status;
 use jiff::civil::{DateTime, Time};
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 use windows_timezones::WindowsTimezone;
 
 use super::api::{list, text};
-use crate::envelope;
 use crate::error::EventError;
 use crate::remote::hashed;
 
@@ -76,7 +76,7 @@ impl Event {
         for (id, patch) in overrides {
             let Ok(id) = id.parse::<DateTime>() else { continue };
             let one = Some(series.instance(id))
-                .filter(|it| patch["excluded"] != true && !envelope::is_cancelled(it));
+                .filter(|it| patch["excluded"] != true && !Status::has_cancellation(it));
             if one.is_some() && !all.main.occurs(id) {
                 all.main.recurrence.added.insert(id);
             }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use fasti_calendar::{Object, Series, Zone, ical};
+use fasti_core::domain::{Participant, Schedule, Status};
 use fasti_core::outbox::{Delivery, DeliveryState};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -82,7 +83,7 @@ impl Invitation<'_> {
         event.insert("sequence".into(), json!(self.sequence));
         event.insert("updated".into(), json!(self.now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()));
         if self.method == Method::Cancel {
-            envelope::cancel(&mut event);
+            Status::cancel(&mut event);
         }
         let text = ical::write(&[event]);
         let method = format!("\r\nMETHOD:{}\r\n", self.method.as_str());
@@ -117,12 +118,12 @@ fn content(delivery: &Delivery, to: &[Mailbox]) -> Object {
     event.retain(|name, _| {
         !name.starts_with("fasti:") && !["alerts", "useDefaultAlerts", "replyTo"].contains(&&**name)
     });
-    let known = event.remove("participants").unwrap_or_default();
-    let known = known.as_object().cloned().unwrap_or_default();
+    let known = Participant::all(&event);
+    let stored = event.remove("participants").unwrap_or_default();
     let mut participants = Object::new();
     for to in to {
-        let known = known.values().find(|it| address_of(it).as_deref() == Some(to.email.as_ref()));
-        let said = |name: &str| known.and_then(|it| it.get(name)).cloned();
+        let known = known.iter().find(|known| known.email() == Some(to.email.as_ref()));
+        let said = |name: &str| stored[known?.id()].get(name).cloned();
         let address = format!("mailto:{}", to.email);
         let mut participant = json!({
             "@type": "Participant",
@@ -174,11 +175,9 @@ pub(super) fn sequence(before: i64, now: Timestamp) -> i64 {
 
 /// Those who take part in an event and have an address, but for us.
 pub(super) fn participants(event: &Object, from: &Mailbox) -> Vec<Mailbox> {
-    let all = event.get("participants").and_then(Value::as_object);
-    let all = all.into_iter().flat_map(|it| it.values());
-    let mailboxes = all.filter_map(|it| {
-        let name = it.get("name").and_then(Value::as_str).map(one_line);
-        Some(Mailbox::new(name.filter(|it| !it.is_empty()), address_of(it)?.parse().ok()?))
+    let mailboxes = Participant::all(event).into_iter().filter_map(|participant| {
+        let name = participant.name().map(one_line).filter(|name| !name.is_empty());
+        Some(Mailbox::new(name, participant.email()?.parse().ok()?))
     });
     let has_mail =
         |it: &Mailbox| !fasti_core::address::is_of_network(&it.email.to_string().to_lowercase());
@@ -187,14 +186,6 @@ pub(super) fn participants(event: &Object, from: &Mailbox) -> Vec<Mailbox> {
     found.sort_by(|a, b| a.email.cmp(&b.email));
     found.dedup_by(|a, b| a.email == b.email);
     found
-}
-
-/// The mail address of a participant.
-pub(super) fn address_of(participant: &Value) -> Option<String> {
-    let sent_to = participant.get("sendTo").and_then(|it| it.get("imip")).and_then(Value::as_str);
-    let address = sent_to.or_else(|| participant.get("email").and_then(Value::as_str))?;
-    let has_scheme = address.get(..7).is_some_and(|it| it.eq_ignore_ascii_case("mailto:"));
-    Some(if has_scheme { &address[7..] } else { address }.to_owned())
 }
 
 /// Whether nothing of an event is still to come, nor under way.
@@ -226,7 +217,8 @@ fn when(event: &Object, now: Timestamp) -> Option<String> {
     let next = series.occurrences(now..Timestamp::MAX, &Zone::utc(), 1).occurrences.pop()?;
     let day = |at: DateTime| at.strftime("%A, %-d %B %Y").to_string();
     let hour = |at: DateTime| at.strftime("%H:%M").to_string();
-    let is_of_days = event.get("showWithoutTime") == Some(&json!(true));
+    let schedule = Schedule::of(event);
+    let is_of_days = schedule.is_all_day();
     // The end of a day is the beginning of the next.
     let last = if is_of_days { next.end.yesterday().unwrap_or(next.end) } else { next.end };
     let is_one_day = next.start.date() >= last.date();
@@ -238,7 +230,7 @@ fn when(event: &Object, now: Timestamp) -> Option<String> {
             format!("{}, {} – {}, {}", day(next.start), hour(next.start), day(last), hour(last))
         }
     };
-    if let (false, Some(zone)) = (is_of_days, event.get("timeZone").and_then(Value::as_str)) {
+    if let (false, Some(zone)) = (is_of_days, schedule.time_zone()) {
         text.push_str(&format!(" ({zone})"));
     }
     if series.is_recurring() {

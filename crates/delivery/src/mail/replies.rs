@@ -13,6 +13,7 @@ use async_imap::{Client, Session};
 use fasti_calendar::{Object, Zone, ical};
 use fasti_core::Reader;
 use fasti_core::command::ImportEdit;
+use fasti_core::domain::{Participant, Policy, Schedule};
 use fasti_core::outbox::{Subscription, Target};
 use futures::TryStreamExt as _;
 use jiff::civil::DateTime;
@@ -25,7 +26,6 @@ use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 
 use super::Mail;
-use super::invitation::address_of;
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::{Refusal, import};
@@ -257,7 +257,7 @@ impl Replies {
         };
         let event = with_reply(&before, &reply, &receipt.to);
         // What is approved changes by no answer.
-        if event == before || before.contains_key("fasti:policy") {
+        if event == before || Policy::of(&before).is_some() {
             return Ok(Fate::Done);
         }
         let said = ImportEdit {
@@ -326,13 +326,11 @@ fn reply_in(message: &[u8]) -> Option<Object> {
 
 /// The event with the participation statuses that a reply gives for invited addresses.
 fn with_reply(before: &Object, reply: &Object, invited: &BTreeSet<String>) -> Object {
-    let all = reply.get("participants").and_then(Value::as_object).into_iter().flatten();
     let mut event = before.clone();
-    for (id, attendee) in all {
+    for attendee in Participant::all(reply) {
         // Only who was asked has something to say, and only of himself.
-        let address = address_of(attendee).filter(|it| is_among(it, invited));
-        if let Some(address) = address {
-            note(&mut event, reply, (id, attendee), &address);
+        if let Some(address) = attendee.email().filter(|address| is_among(address, invited)) {
+            note(&mut event, reply, &attendee, address);
         }
     }
     event
@@ -353,28 +351,30 @@ fn is_among(address: &str, all: &BTreeSet<String>) -> bool {
 }
 
 /// Writes into an event what somebody answered: of all of it, or of one occurrence.
-fn note(event: &mut Object, reply: &Object, (id, attendee): (&String, &Value), address: &str) {
-    let Some(status) = attendee.get("participationStatus") else { return };
-    let known = event.get("participants").and_then(Value::as_object).into_iter().flatten();
-    let is_same = |it: &Value| address_of(it).is_some_and(|it| it.eq_ignore_ascii_case(address));
-    let known = known.into_iter().find(|it| is_same(it.1)).map(|it| it.0.clone());
-    let is_known = known.is_some();
-    let id = known.unwrap_or_else(|| id.clone());
+fn note(event: &mut Object, reply: &Object, attendee: &Participant, address: &str) {
+    // Copied as written, because `Response` does not keep unknown values.
+    let status =
+        reply.get("participants").and_then(|all| all[attendee.id()].get("participationStatus"));
+    let Some(status) = status else { return };
+    let known = Participant::all(event)
+        .into_iter()
+        .find(|known| known.email().is_some_and(|email| email.eq_ignore_ascii_case(address)));
+    let id = known.as_ref().unwrap_or(attendee).id();
     let occurrence = reply.get("recurrenceId").and_then(Value::as_str);
-    if !is_known {
+    if known.is_none() {
         let mut new = json!({
             "@type": "Participant",
-            "name": attendee.get("name"),
+            "name": attendee.name(),
             "sendTo": { "imip": format!("mailto:{address}") },
             "roles": { "attendee": true },
         });
         if let Some(new) = new.as_object_mut() {
             new.retain(|_, value| !value.is_null());
         }
-        set(event, &["participants", &id], new);
+        set(event, &["participants", id], new);
     }
     match occurrence {
-        None => set(event, &["participants", &id, "participationStatus"], status.clone()),
+        None => set(event, &["participants", id, "participationStatus"], status.clone()),
         Some(occurrence) => {
             let occurrence = on_clock_of(event, reply, occurrence);
             let path = format!("participants/{id}/participationStatus");
@@ -398,7 +398,7 @@ fn set(object: &mut Object, path: &[&str], value: Value) {
 
 /// Which occurrence is meant: people answer by the clock of their own time zone.
 fn on_clock_of(event: &Object, reply: &Object, occurrence: &str) -> String {
-    let zone = |it: &Object| Zone::iana(it.get("timeZone")?.as_str()?);
+    let zone = |it: &Object| Zone::iana(Schedule::of(it).time_zone()?);
     let moved = || {
         let at: DateTime = occurrence.parse().ok()?;
         let local = zone(event)?.to_local(zone(reply)?.to_timestamp(at)?);

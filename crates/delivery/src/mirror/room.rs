@@ -3,6 +3,7 @@
 
 use fasti_calendar::{Object, Zone};
 use fasti_core::collection::ZONE;
+use fasti_core::domain::{Privacy, Schedule};
 use fasti_core::outbox::RoomTaken;
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -11,12 +12,14 @@ const MARK: &str = "[Room taken";
 
 /// Such as `[Room taken: free 2030-05-06 10:00] Budget`, on the event's clock.
 pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
-    let zone = ["timeZone", ZONE].iter().find_map(|it| Zone::iana(event.get(*it)?.as_str()?));
+    let schedule = Schedule::of(event);
+    let zone =
+        [schedule.time_zone(), schedule.booking_zone()].into_iter().flatten().find_map(Zone::iana);
     let (zone, named) = zone.map_or_else(|| (Zone::utc(), " UTC"), |it| (it, ""));
     let local = |at: i64| zone.to_local(Timestamp::from_second(at).unwrap_or_default());
     let day = local(taken.start).date();
     let when = match taken.count {
-        1 if !event.contains_key("recurrenceRules") => String::new(),
+        1 if !schedule.has_rules() => String::new(),
         1 => format!(" on {day}"),
         count => format!(" {count} times from {day}"),
     };
@@ -33,10 +36,10 @@ pub(super) fn read(event: &mut Object, zone: &Zone) {
     let overrides = event.get_mut("recurrenceOverrides").and_then(Value::as_object_mut);
     overrides.into_iter().flatten().filter_map(|it| it.1.as_object_mut()).for_each(unmark);
     // All offices see when a room is booked.
-    if let Some(privacy) = event.get_mut("privacy").filter(|it| *it == "secret") {
-        *privacy = json!("private");
+    if Privacy::of(event) == Privacy::Secret {
+        event.insert("privacy".into(), json!(Privacy::Private.as_str()));
     }
-    if !event.contains_key("timeZone") {
+    if Schedule::of(event).is_floating() {
         event.insert(ZONE.into(), json!(zone.name()));
     }
 }
