@@ -1139,8 +1139,8 @@ export interface components {
             /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
             callback_url: string;
             /**
-             * @description If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets one GET, unless the format is
-             *     `plain`, and is refused if it returns iCalendar.
+             * @description If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets a GET, which follows
+             *     redirects, and is refused if it returns iCalendar.
              */
             kind?: components["schemas"]["SubscriptionKind"] | null;
             /**
@@ -1297,6 +1297,8 @@ export interface components {
             request?: components["schemas"]["PersonErasure"];
             /** @description The last erasure of event history that this request started. */
             erasure?: components["schemas"]["Erasure"];
+            /** @description An earlier request with this `Idempotency-Key` succeeded. Nothing was changed, and `plan` is that of a dry run. */
+            replayed?: boolean;
         };
         /** @description A log record that mentions a person or was written by that person. */
         PersonRecord: {
