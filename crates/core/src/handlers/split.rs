@@ -17,6 +17,7 @@ use crate::ids::ResourceId;
 use crate::interpret::{Change, Target, check_uid};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::EventView;
+use crate::present::{Audience, Content, Versions, present};
 use crate::retention::Kept;
 use crate::rules::bookings::{self, Times};
 use crate::rules::invitations::{Invited, times_to_book};
@@ -54,8 +55,7 @@ pub(crate) fn split(
         return Err(invalid("patch/privacy", problem));
     }
     if dry_run {
-        let view = |(uid, event)| EventView { uid, etag: String::new(), office: None, event };
-        return Ok([(uid, preceding), (new_uid, following)].map(view));
+        return Ok([preview(uid, preceding)?, preview(new_uid, following)?]);
     }
 
     write(tx, &uid, Change::Replace(preceding), &Condition::Always)?;
@@ -71,6 +71,12 @@ pub(crate) fn split(
     }
     let view = |uid: &str| views::event(tx.log(), tx.calendars(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
+}
+
+/// An event that has not been written, as this office would see it.
+fn preview(uid: String, event: Object) -> Result<EventView, CommandError> {
+    let versions = Versions::new(&uid, String::new(), None, Content::Parsed(event));
+    Ok(present(versions, Audience::Office).ok_or(CommandError::UnknownEvent(uid))?.into_view())
 }
 
 fn check_splittable(
