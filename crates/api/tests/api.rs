@@ -370,7 +370,6 @@ fn a_path_is_refused_as_a_property_name() {
             "participants/a@example.org/name",
             r#"{"participants": {"a@example.org": {"name": ...}}}"#,
         ),
-        ("fasti:policy/end", r#"{"fasti:policy": {"end": ...}}"#),
     ] {
         let mut whole = series.clone();
         whole[name] = private.clone();

@@ -87,7 +87,8 @@ fn closest(name: &str) -> Option<&'static str> {
 /// Such paths often contain a colon or a dot, and would pass for custom properties.
 fn nested_form(name: &str) -> Option<String> {
     let (first, rest) = name.trim_start_matches('/').split_once('/')?;
-    let property = closest(first)?;
+    // A name with a vendor prefix may contain slashes.
+    let property = closest(first).filter(|property| !property.contains(':'))?;
     let unescape = |key: &str| key.replace("~1", "/").replace("~0", "~");
     let mut keys = vec![property.to_owned()];
     match (property, rest.split_once('/')) {
