@@ -104,6 +104,7 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/policies/{id}"                policies::{read, READ};
         EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
         APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
+        APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};
         EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
         READER   get    "/v1/report"                       report::{report, REPORT};

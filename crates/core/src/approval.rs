@@ -1,3 +1,5 @@
 //! Statements about the approval of policies.
 
-pub use crate::approvals::{Approval, Approve, Propose, Withdraw, content};
+pub use crate::approvals::{
+    Approval, Approve, Propose, REASON_BYTES_MAX, Reject, Withdraw, content,
+};

@@ -9,21 +9,32 @@ use sha2::{Digest as _, Sha256};
 use crate::error::Object;
 use crate::events::event;
 use crate::ids::OfficeId;
+use crate::level::{Feature, Level};
 use crate::log::graph::{Graph, Index};
 use crate::log::row::Verdict;
 
 /// Most policies that an approval may supersede.
 pub(crate) const SUPERSEDED_MAX: usize = 64;
 
+/// The longest reason for a rejection, in bytes.
+pub const REASON_BYTES_MAX: usize = 2000;
+
+/// The feature of [`Reject`] and [`Approval::Retract`].
+pub(crate) const REJECTIONS: Feature = Feature { name: "rejecting policies", level: Level(2) };
+
 /// What is said of a policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Approval {
-    /// Kind 12.
+    /// Kind 11.
     Propose(Propose),
-    /// Kind 13.
+    /// Kind 12.
     Approve(Approve),
-    /// Kind 14.
+    /// Kind 13.
     Withdraw(Withdraw),
+    /// Kind 22.
+    Reject(Reject),
+    /// Kind 23. Ends only its author's proposals, even if that office is an approver.
+    Retract(Withdraw),
 }
 
 /// A member's wish that this content be approved.
@@ -55,6 +66,18 @@ pub struct Withdraw {
     pub uid: String,
 }
 
+/// An approver's refusal of a proposal or a pending change. It never ends an approval.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reject {
+    /// The policy's event.
+    pub uid: String,
+    /// The refused version. See [`content`].
+    #[serde(with = "serde_bytes")]
+    pub content: Vec<u8>,
+    /// The approver's explanation.
+    pub reason: String,
+}
+
 /// The four-eyes rule, which bars users from approving policies that they wrote or proposed. A new setting replaces the
 /// previous one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -69,7 +92,8 @@ impl Approval {
         match self {
             Self::Propose(it) => &it.uid,
             Self::Approve(it) => &it.uid,
-            Self::Withdraw(it) => &it.uid,
+            Self::Withdraw(it) | Self::Retract(it) => &it.uid,
+            Self::Reject(reject) => &reject.uid,
         }
     }
 
@@ -78,7 +102,8 @@ impl Approval {
         let (uid, others) = match self {
             Self::Propose(it) => (&it.uid, &[][..]),
             Self::Approve(it) => (&it.uid, &it.supersedes[..]),
-            Self::Withdraw(it) => (&it.uid, &[][..]),
+            Self::Withdraw(it) | Self::Retract(it) => (&it.uid, &[][..]),
+            Self::Reject(reject) => (&reject.uid, &[][..]),
         };
         std::iter::once(uid).chain(others)
     }
@@ -98,7 +123,10 @@ impl Approval {
                         && it.supersedes.is_sorted_by(|a, b| a < b)
                         && it.supersedes.iter().all(|uid| event::is_uid(uid) && *uid != it.uid)
                 }
-                Self::Withdraw(_) => true,
+                Self::Reject(reject) => {
+                    is_content(&reject.content) && reject.reason.len() <= REASON_BYTES_MAX
+                }
+                Self::Withdraw(_) | Self::Retract(_) => true,
             }
     }
 }
@@ -137,8 +165,12 @@ pub(crate) enum What {
     Proposed(Vec<u8>),
     Approved(Vec<u8>),
     Withdrawn,
-    /// By an office that is no approver, which ends its own proposals.
+    /// Ends only its author's proposals.
     TakenBack,
+    Rejected {
+        content: Vec<u8>,
+        reason: String,
+    },
     /// By the approval of this policy.
     Superseded(String),
 }
@@ -153,6 +185,8 @@ pub(crate) struct Policy {
     /// What nothing was said over; proposals and decisions apart, as a proposal ends no approval.
     pub(crate) proposals: BTreeSet<Index>,
     pub(crate) decisions: BTreeSet<Index>,
+    /// The rejections that no decision or rejection descends from.
+    pub(crate) rejections: BTreeSet<Index>,
 }
 
 /// What was said of all policies.
@@ -163,6 +197,8 @@ pub(crate) struct Approvals {
     four_eyes: BTreeMap<Index, FourEyes>,
     /// Policies that were decided on since that was asked, or of which something else stands.
     decided: BTreeSet<String>,
+    /// By successor, the policies that any of its approvals names.
+    predecessors: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Approvals {
@@ -177,6 +213,11 @@ impl Approvals {
 
     pub(crate) fn policies(&self) -> impl Iterator<Item = (&String, &Policy)> {
         self.policies.iter()
+    }
+
+    /// The policies whose end may depend on this one's start.
+    pub(crate) fn predecessors(&self, uid: &str) -> impl Iterator<Item = &String> {
+        self.predecessors.get(uid).into_iter().flatten()
     }
 
     pub(crate) fn set_four_eyes(&mut self, at: Index, setting: FourEyes) {
@@ -234,11 +275,17 @@ impl Approvals {
             Approval::Approve(it) => {
                 self.add(graph, uid, Said { by, what: What::Approved(it.content.clone()) }, at);
                 for old in &it.supersedes {
+                    self.predecessors.entry(uid.to_owned()).or_default().insert(old.clone());
                     self.add(graph, old, Said { by, what: What::Superseded(uid.to_owned()) }, at);
                 }
             }
             Approval::Withdraw(_) => {
                 let what = if approves { What::Withdrawn } else { What::TakenBack };
+                self.add(graph, uid, Said { by, what }, at);
+            }
+            Approval::Retract(_) => self.add(graph, uid, Said { by, what: What::TakenBack }, at),
+            Approval::Reject(Reject { content, reason, .. }) => {
+                let what = What::Rejected { content: content.clone(), reason: reason.clone() };
                 self.add(graph, uid, Said { by, what }, at);
             }
         }
@@ -248,7 +295,7 @@ impl Approvals {
         let policy = self.policies.entry(uid.to_owned()).or_default();
         policy.all.insert(at, said.clone());
         if graph.node(at).verdict == Verdict::Accepted {
-            if !matches!(said.what, What::Proposed(_) | What::TakenBack) {
+            if !matches!(said.what, What::Proposed(_) | What::TakenBack | What::Rejected { .. }) {
                 self.decided.insert(uid.to_owned());
             }
             policy.add(graph, said, at);
@@ -273,7 +320,7 @@ impl Policy {
     }
 
     pub(crate) fn add(&mut self, graph: &Graph, said: Said, at: Index) {
-        let Self { said: all, proposals, decisions, .. } = self;
+        let Self { said: all, proposals, decisions, rejections, .. } = self;
         let node = graph.node(at);
         let is_over = |old: &Index| graph.is_ancestor(*old, &node.parents);
         let is_own = |old: &Index| all.get(old).is_some_and(|it| it.by == said.by);
@@ -281,7 +328,11 @@ impl Policy {
         proposals.retain(|old| !is_over(old) || takes_back && !is_own(old));
         if matches!(said.what, What::Proposed(_)) {
             proposals.insert(at);
+        } else if matches!(said.what, What::Rejected { .. }) {
+            rejections.retain(|old| !is_over(old));
+            rejections.insert(at);
         } else if !takes_back {
+            rejections.retain(|old| !is_over(old));
             decisions.retain(|old| !is_over(old));
             decisions.insert(at);
         }

@@ -20,15 +20,15 @@ use crate::evidence::Evidence;
 use crate::ids::{EntryHash, NetworkId, ResourceId};
 use crate::level::Level;
 pub use crate::model::{
-    Act, AgendaView, ApprovalView, AsOf, Attendance, BookRequest, BookingState, BookingView,
-    BookingsQuery, ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, Decision,
-    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ErasedView, ErasurePlan,
-    ErasureState, ErasureView, EventSample, EventText, EventView, FormerMemberView, FreeView,
-    HolderView, ImportEdit, KeepEdit, KeepReason, KeptView, MemberView, NewResource,
-    OccurrenceView, OfficeReach, OwnerView, PersonErasureView, PolicyReport, PolicyState,
-    PolicyView, ReachView, RecordView, Replay, Replayed, ReportView, ResourceEdit, ResourceView,
-    Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach, SystemStatus, SystemView,
-    UnconfirmedView, UndoneView, WinnerView, WrittenView,
+    Act, AgendaView, ApprovalStatus, ApprovalView, AsOf, Attendance, BookRequest, BookingState,
+    BookingView, BookingsQuery, ChoiceView, ConflictKind, ConflictValue, ConflictView,
+    ConflictsQuery, Decision, Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView,
+    ErasedView, ErasurePlan, ErasureState, ErasureView, EventSample, EventText, EventView,
+    FormerMemberView, FreeView, HolderView, ImportEdit, KeepEdit, KeepReason, KeptView, MemberView,
+    NewResource, OccurrenceView, OfficeReach, OwnerView, PersonErasureView, PolicyReport,
+    PolicyState, PolicyView, ReachView, RecordView, RejectionView, Replay, Replayed, ReportView,
+    ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
+    SystemStatus, SystemView, UnconfirmedView, UndoneView, Version, WinnerView, WrittenView,
 };
 pub use crate::person::{Person, PersonRole};
 use crate::statement::{Admit, Invite, Remove, Succeed};
@@ -358,6 +358,15 @@ requests! {
             /// The policy's number, or an event's uid.
             policy: String,
         } for Office;
+        /// Refuse a proposal, or revert a pending change to the approved version.
+        Reject {
+            /// The policy ID, or an event's UID.
+            policy: String,
+            /// The explanation for the change's authors.
+            reason: String,
+            /// The precondition on the working copy.
+            condition: Condition,
+        } for Approver;
         /// A policy and its approval.
         Policy {
             /// The policy's number, or an event's uid.

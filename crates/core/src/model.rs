@@ -42,6 +42,11 @@ pub enum Act {
     Approve,
     /// Withdraw a proposal or an approval.
     Withdraw,
+    /// Reject a proposal or a pending change.
+    Reject,
+    /// Record that this office has implemented the policy.
+    #[serde(rename = "sign-off")]
+    SignOff,
     /// Change its properties.
     Edit,
     /// Change its owner.
@@ -175,6 +180,46 @@ pub enum PolicyState {
     Superseded,
     /// The proposal or approval was withdrawn.
     Withdrawn,
+    /// An approver rejected the proposal, and no version is approved.
+    Rejected,
+}
+
+/// A version of a policy. Other events are the same in both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "EventVersion")]
+pub enum Version {
+    /// The working copy, which includes unapproved edits.
+    #[default]
+    Working,
+    /// The version that this office's calendars show.
+    Effective,
+}
+
+/// A summary of an event's approval.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ApprovalStatus {
+    /// The approval state.
+    pub state: PolicyState,
+    /// Whether a change awaits approval.
+    pub changed: bool,
+    /// Whether approvers made conflicting concurrent decisions.
+    pub disputed: bool,
+}
+
+/// A rejected version of a policy.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Rejection")]
+pub struct RejectionView {
+    /// A digest of `content`.
+    pub version: String,
+    /// The rejected content, without derived properties.
+    #[schemars(with = "EventText")]
+    pub content: Object,
+    /// The approver's explanation.
+    pub reason: String,
+    /// The approver.
+    pub by: SignatureView,
 }
 
 /// A policy and its approval.
@@ -204,12 +249,25 @@ pub struct PolicyView {
     pub approved: Vec<ApprovalView>,
     /// The versions that await a decision.
     pub proposed: Vec<ApprovalView>,
+    /// The authors of the pending change, each with their last edit, oldest first. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed_by: Vec<SignatureView>,
+    /// The rejections since the last other decision, oldest first. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejected: Vec<RejectionView>,
     /// The policy that replaced this one.
     pub superseded_by: Option<String>,
     /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Act>")]
     pub may: Option<Vec<Act>>,
+}
+
+impl PolicyView {
+    /// Whether a proposal or a pending change awaits a decision.
+    pub(crate) fn can_be_rejected(&self) -> bool {
+        self.changed || !self.proposed.is_empty()
+    }
 }
 
 /// A version of a policy, and its signatures.
@@ -384,6 +442,8 @@ pub enum Decision {
     Withdrawn,
     /// Another policy superseded it.
     Replaced,
+    /// The proposal or pending change was rejected.
+    Rejected,
 }
 
 /// A member office, as seen from this node.

@@ -243,7 +243,10 @@ impl CalendarState {
                 self.conflicts.set_review(at, members.counts(at).then_some(review.histories));
             }
             // A higher level may allow the expiry of private events.
-            Statement::Activate(_) => self.retention.request_sweep(),
+            Statement::Activate(activate) => {
+                self.documents.note_activation(at, activate.level);
+                self.retention.request_sweep();
+            }
             Statement::Keep(keep) => {
                 self.retention.take(at, keep);
                 self.cleanup.retry_blocked();
@@ -352,6 +355,10 @@ impl StateMachine for CalendarState {
             Statement::Approval(Approval::Withdraw(withdraw)) => {
                 let is_allowed = roster.is_approver(graph, proposal)
                     || self.approvals.has_proposed(graph, author, &withdraw.uid, parents);
+                is_allowed.then_some(()).ok_or(Rejection::NotAllowed)
+            }
+            Statement::Approval(Approval::Retract(retract)) => {
+                let is_allowed = self.approvals.has_proposed(graph, author, &retract.uid, parents);
                 is_allowed.then_some(()).ok_or(Rejection::NotAllowed)
             }
             Statement::Reservation(reservation) => {

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::approvals::{Approval, FourEyes};
+use crate::approvals::{Approval, FourEyes, REJECTIONS};
 use crate::booking::resource::Reservation;
 use crate::codec;
 use crate::events::event::{self, Leaf};
@@ -220,12 +220,17 @@ const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 pub(crate) const ACTIVATE: u16 = 18;
 
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = 21;
+pub(crate) const NEWEST: u16 = 23;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
-pub(crate) const GATED_KINDS: &[(u16, Feature)] =
-    &[(19, PRIVATE_EXPIRY), (20, PERSON_ERASURE), (21, PERSON_ERASURE)];
+pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
+    (19, PRIVATE_EXPIRY),
+    (20, PERSON_ERASURE),
+    (21, PERSON_ERASURE),
+    (22, REJECTIONS),
+    (23, REJECTIONS),
+];
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
 pub(crate) fn is_erasable(kind: u16) -> bool {
@@ -250,7 +255,7 @@ pub enum Statement {
     Succeed(Succeed),
     /// Kinds 6 to 10.
     Reservation(Reservation),
-    /// Kinds 11 to 13.
+    /// Kinds 11 to 13, 22 and 23.
     Approval(Approval),
     /// Kind 14.
     Review(Review),
@@ -358,7 +363,7 @@ impl Statement {
     /// Its author needs one of these roles. The roster has further rules for membership.
     pub(crate) fn authorized_roles(&self) -> &'static [Role] {
         match self {
-            Self::Approval(Approval::Approve(_)) => &[Role::Approver],
+            Self::Approval(Approval::Approve(_) | Approval::Reject(_)) => &[Role::Approver],
             Self::Found(_)
             | Self::Invite(_)
             | Self::Review(_)
@@ -416,6 +421,8 @@ impl Statement {
             Self::Approval(Approval::Propose(it)) => (11, postcard::to_stdvec(it)),
             Self::Approval(Approval::Approve(it)) => (12, postcard::to_stdvec(it)),
             Self::Approval(Approval::Withdraw(it)) => (13, postcard::to_stdvec(it)),
+            Self::Approval(Approval::Reject(reject)) => (22, postcard::to_stdvec(reject)),
+            Self::Approval(Approval::Retract(retract)) => (23, postcard::to_stdvec(retract)),
             Self::Review(it) => (14, postcard::to_stdvec(it)),
             Self::Erase(it) => (15, postcard::to_stdvec(it)),
             Self::Keep(it) => (16, postcard::to_stdvec(it)),
@@ -462,6 +469,8 @@ impl Statement {
             19 => exactly(body).map(Cleanup::Expire).map(Self::Cleanup),
             20 => exactly(body).map(Cleanup::ErasePerson).map(Self::Cleanup),
             21 => exactly(body).map(Cleanup::PersonErased).map(Self::Cleanup),
+            22 => exactly(body).map(Approval::Reject).map(Self::Approval),
+            23 => exactly(body).map(Approval::Retract).map(Self::Approval),
             _ => Err(Unreadable::Unknown),
         }
     }

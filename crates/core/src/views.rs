@@ -88,6 +88,7 @@ fn decision(what: &What) -> Decision {
         What::Approved(_) => Decision::Approved,
         What::Withdrawn | What::TakenBack => Decision::Withdrawn,
         What::Superseded(_) => Decision::Replaced,
+        What::Rejected { .. } => Decision::Rejected,
     }
 }
 

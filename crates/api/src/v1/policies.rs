@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
     AgendaView, Approve, EventView, FourEyes, POLICIES_AT_ONCE, Policies, Policy, PolicyView,
-    Propose, Withdraw,
+    Propose, Reject, Withdraw,
 };
 use fasti_core::{CommandError, Reader, domain};
 use schemars::JsonSchema;
@@ -169,6 +169,28 @@ pub(crate) async fn approve(
     Ok((done, Json(app.handle.ask(Approve { policy, supersedes, condition }).await?)))
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RejectPolicyBody {
+    /// The explanation for the change's authors. All offices can read it.
+    reason: String,
+}
+
+pub(crate) const REJECT: Doc = Doc::new("rejectPolicy", "Reject a proposal or a pending change")
+    .details("If a version is approved, the working copy returns to it. Otherwise calendars show the policy as canceled.")
+    .path(POLICY)
+    .errors(&[404, 409]);
+
+pub(crate) async fn reject(
+    State(app): State<AppState>,
+    Id(policy): Id,
+    Precondition(condition): Precondition,
+    JsonBody(RejectPolicyBody { reason }): JsonBody<RejectPolicyBody>,
+) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
+    let done = audit::did(format!("rejected policy {policy:?}"));
+    Ok((done, Json(app.handle.ask(Reject { policy, reason, condition }).await?)))
+}
+
 pub(crate) const FOUR_EYES: Doc = Doc::new("setFourEyes", "Turn the four-eyes rule on or off")
     .details("Requires an admin's node. The rule is on by default, and the status shows the current setting.");
 
@@ -183,7 +205,7 @@ pub(crate) async fn four_eyes(
 }
 
 pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal or an approval")
-    .details("Approvers can withdraw either. An office can also withdraw its own proposal.")
+    .details("A proposer withdraws only the proposal. For any other approver, this ends the approval and cancels the policy in calendars.")
     .path(POLICY)
     .errors(&[404, 412, 413]);
 

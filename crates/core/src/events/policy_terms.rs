@@ -4,6 +4,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::error::{CommandError, Object};
+use crate::ids::OfficeId;
 
 /// What happened to the policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,6 +53,8 @@ pub struct Policy {
     kind: Option<PolicyKind>,
     start: Option<Date>,
     end: Option<Date>,
+    offices: Option<Vec<OfficeId>>,
+    implement_by: Option<Date>,
 }
 
 impl Policy {
@@ -72,6 +75,8 @@ impl Policy {
             kind: text("type").and_then(|kind| kind.parse().ok()),
             start: day("start"),
             end: day("end"),
+            offices: terms.get("offices").and_then(office_keys),
+            implement_by: day("implementBy"),
         })
     }
 
@@ -94,4 +99,20 @@ impl Policy {
     pub fn end(&self) -> Option<Date> {
         self.end
     }
+
+    /// Whether the policy applies to an office, given the first key that the office had.
+    pub fn applies_to(&self, origin: &OfficeId) -> bool {
+        self.offices.as_ref().is_none_or(|offices| offices.contains(origin))
+    }
+
+    /// The day by which offices must sign off.
+    pub fn implement_by(&self) -> Option<Date> {
+        self.implement_by
+    }
+}
+
+/// Reads `[{"office": KEY, "name": NAME}]`. Any other value leaves the policy applying to all offices.
+fn office_keys(list: &Value) -> Option<Vec<OfficeId>> {
+    let list = list.as_array().filter(|list| !list.is_empty())?;
+    list.iter().map(|office| office.get("office")?.as_str()?.parse().ok()).collect()
 }

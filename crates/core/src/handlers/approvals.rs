@@ -5,15 +5,24 @@
 use std::collections::BTreeSet;
 
 use super::events::write;
-use crate::approvals::{Approval, Approve, FourEyes, Propose, SUPERSEDED_MAX, Withdraw, content};
+use crate::approvals::{
+    Approval, Approve, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX,
+    Withdraw, content,
+};
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::interpret::{Change, check_condition};
+use crate::log::entry::BODY_BYTES_MAX;
 use crate::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
+    withdraws_as_proposer,
 };
 use crate::rules::policies;
 use crate::state::working_copy::WorkingCopy;
+use crate::statement::Role;
 use crate::transaction::Transaction;
+
+/// An upper bound on the bytes that an entry's body needs for its user, salt and lengths.
+const ENTRY_OVERHEAD: usize = 512;
 
 pub(crate) fn propose(
     tx: &mut Transaction<'_>,
@@ -51,7 +60,47 @@ pub(crate) fn approve(
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
     check_withdrawal(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
+    // A plain withdrawal from an approving office would count as an approver's decision.
+    let retracts = tx.log().has_role(Role::Approver)
+        && withdraws_as_proposer(tx.log(), tx.calendars(), tx.actor(), &uid);
+    let statement = if retracts { Approval::Retract } else { Approval::Withdraw };
+    tx.append(statement(Withdraw { uid })).map(drop)
+}
+
+/// Rejects the working copy. If a version is approved, the working copy returns to it.
+pub(crate) fn reject(
+    tx: &mut Transaction<'_>,
+    id: &str,
+    reason: &str,
+    condition: &Condition,
+) -> Result<(), CommandError> {
+    check_approver(tx.log(), tx.actor(), "reject policies")?;
+    tx.log().levels().require(tx.log().graph(), REJECTIONS)?;
+    let reason = reason.trim().to_owned();
+    if !(1..=REASON_BYTES_MAX).contains(&reason.len()) {
+        let problem = format!("expected an explanation of 1 to {REASON_BYTES_MAX} bytes");
+        return Err(invalid("reason", problem));
+    }
+    let WorkingCopy { uid, event, etag, .. } = find_public(tx, id, condition)?;
+    let policy = policies::state(tx.log(), tx.calendars(), &uid, &event, &etag);
+    if !policy.can_be_rejected() {
+        return Err(CommandError::NotAllowed(format!(
+            "policy {:?} has no proposal or pending change to reject",
+            policy.policy
+        )));
+    }
+    let content = content(event.object());
+    // The revert cannot be taken back, so the rejection must be known to fit first.
+    if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > BODY_BYTES_MAX {
+        return Err(CommandError::NotAllowed(format!(
+            "the change to policy {:?} is too large to record in a rejection; restore the approved version in the conflict list",
+            policy.policy
+        )));
+    }
+    if let Some(approved) = policy.approved.into_iter().next().filter(|_| policy.changed) {
+        write(tx, &uid, Change::Revert(approved.content), &Condition::Always)?;
+    }
+    tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
 }
 
 pub(crate) fn set_four_eyes(

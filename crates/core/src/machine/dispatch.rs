@@ -124,6 +124,10 @@ impl Dispatcher<'_> {
                 approvals::withdraw(tx, &request.policy)?;
                 policy(tx, &request.policy)
             }),
+            Command::Reject(request) => self.write(actor, request, |tx, request| {
+                approvals::reject(tx, &request.policy, &request.reason, &request.condition)?;
+                policy(tx, &request.policy)
+            }),
             Command::FourEyes(setting) => self.write(actor, setting, approvals::set_four_eyes),
 
             Command::AddResource(new) => self.write(actor, new, |tx, new| {

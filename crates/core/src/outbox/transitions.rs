@@ -114,7 +114,7 @@ pub(super) fn of_decisions(
                     });
                 }
             }
-            What::Proposed(_) | What::TakenBack => {}
+            What::Proposed(_) | What::TakenBack | What::Rejected { .. } => {}
         }
     }
     transitions

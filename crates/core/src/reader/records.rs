@@ -215,7 +215,13 @@ fn words(statement: &Statement) -> Value {
         Statement::Approval(it) => match it {
             Approval::Propose(it) => json!({ "event": it.uid, "proposed": object(&it.content) }),
             Approval::Approve(it) => json!({ "event": it.uid, "approved": object(&it.content) }),
-            Approval::Withdraw(it) => json!({ "event": it.uid, "withdrawn": true }),
+            Approval::Withdraw(it) | Approval::Retract(it) => {
+                json!({ "event": it.uid, "withdrawn": true })
+            }
+            Approval::Reject(reject) => {
+                let content = object(&reject.content);
+                json!({ "event": reject.uid, "rejected": content, "reason": reject.reason })
+            }
         },
         Statement::Reservation(Reservation::Book(it)) => {
             let times = it.claims.iter().map(|it| json!({ "start": it.start, "end": it.end }));

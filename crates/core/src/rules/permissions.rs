@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::conflicts::Conflict;
 use super::{bookings, history, holds, policies};
 use crate::actor::Actor;
-use crate::approvals::{Policy, What};
+use crate::approvals::{Policy, REJECTIONS, What};
 use crate::booking::Key;
 use crate::error::{CommandError, Who, invalid, only};
 use crate::ids::ResourceId;
@@ -70,10 +70,10 @@ pub(crate) fn check_four_eyes(
     let Some(user) = actor.name() else { return Ok(()) };
     let (graph, none) = (log.graph(), Policy::default());
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
-    let approvals: Vec<Index> = policy.approvals().collect();
+    let reviews = policies::reviews(log, policy);
     let keys = log.roster().keys(&log.origin());
     let is_by_user = |at: &Index| {
-        !graph.is_ancestor(*at, &approvals)
+        !graph.is_ancestor(*at, &reviews)
             && keys.contains(&graph.author(*at))
             && is_author(&log.person_of(*at).unwrap_or_default(), user)
     };
@@ -85,12 +85,32 @@ pub(crate) fn check_four_eyes(
     Ok(())
 }
 
+/// Whether a withdrawal by this actor is a proposer's, which ends only this office's proposals.
+pub(crate) fn withdraws_as_proposer(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    uid: &str,
+) -> bool {
+    let Some(policy) = calendars.approvals().policy(uid) else { return false };
+    let is_own = |at: &Index| {
+        let proposer = log.person_of(*at).unwrap_or_default();
+        policy.said[at].by == log.office()
+            && (!actor.has_role(PersonRole::Approver)
+                || is_author(&proposer, actor.name().unwrap_or_default()))
+    };
+    log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
+}
+
 pub(crate) fn check_withdrawal(
     log: &Replica,
     calendars: &CalendarState,
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
+    if withdraws_as_proposer(log, calendars, actor, uid) {
+        return actor.require(PersonRole::Editor, "withdraw proposals");
+    }
     let none = Policy::default();
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
     if !policy.proposals.iter().any(|at| policy.said[at].by == log.office()) {

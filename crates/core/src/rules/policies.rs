@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::signature;
+use super::history::{self, signature};
 use crate::approvals::{self, What, content, object, version};
 use crate::error::{CommandError, Object};
 use crate::events::parsed::Event;
 use crate::events::policy;
 use crate::log::graph::Index;
-use crate::model::{ApprovalView, PolicyState, PolicyView};
+use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
 use crate::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::working_copy::WorkingCopy;
@@ -111,7 +111,7 @@ pub(crate) fn state(
 ) -> PolicyView {
     let none = approvals::Policy::default();
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
-    describe(log, calendars, policy, uid, event, etag)
+    describe(log, calendars, policy, uid, event, etag, &|_| true)
 }
 
 /// Like [`state`], with only the included entries.
@@ -128,7 +128,7 @@ pub(crate) fn state_at(
     for (at, statement) in statements.filter(|(at, _)| includes(**at)) {
         policy.add(log.graph(), statement.clone(), *at);
     }
-    describe(log, calendars, &policy, uid, event, etag)
+    describe(log, calendars, &policy, uid, event, etag, includes)
 }
 
 fn describe(
@@ -138,6 +138,7 @@ fn describe(
     uid: &str,
     event: &Event,
     etag: &str,
+    includes: &dyn Fn(Index) -> bool,
 ) -> PolicyView {
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
         What::Approved(content) => Some(content),
@@ -166,6 +167,8 @@ fn describe(
         PolicyState::Superseded
     } else if !proposed.is_empty() {
         PolicyState::Proposed
+    } else if !policy.rejections.is_empty() {
+        PolicyState::Rejected
     } else if is_withdrawn || is_taken_back {
         PolicyState::Withdrawn
     } else {
@@ -174,6 +177,9 @@ fn describe(
     let content = content(event.object());
     let version = version(&content);
     let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
+    let changed = !approved.is_empty() && approved.iter().all(|other| other.version != version);
+    let changed_by =
+        if changed { pending_authors(log, calendars, policy, uid, includes) } else { Vec::new() };
     PolicyView {
         policy: id.to_owned(),
         uid: uid.to_owned(),
@@ -181,8 +187,11 @@ fn describe(
         etag: etag.to_owned(),
         content: object(&content),
         state,
-        changed: !approved.is_empty() && approved.iter().all(|other| other.version != version),
+        changed,
+        changed_by,
+        rejected: rejections(log, policy),
         disputed: approved.len() > 1
+            || is_approved_and_rejected(log, policy)
             || !approved.is_empty() && (is_withdrawn || superseded_by.is_some()),
         version,
         approved,
@@ -190,6 +199,60 @@ fn describe(
         superseded_by,
         may: None,
     }
+}
+
+/// The decisions whose ancestors are no longer pending: approvals, and rejections that restored one.
+pub(crate) fn reviews(log: &Replica, policy: &approvals::Policy) -> Vec<Index> {
+    let restores = |at: &Index| {
+        matches!(policy.said[at].what, What::Rejected { .. })
+            && policy.approvals().any(|approval| log.graph().is_ancestor(approval, &[*at]))
+    };
+    policy.approvals().chain(policy.said.keys().copied().filter(restores)).collect()
+}
+
+/// The last unreviewed edit of each user.
+fn pending_authors(
+    log: &Replica,
+    calendars: &CalendarState,
+    policy: &approvals::Policy,
+    uid: &str,
+    includes: &dyn Fn(Index) -> bool,
+) -> Vec<SignatureView> {
+    let reviews = reviews(log, policy);
+    let is_pending = |at: &Index| includes(*at) && !log.graph().is_ancestor(*at, &reviews);
+    let edits = history::edits(log, calendars, uid).into_iter().filter(is_pending);
+    let mut authors: Vec<SignatureView> = edits.map(|at| signature(log, at)).collect();
+    authors.sort_by_key(|author| std::cmp::Reverse((author.time, author.entry)));
+    let mut seen = BTreeSet::new();
+    authors.retain(|author| seen.insert((author.office, author.person.clone())));
+    authors.reverse();
+    authors
+}
+
+fn rejections(log: &Replica, policy: &approvals::Policy) -> Vec<RejectionView> {
+    let view = |at: &Index| match &policy.said[at].what {
+        What::Rejected { content, reason } => Some(RejectionView {
+            version: version(content),
+            content: object(content),
+            reason: reason.clone(),
+            by: signature(log, *at),
+        }),
+        _ => None,
+    };
+    let mut rejections: Vec<RejectionView> = policy.rejections.iter().filter_map(view).collect();
+    rejections.sort_by_key(|rejection| (rejection.by.time, rejection.by.entry));
+    rejections
+}
+
+/// Whether one approver rejected the version that another approved concurrently.
+fn is_approved_and_rejected(log: &Replica, policy: &approvals::Policy) -> bool {
+    let conflicts = |approval: Index, rejection: Index| {
+        matches!(
+            (&policy.said[&approval].what, &policy.said[&rejection].what),
+            (What::Approved(approved), What::Rejected { content, .. }) if approved == content
+        ) && !log.graph().is_ancestor(approval, &[rejection])
+    };
+    policy.rejections.iter().any(|at| policy.approvals().any(|approval| conflicts(approval, *at)))
 }
 
 /// Groups the live proposals or approvals by their content.

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::disk::{Pages, Table};
 use crate::events::document::{Author, Broken, Document, Edit, Written, author, written_by};
 use crate::ids::NetworkId;
+use crate::level::Level;
 use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::Verdict;
@@ -81,11 +82,23 @@ pub(crate) struct Documents {
     open: BTreeMap<About, Open>,
     /// Rows of others, which entries were noted in or looked for; and whether they are to be stored.
     rows: BTreeMap<About, (Row, bool)>,
+    activations: BTreeMap<Index, Level>,
 }
 
 impl Documents {
     pub(crate) fn new(network: NetworkId, pages: Pages) -> Self {
-        Self { network, pages, open: BTreeMap::new(), rows: BTreeMap::new() }
+        Self {
+            network,
+            pages,
+            open: BTreeMap::new(),
+            rows: BTreeMap::new(),
+            activations: BTreeMap::new(),
+        }
+    }
+
+    /// The merge rules of an edit depend on the activations among its ancestors.
+    pub(super) fn note_activation(&mut self, at: Index, level: Level) {
+        self.activations.insert(at, level);
     }
 
     pub(super) fn pages(&self) -> &Pages {

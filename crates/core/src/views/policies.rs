@@ -1,6 +1,7 @@
 //! Policies with their approval state, and the actions that the user can take.
 
 use crate::actor::Actor;
+use crate::approvals::REJECTIONS;
 use crate::command::{POLICIES_AT_ONCE, Policies};
 use crate::error::CommandError;
 use crate::events::parsed::Event;
@@ -57,9 +58,14 @@ fn view(
     let may_approve = is_open
         && permissions::check_approver(log, actor, "").is_ok()
         && permissions::check_four_eyes(log, calendars, actor, &uid).is_ok();
+    let may_reject = view.can_be_rejected()
+        && log.levels().active() >= REJECTIONS.level
+        && permissions::check_public(calendars, &uid).is_ok()
+        && permissions::check_approver(log, actor, "").is_ok();
     let actions = [
         (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
         (Act::Approve, may_approve),
+        (Act::Reject, may_reject),
         (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, &uid).is_ok()),
     ];
     let may = actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act));

@@ -44,7 +44,7 @@ pub(super) fn contested(
         values
             .extend(approvals.map(|at| conflict_value(log, at, excerpt(&version.content), &label)));
     }
-    for (at, label) in other_decisions(log, calendars, uid) {
+    for (at, label) in other_decisions(log, calendars, uid, policy.disputed) {
         values.push(conflict_value(log, at, Value::Null, &label));
     }
     Some(ConflictView {
@@ -98,16 +98,24 @@ fn last_unapproved_edit(
 }
 
 /// The live decisions that are not approvals, with their labels.
-fn other_decisions(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<(Index, String)> {
+fn other_decisions(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    is_disputed: bool,
+) -> Vec<(Index, String)> {
     let Some(policy) = calendars.approvals().policy(uid) else { return Vec::new() };
     let labeled = |at: &Index| match &policy.said[at].what {
         What::Withdrawn => Some((*at, "withdrawn".to_owned())),
         What::Superseded(successor) => {
             Some((*at, format!("superseded by {}", policies::label(log, calendars, successor))))
         }
+        What::Rejected { reason, .. } => Some((*at, format!("rejected: {reason}"))),
         What::Proposed(_) | What::Approved(_) | What::TakenBack => None,
     };
-    let mut decisions: Vec<_> = policy.decisions.iter().filter_map(labeled).collect();
+    let rejections = policy.rejections.iter().filter(|_| is_disputed);
+    let mut decisions: Vec<_> =
+        policy.decisions.iter().chain(rejections).filter_map(labeled).collect();
     decisions.sort_by_key(|(at, _)| log.graph().node(*at).hash);
     decisions
 }

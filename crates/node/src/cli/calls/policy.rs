@@ -116,7 +116,13 @@ fn state(policy: &PolicyView) -> Cell {
         (PolicyState::Approved, true) => styled("approved, changed since", YELLOW),
         (PolicyState::Approved, false) => styled(state, GREEN),
         (PolicyState::Proposed, _) => styled(state, YELLOW),
-        (PolicyState::Draft | PolicyState::Superseded | PolicyState::Withdrawn, _) => cell(state),
+        (
+            PolicyState::Draft
+            | PolicyState::Superseded
+            | PolicyState::Withdrawn
+            | PolicyState::Rejected,
+            _,
+        ) => cell(state),
     }
 }
 

@@ -1,0 +1,1 @@
+//! The version of a policy that calendars show.

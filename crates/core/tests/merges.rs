@@ -1,0 +1,1 @@
+//! Concurrent edits keep both intents, or give one conflict.

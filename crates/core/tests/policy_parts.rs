@@ -1,0 +1,1 @@
+//! Meetings, deadlines and audiences of policies.

@@ -1,0 +1,1 @@
+//! Receipts, confirmations and sign-offs.
