@@ -77,6 +77,9 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     for (uid, (copy, rsvps)) in responded {
         calendars.projection_mut().store(&uid, number_of(&uid), Some(copy), rsvps);
     }
+    for uid in calendars.projection_mut().take_resent() {
+        calendars.projection_mut().renumber(&uid, number_of(&uid));
+    }
     for uid in calendars.conflicts_mut().take_stale_policies() {
         let is_contested = policies::is_contested(log, calendars, &uid);
         calendars.conflicts_mut().set_policy(uid, is_contested);

@@ -54,6 +54,9 @@ pub struct Written {
     /// Probable mistakes in the request, which was applied regardless.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// Whether the event is approved and now differs from that version. Calendars show the change once it is approved.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pending: bool,
     /// Whether this is the result of an earlier request with the same idempotency key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replayed: bool,
@@ -61,7 +64,15 @@ pub struct Written {
 
 impl Written {
     pub(crate) fn new(uid: &str, entry: EntryHash, etag: String, created: bool) -> Self {
-        Self { uid: uid.into(), entry, etag, created, warnings: Vec::new(), replayed: false }
+        Self {
+            uid: uid.into(),
+            entry,
+            etag,
+            created,
+            warnings: Vec::new(),
+            pending: false,
+            replayed: false,
+        }
     }
 }
 

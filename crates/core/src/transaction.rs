@@ -174,6 +174,13 @@ impl<'a> Transaction<'a> {
         self.calendars.bookings_mut().mark_followed(uid);
     }
 
+    /// Announces an event again, to a calendar that kept a change which it must not show.
+    pub(crate) fn resend(&mut self, uid: &str) {
+        let last_entry = self.log.graph().len().saturating_sub(1);
+        self.calendars.changes_mut().add(last_entry, vec![uid.to_owned()]);
+        self.calendars.projection_mut().note_resent(uid);
+    }
+
     pub(crate) fn salt(&mut self) -> [u8; 16] {
         self.log.salt()
     }

@@ -19,6 +19,8 @@ pub(crate) struct Projection {
     moves: BTreeMap<String, Option<Address>>,
     /// Those of them that left an address.
     vacated: BTreeSet<String>,
+    /// Unchanged events that sync tokens must list again after this step.
+    resent: BTreeSet<String>,
 }
 
 /// How CalDAV clients identify an event.
@@ -33,7 +35,8 @@ impl Projection {
     pub(super) fn open(pages: Pages) -> Self {
         let count = pages.read_as(Table::Meta, EVENT_COUNT.as_bytes()).unwrap_or_default();
         let (moves, vacated) = (BTreeMap::new(), BTreeSet::new());
-        let mut projection = Self { pages, count, unverified: 0, moves, vacated };
+        let mut projection =
+            Self { pages, count, unverified: 0, moves, vacated, resent: BTreeSet::new() };
         projection.unverified = projection.unverified_uids().len() as u64;
         projection
     }
@@ -159,6 +162,14 @@ impl Projection {
     /// Attributes an unchanged event to a later change.
     pub(crate) fn renumber(&mut self, uid: &str, number: u64) {
         rows::renumber(&mut self.pages, uid, number);
+    }
+
+    pub(crate) fn note_resent(&mut self, uid: &str) {
+        self.resent.insert(uid.to_owned());
+    }
+
+    pub(crate) fn take_resent(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.resent)
     }
 
     pub(crate) fn unverified(&self) -> u64 {
