@@ -15,7 +15,11 @@ pub(crate) fn document(events: &[Object], conflicts: &[ConflictView]) -> anyhow:
     let export = ActorId::random();
     let mut document = AutoCommit::new().with_actor(actor(&export, 0));
     document.init_root_from_hydrate(&hydrate::Map::from(by_uid.collect::<HashMap<_, _>>()))?;
-    let of_fields = conflicts.iter().filter(|it| it.kind == ConflictKind::Field);
+    // A participant stays removed until its conflict is decided.
+    let of_fields = conflicts.iter().filter(|conflict| {
+        conflict.kind == ConflictKind::Field
+            && conflict.values.first().is_some_and(|winner| !winner.value.is_null())
+    });
     for ConflictView { uid, path, values, .. } in of_fields {
         add_sides(&mut document, &export, uid, path, values)
             .with_context(|| format!("the values of {path:?} of event {uid:?}"))?;
