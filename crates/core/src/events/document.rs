@@ -66,7 +66,7 @@ pub(crate) enum Broken {
 }
 
 /// Does what Automerge might panic at: what is well-formed for us may still meet a fault in it.
-fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Result<T, Broken> {
+pub(super) fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Result<T, Broken> {
     catch_unwind(AssertUnwindSafe(work))
         .map_err(|payload| {
             let text = payload.downcast_ref::<String>().map(String::as_str);
@@ -140,24 +140,27 @@ impl Document {
         items.map(|item| item.key.into_owned()).collect()
     }
 
-    /// What shows, by path.
-    pub(crate) fn fields(&self) -> BTreeMap<String, Written> {
-        let doc = match &self.content {
-            Content::New => return BTreeMap::new(),
-            Content::Made(fields) => return fields.clone(),
+    /// The winning values by path, and the result of [`Document::contested`].
+    pub(crate) fn fields(&self) -> (BTreeMap<String, Written>, BTreeSet<String>) {
+        let mut contested = BTreeSet::new();
+        let fields = match &self.content {
+            Content::New => BTreeMap::new(),
+            Content::Made(fields) => fields.clone(),
             Content::Loose(fields) => {
                 let shown =
                     |it: (&String, &Vec<Written>)| Some((it.0.clone(), it.1.last()?.clone()));
-                return fields.iter().filter_map(shown).collect();
+                fields.iter().filter_map(shown).collect()
             }
-            Content::Merged(doc) => doc,
+            Content::Merged(doc) => {
+                let fields = doc.map_range(ROOT, ..).filter_map(|item| {
+                    let (path, id) = (item.key.to_string(), item.id());
+                    contested.extend(item.conflict.then(|| path.clone()));
+                    Some((path, written(&item.value.into_value(), &id)?))
+                });
+                fields.collect()
+            }
         };
-        let items = doc.map_range(ROOT, ..);
-        let fields = items.filter_map(|item| {
-            let (path, id) = (item.key.to_string(), item.id());
-            Some((path, written(&item.value.into_value(), &id)?))
-        });
-        fields.collect()
+        (fields, contested)
     }
 
     /// The paths of all fields.
@@ -399,7 +402,7 @@ mod tests {
         let values = document.values("a").into_iter().map(|it| it.by[0]);
         let others = (0..99).filter(|by| by % 7 == 3).chain([99]);
         assert_eq!(values.collect::<Vec<_>>(), others.collect::<Vec<_>>());
-        assert_eq!(document.fields()["a"].by[0], 99);
+        assert_eq!(document.fields().0["a"].by[0], 99);
     }
 
     #[test]
@@ -408,7 +411,7 @@ mod tests {
         let mut document = Document::new();
         document.edit(&edit(1, 9, &made), |_| true).unwrap();
         document.edit(&edit(2, 10, &[("f4".into(), text("beside"))]), |_| false).unwrap();
-        let before = document.fields();
+        let before = document.fields().0;
         for at in 0..100 {
             let fields = [("f7".into(), text("again"))];
             document.edit(&edit(3 + at, 11 + u32::from(at), &fields), |_| true).unwrap();
@@ -416,7 +419,7 @@ mod tests {
         assert!(document.save().unwrap().len() < 1000, "{:?}", document.save());
         let document = stored(&document);
         assert_eq!(shown(&document, "f4"), "\"made\"@1 \"beside\"@2");
-        let mut after = document.fields();
+        let mut after = document.fields().0;
         after.insert("f7".into(), before["f7"].clone());
         assert_eq!(after, before);
     }

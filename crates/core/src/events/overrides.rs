@@ -7,6 +7,8 @@ use fasti_calendar::{ADDED, lost};
 use serde_json::Value;
 
 use super::event::{self, FieldEdits, Flat, Leaf};
+use super::exclusions;
+use super::time_fields::START;
 use crate::error::Object;
 
 pub(crate) const OVERRIDES: &str = "recurrenceOverrides";
@@ -48,10 +50,19 @@ pub(crate) fn without_orphans(mut fields: Flat) -> Flat {
     fields
 }
 
-/// Marks the occurrences that an edit adds with changes, which would otherwise look like orphans.
+/// Completes an edit of a series. Exclusions follow a new start, and occurrences that the edit adds
+/// with changes are marked, because they would otherwise look like orphans.
 pub(crate) fn mark_added(before: &Flat, after: &mut Object, edits: &mut FieldEdits) {
     if !after.contains_key(OVERRIDES) {
         return;
+    }
+    if edits.contains_key(START) {
+        let fields = event::edited(before.clone(), edits);
+        let moves = exclusions::follow_move(before, &fields);
+        if !moves.is_empty() {
+            *after = event::unflatten(&event::edited(fields, &moves));
+            edits.extend(moves);
+        }
     }
     for id in fasti_calendar::added(&event::unflatten(before), after) {
         after[OVERRIDES][&id][ADDED] = Value::Bool(true);

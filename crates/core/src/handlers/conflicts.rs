@@ -6,13 +6,14 @@ use serde_json::{Value, json};
 
 use super::events::write;
 use super::{approvals, bookings, claims};
-use crate::error::{CommandError, Condition, Written, invalid};
-use crate::events::event::{self, FieldEdits};
+use crate::error::{CommandError, Condition, Object, Written, invalid};
+use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::overrides;
 use crate::events::status::Status;
+use crate::events::time_fields::{self, EXCLUDED};
 use crate::ids::{EntryHash, LogId};
 use crate::interpret::{Change, Target};
-use crate::rules::conflicts::{self, ADD, Conflict, DROP, times};
+use crate::rules::conflicts::{self, ADD, Conflict, DROP, guests, schedules, splits};
 use crate::rules::{permissions, policies};
 use crate::statement::{REVIEWED_MAX, Remove, Review};
 use crate::transaction::Transaction;
@@ -32,6 +33,7 @@ pub(crate) fn resolve(
     match (&conflict, choice.as_str()) {
         // A field can get any value, and an orphan any occurrence.
         (Conflict::Field { uid, path }, _) => choose(tx, uid, path, choice.clone()),
+        (Conflict::Guest { uid, path }, _) => resolve_guest(tx, uid, path, choice),
         (Conflict::Orphan { uid, id }, Some(choice)) => resolve_orphan(tx, uid, id, choice),
         _ => {
             let choice = check_offered(tx, &conflict, choice)?;
@@ -63,13 +65,13 @@ fn resolve_as_offered(
         Conflict::Field { uid, path } => return choose(tx, uid, path, json!(choice)),
         Conflict::Orphan { uid, id } => return resolve_orphan(tx, uid, id, choice),
         Conflict::Time { uid, id } => {
-            let mut times = times::choices(tx.log(), tx.calendars(), uid, id).into_iter();
-            let chosen = times.find(|(_, time)| time.name() == choice);
-            let mut edits = chosen.map(|(_, time)| time.edits).unwrap_or_default();
-            let fields = tx.calendars().visible_fields(tx.log().graph(), uid);
-            edits.retain(|path, leaf| leaf.is_some() || fields.contains_key(path));
-            return write(tx, uid, Change::Fields(edits), &Condition::Always);
+            let mut times = schedules::choices(tx.log(), tx.calendars(), uid, id).into_iter();
+            let edits = times.find(|time| time.name == choice).map(|time| time.edits);
+            return write(tx, uid, Change::Fields(edits.unwrap_or_default()), &Condition::Always);
         }
+        Conflict::Dropped { uid, id } => return resolve_dropped(tx, uid, id, choice),
+        Conflict::Split { uid } => return resolve_split(tx, uid, choice),
+        Conflict::Guest { uid, path } => return resolve_guest(tx, uid, path, &json!(choice)),
         Conflict::Canceled { uid } => {
             let path = Status::field(tx.event(uid)?.event.kind());
             return choose(tx, uid, path, json!(choice));
@@ -136,6 +138,75 @@ fn resolve_orphan(
     let additions = event::carried_over(target.fields(), &edits);
     edits.retain(|_, leaf| leaf.is_none());
     edits.extend(additions);
+    write(tx, uid, Change::Fields(edits), &Condition::Always)
+}
+
+/// Excludes an occurrence and discards its changes, or restores it with them.
+fn resolve_dropped(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    id: &str,
+    choice: &str,
+) -> Result<Written, CommandError> {
+    let excluded = time_fields::path(id, EXCLUDED);
+    let current = conflicts::orphan_fields(tx.log(), tx.calendars(), uid, id);
+    let mut edits = FieldEdits::new();
+    if choice == Status::CANCELED {
+        edits.extend(current.into_keys().map(|path| (path, None)));
+        edits.insert(excluded, Some(Leaf::Bool(true)));
+    } else {
+        // The exclusion may have removed earlier changes to the occurrence.
+        let edited = schedules::dropped(tx.log(), tx.calendars(), uid, id);
+        let edited = edited.into_iter().flat_map(|(_, fields)| fields);
+        let removed = edited.filter(|(path, _)| !current.contains_key(path));
+        edits.extend(removed.map(|(path, leaf)| (path, Some(leaf))));
+        edits.insert(excluded, None);
+    }
+    write(tx, uid, Change::Fields(edits), &Condition::Always)
+}
+
+/// Changes the continuations first, so that the conflict stays open if one of them is refused.
+fn resolve_split(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    choice: &str,
+) -> Result<Written, CommandError> {
+    let mut outcomes = splits::choices(tx.log(), tx.calendars(), uid).into_iter();
+    let outcome = outcomes.find(|outcome| outcome.time.name == choice);
+    let outcome = outcome.ok_or_else(|| invalid("keep", "expected one of the listed choices"))?;
+    Target::load(tx.log(), tx.calendars(), uid).after(&outcome.time.edits)?;
+    for (part, mut edits) in outcome.kept {
+        // Any edit makes an opposite decision at another office a conflict, not a silent deletion.
+        if let Some(kind) = tx.calendars().visible_fields(tx.log().graph(), &part).remove("@type") {
+            edits.insert("@type".into(), Some(kind));
+            write(tx, &part, Change::Fields(edits), &Condition::Always)?;
+        }
+    }
+    for part in outcome.removed {
+        match write(tx, &part, Change::Remove, &Condition::Always) {
+            Ok(_) | Err(CommandError::UnknownEvent(_)) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    write(tx, uid, Change::Fields(outcome.time.edits), &Condition::Always)
+}
+
+/// Removes a participant for good, or writes it again.
+fn resolve_guest(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    path: &str,
+    choice: &Value,
+) -> Result<Written, CommandError> {
+    if !choice.is_null() && !choice.is_object() {
+        return Err(invalid("keep", "expected null or a Participant object"));
+    }
+    let id = event::keys(path).next_back().unwrap_or_default();
+    let wanted = Object::from_iter([("participants".to_owned(), json!({ id: choice }))]);
+    let guest = guests::find(tx.log(), tx.calendars(), uid, path);
+    let mut edits: FieldEdits =
+        guest.into_iter().flat_map(|guest| guest.hidden).map(|path| (path, None)).collect();
+    edits.extend(event::flatten(&wanted)?.into_iter().map(|(path, leaf)| (path, Some(leaf))));
     write(tx, uid, Change::Fields(edits), &Condition::Always)
 }
 

@@ -9,6 +9,7 @@ use crate::booking::resource::ClaimId;
 use crate::command::Split;
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::exclusions;
 use crate::events::parsed::Event;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::policy;
@@ -45,7 +46,9 @@ pub(crate) fn split(
     remove_derived(&mut patch);
     let fields = event::flatten(&following)?;
     let edits = event::merge_patch(&fields, &patch)?;
-    let fields = event::edited(fields, &edits);
+    let patched = event::edited(fields.clone(), &edits);
+    let exclusions = exclusions::follow_move(&fields, &patched);
+    let fields = event::edited(patched, &exclusions);
     let following = check_new(tx, &new_uid, &fields)?;
     check_holds(tx, &uid, Event::new(following.clone()).calendar())?;
     let rooms = claims_from(tx, &uid, &first_id)?;

@@ -2,8 +2,12 @@
 //!
 //! The list follows from the log, and a decision is an ordinary entry, so all offices agree.
 
+pub(crate) mod guests;
 pub(crate) mod moved;
-pub(crate) mod times;
+pub(crate) mod schedules;
+pub(crate) mod splits;
+mod times;
+mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +16,11 @@ use crate::booking::Key;
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{self, OVERRIDES};
 use crate::events::parsed::Event;
+use crate::events::policy::days;
+use crate::events::policy_terms::Policy;
 use crate::events::status::Status;
+use crate::events::text;
+use crate::events::time_fields::{self, DURATION, OF_OCCURRENCE, RULES, START};
 use crate::ids::{LogId, OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::replica::Replica;
@@ -24,12 +32,20 @@ use crate::state::documents::Changed;
 pub(crate) const DROP: &str = "drop";
 /// The decision that adds an orphaned override to its series as an extra occurrence.
 pub(crate) const ADD: &str = "add";
+/// The decision that restores a dropped occurrence.
+pub(crate) const TAKES_PLACE: &str = "confirmed";
+
+/// The fields that a merge can derive from a policy's days.
+const DERIVED: [&str; 3] = [START, DURATION, RULES];
 
 /// A conflict that awaits a decision. See [`Mark`] for those within one event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Conflict {
     Field { uid: String, path: String },
     Time { uid: String, id: String },
+    Dropped { uid: String, id: String },
+    Split { uid: String },
+    Guest { uid: String, path: String },
     Canceled { uid: String },
     Orphan { uid: String, id: String },
     Moved { uid: String, resource: ResourceId, office: OfficeId },
@@ -103,16 +119,23 @@ pub(crate) fn detect(
 ) -> Vec<(Mark, bool)> {
     let (graph, documents) = (log.graph(), calendars.documents());
     let known: Vec<Mark> = calendars.conflicts().marks_of(uid).collect();
+    let contested = documents.contested(graph, uid);
     let mut paths = changed.paths.clone();
-    let mut occurrences = BTreeSet::new();
     if changed.anew {
         paths.extend(documents.paths(graph, uid));
-        for mark in &known {
-            match mark {
-                Mark::Field(path) => paths.insert(path.clone()),
-                Mark::Time(id) => occurrences.insert(id.clone()),
-                _ => false,
-            };
+    }
+    // Whether these merge also depends on other fields.
+    let is_dependent = |path: &&String| {
+        DERIVED.contains(&path.as_str())
+            || text::is_mergeable(path)
+            || path.starts_with("participants/")
+    };
+    paths.extend(contested.iter().filter(is_dependent).cloned());
+    for mark in &known {
+        if let Mark::Field(path) = mark
+            && (changed.anew || is_dependent(&path))
+        {
+            paths.insert(path.clone());
         }
     }
     let is_canceled = event.is_some_and(|event| Status::has_cancellation(event.object()));
@@ -121,14 +144,15 @@ pub(crate) fn detect(
         is_canceled && is_cancellation_contested(log, calendars, uid, changed),
     )];
 
-    occurrences.extend(paths.iter().filter_map(|path| times::occurrence_of(path)));
-    for id in occurrences {
-        let is_set = times::concurrent_writers(log, calendars, uid, &id).is_some();
-        marks.push((Mark::Time(id), is_set));
+    marks.extend(schedule_marks(log, calendars, uid, changed, event, &known));
+    marks.extend(guest_marks(log, calendars, uid, changed, &known));
+    let may_be_split = changed.is_concurrent
+        && documents.paths(graph, uid).iter().any(|path| splits::is_link(path));
+    if may_be_split || known.contains(&Mark::Split) {
+        marks.push((Mark::Split, splits::is_open(log, calendars, uid)));
     }
 
     // Preserved iCalendar lines are formatting, which users should not be asked about.
-    let contested = documents.contested(graph, uid);
     for path in paths.into_iter().filter(|path| !event::is_kept(path)) {
         let differs = || {
             documents.values(graph, uid, &path).windows(2).any(|pair| pair[0].leaf != pair[1].leaf)
@@ -153,6 +177,55 @@ pub(crate) fn detect(
     marks
 }
 
+/// Reads the history only if the schedule has concurrent edits.
+fn schedule_marks(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    changed: &Changed,
+    event: Option<&Event>,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let is_policy = event.is_some_and(|event| event.policy().is_some());
+    let is_edited = changed.anew || changed.paths.iter().any(|path| times::is_relevant(path));
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Time(_) | Mark::Dropped(_)));
+    if !is_edited && !is_policy {
+        return Vec::new();
+    }
+    let has_rivals = || {
+        let has_values =
+            |path: &&str| calendars.documents().values(log.graph(), uid, path).len() > 1;
+        known.iter().any(|mark| matches!(mark, Mark::Field(path) if times::is_relevant(path)))
+            || is_policy && DERIVED.iter().any(has_values)
+    };
+    let mut found = Vec::new();
+    if !own.is_empty() || is_edited && (changed.is_concurrent || has_rivals()) {
+        found = times::ScheduleWrites::read(log, calendars, uid).marks();
+    }
+    if event.is_some_and(|event| !event.is_canceled() && days::disagree(uid, event.object())) {
+        found.push(Mark::Time(String::new()));
+    }
+    moved::replace(own, found)
+}
+
+fn guest_marks(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Guest(_)));
+    let is_relevant = |path: &String| path.starts_with("participants/") || path == "privacy";
+    if !changed.anew && !changed.paths.iter().any(is_relevant) {
+        return Vec::new();
+    }
+    let removed = calendars.documents().removed_guests(log.graph(), uid);
+    moved::replace(own, removed.into_iter().map(|guest| Mark::Guest(guest.path)).collect())
+}
+
 /// Whether an edit is concurrent with the cancellation.
 fn is_cancellation_contested(
     log: &Replica,
@@ -172,15 +245,42 @@ fn is_cancellation_contested(
     calendars.conflicts().has(uid, &Mark::Canceled) || changed.by.iter().any(is_concurrent)
 }
 
+/// Whether a mark waits for the decision on a wider conflict, which may settle it too.
+fn is_covered(calendars: &CalendarState, uid: &str, mark: &Mark) -> bool {
+    let has = |mark: Mark| calendars.conflicts().has(uid, &mark);
+    let series_is_open = || has(Mark::Split) || has(Mark::Time(String::new()));
+    let occurrence_is_open =
+        |id: &str| has(Mark::Orphan(id.to_owned())) || has(Mark::Dropped(id.to_owned()));
+    match mark {
+        Mark::Canceled => has(Mark::Split),
+        Mark::Time(id) if id.is_empty() => has(Mark::Split),
+        Mark::Time(id) => series_is_open() || occurrence_is_open(id),
+        Mark::Dropped(_) | Mark::Orphan(_) => series_is_open(),
+        Mark::Field(path) => match overrides::recurrence_id(path) {
+            None => time_fields::is_of_series(path) && series_is_open(),
+            Some(id) => {
+                let is_time = overrides::field_of(path).is_some_and(|f| OF_OCCURRENCE.contains(&f));
+                occurrence_is_open(id) || is_time && has(Mark::Time(id.to_owned()))
+            }
+        },
+        Mark::Split | Mark::Guest(_) | Mark::Moved { .. } => false,
+    }
+}
+
 fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) -> Option<Conflict> {
-    // Conflicts within an orphaned override wait until its own fate is decided.
-    let is_orphan = |id: &str| calendars.conflicts().has(uid, &Mark::Orphan(id.to_owned()));
+    if is_covered(calendars, uid, &mark) {
+        return None;
+    }
     let uid = uid.to_owned();
     match mark {
         Mark::Canceled => Some(Conflict::Canceled { uid }),
         Mark::Orphan(id) => Some(Conflict::Orphan { uid, id }),
-        Mark::Time(id) => (!is_orphan(&id)).then_some(Conflict::Time { uid, id }),
-        Mark::Field(path) if overrides::recurrence_id(&path).is_some_and(is_orphan) => None,
+        Mark::Time(id) => Some(Conflict::Time { uid, id }),
+        Mark::Dropped(id) => Some(Conflict::Dropped { uid, id }),
+        Mark::Split => Some(Conflict::Split { uid }),
+        Mark::Guest(path) => Some(Conflict::Guest { uid, path }),
+        // The type only describes the last publication, whose effects are in other fields.
+        Mark::Field(path) if path == Policy::KIND_PATH => None,
         Mark::Field(path) => Some(Conflict::Field { uid, path }),
         Mark::Moved { resource, office } => {
             let register = calendars.bookings().register(&resource)?;

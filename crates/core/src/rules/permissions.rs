@@ -166,6 +166,9 @@ pub(crate) fn check_decision(
         (
             Conflict::Field { .. }
             | Conflict::Time { .. }
+            | Conflict::Dropped { .. }
+            | Conflict::Split { .. }
+            | Conflict::Guest { .. }
             | Conflict::Canceled { .. }
             | Conflict::Orphan { .. },
             _,

@@ -3,9 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use super::rows::Stored;
 use crate::disk::{Pages, Table};
+use crate::events::policy::{self, days};
+use crate::events::policy_terms::Policy;
+use crate::events::time_fields::OF_SERIES;
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::Index;
+
+/// In [`Table::Meta`]: present once the policies that Fasti 0.1 stored have their marks.
+const DAYS_CHECKED: &[u8] = b"policy days checked";
 
 pub(crate) struct Conflicts {
     pages: Pages,
@@ -26,8 +33,14 @@ pub(crate) enum Mark {
     Field(String),
     /// The event was canceled and edited concurrently.
     Canceled,
-    /// The start and the duration of this occurrence were edited concurrently. Empty for the event.
+    /// This occurrence has a time that no office wrote. Empty for the event's whole schedule.
     Time(String),
+    /// The occurrence with this recurrence ID was excluded and edited concurrently.
+    Dropped(String),
+    /// The series was split and edited concurrently.
+    Split,
+    /// The participant at this path was removed and edited concurrently.
+    Guest(String),
     /// The override with this recurrence ID lost its occurrence.
     Orphan(String),
     /// Another office moved the event away from the booking that this office made.
@@ -42,13 +55,46 @@ impl Conflicts {
             marks.extend(key.split_once('\0').map(|(uid, mark)| (uid.into(), mark.into())));
             true
         });
-        Self {
+        let mut index = Self {
             pages,
             marks,
             policies: BTreeSet::new(),
             stale_policies: BTreeSet::new(),
             stale_bookings: BTreeSet::new(),
             reviews: BTreeMap::new(),
+        };
+        if index.pages.read(Table::Meta, DAYS_CHECKED).is_none() {
+            index.mark_stored_policies();
+        }
+        index
+    }
+
+    /// Fasti 0.1 did not compare a policy's two forms of dates, and listed each field separately.
+    fn mark_stored_policies(&mut self) {
+        let (prefix, mut found, mut has_policies) = (policy::uid(""), Vec::new(), false);
+        self.pages.each(Table::Views, prefix.as_bytes(), |key, row| {
+            let uid = String::from_utf8_lossy(key);
+            if !uid.starts_with(&prefix) {
+                return false;
+            }
+            has_policies = true;
+            if let Ok(row) = postcard::from_bytes::<Stored>(row) {
+                let event = row.into_working_copy(&uid).event;
+                let is_contested = |path: &&str| self.has(&uid, &Mark::Field((*path).into()));
+                let has_days = Policy::of(event.object()).is_some_and(|p| p.start().is_some());
+                if has_days && OF_SERIES.iter().any(is_contested)
+                    || !event.is_canceled() && days::disagree(&uid, event.object())
+                {
+                    found.push(uid.into_owned());
+                }
+            }
+            true
+        });
+        for uid in found {
+            self.set(&uid, &Mark::Time(String::new()), true);
+        }
+        if has_policies {
+            self.pages.put(Table::Meta, DAYS_CHECKED, Vec::new());
         }
     }
 
@@ -138,6 +184,12 @@ impl Mark {
             Self::Canceled
         } else if let Some(id) = text.strip_prefix("/time/") {
             Self::Time(id.to_owned())
+        } else if let Some(id) = text.strip_prefix("/dropped/") {
+            Self::Dropped(id.to_owned())
+        } else if text == "/split" {
+            Self::Split
+        } else if let Some(path) = text.strip_prefix("/removed/") {
+            Self::Guest(path.to_owned())
         } else if let Some(id) = text.strip_prefix("/lost/") {
             Self::Orphan(id.to_owned())
         } else {
@@ -153,6 +205,9 @@ impl fmt::Display for Mark {
             Self::Field(path) => out.write_str(path),
             Self::Canceled => Ok(()),
             Self::Time(id) => write!(out, "/time/{id}"),
+            Self::Dropped(id) => write!(out, "/dropped/{id}"),
+            Self::Split => out.write_str("/split"),
+            Self::Guest(path) => write!(out, "/removed/{path}"),
             Self::Orphan(id) => write!(out, "/lost/{id}"),
             Self::Moved { resource, office } => write!(out, "/moved/{resource}/{office}"),
         }

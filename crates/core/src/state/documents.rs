@@ -3,9 +3,11 @@
 //! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
 
 mod past;
+mod reconcile;
 #[cfg(test)]
 mod tests;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -20,6 +22,7 @@ use crate::log::row::Verdict;
 use crate::statement::{EventEdit, Statement};
 
 use self::past::{Noted, Past};
+use self::reconcile::{Merged, RemovedGuest, Source, Texts};
 
 /// Events that are kept at hand after a step, as what was edited just now is often edited again.
 const OPEN_MAX: usize = 64;
@@ -52,6 +55,8 @@ struct Open {
     document: Result<Document, Broken>,
     /// Entries that were folded since it is at hand: what they wrote is often replaced soon.
     known: BTreeMap<Author, Index>,
+    /// A cache, because merging a text reads the history.
+    texts: RefCell<Texts>,
     changed: Option<Changed>,
     /// The row is to be stored, though the event is what it was.
     is_noted: bool,
@@ -66,6 +71,8 @@ pub(crate) struct Changed {
     pub(crate) paths: BTreeSet<String>,
     /// By which entries.
     pub(crate) by: Vec<Index>,
+    /// Whether one of the edits is concurrent with an earlier one.
+    pub(crate) is_concurrent: bool,
 }
 
 /// An edit and its entry.
@@ -99,6 +106,11 @@ impl Documents {
     /// The merge rules of an edit depend on the activations among its ancestors.
     pub(super) fn note_activation(&mut self, at: Index, level: Level) {
         self.activations.insert(at, level);
+    }
+
+    /// Whether an entry was written under the merge rules of level 2.
+    pub(crate) fn is_level_2(&self, graph: &Graph, at: Index) -> bool {
+        reconcile::is_level_2(graph, &self.activations, at)
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -255,7 +267,8 @@ impl Documents {
         let mut verdict: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
         let mut is_there = false;
         let about = self.about(uid);
-        for Noted { at, counter, .. } in self.peek(&about, |it| it.past.all(&self.pages, &about)) {
+        let past = self.peek(&about, |row| row.past.all(&self.pages, &about));
+        for Noted { at, counter, .. } in past.iter().copied() {
             let Some(edit) = read(at) else { continue };
             is_there = true;
             let node = graph.node(at);
@@ -268,11 +281,42 @@ impl Documents {
                 values.extend(new.map(|new| (at, new)));
             }
         }
-        let shown = verdict.into_iter().filter_map(|(path, values)| {
-            let values = values.into_iter().map(|it| it.1);
-            Some((path, values.max_by_key(|it| (it.counter, it.by))?))
-        });
-        is_there.then(|| shown.collect())
+        let values = |path: &str| {
+            let values = verdict.get(path).into_iter().flatten();
+            let mut values: Vec<Written> = values.map(|(_, value)| value.clone()).collect();
+            values.sort_by_key(|value| (value.counter, value.by));
+            values
+        };
+        let mut merged = Merged::default();
+        for (path, live) in &verdict {
+            merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
+            merged.contested.extend((live.len() > 1).then(|| path.clone()));
+        }
+        let entries = &|| past.iter().map(|noted| noted.at).collect();
+        let activations = &self.activations;
+        Source { graph, activations, entries, read: &read, values: &values }
+            .reconcile(&mut merged, &mut Texts::new());
+        is_there.then_some(merged.fields)
+    }
+
+    /// An event's current fields under all merge rules.
+    fn merged(&self, graph: &Graph, open: &Open) -> Merged {
+        let Ok(document) = &open.document else { return Merged::default() };
+        let (fields, contested) = document.fields();
+        let mut merged = Merged { fields, contested, removed_guests: Vec::new() };
+        let entries = || {
+            let past = open.row.past.all(&self.pages, &self.about(&open.uid));
+            past.into_iter().map(|noted| noted.at).collect()
+        };
+        let source = Source {
+            graph,
+            activations: &self.activations,
+            entries: &entries,
+            read: &|at| edit_of(graph, at),
+            values: &|path| document.values(path),
+        };
+        source.reconcile(&mut merged, &mut open.texts.borrow_mut());
+        merged
     }
 
     // ---- Reading ----
@@ -294,15 +338,21 @@ impl Documents {
     pub(crate) fn fields(&self, graph: &Graph, uid: &str) -> Option<BTreeMap<String, Written>> {
         self.look(graph, uid, |open| {
             open.row.created?;
-            Some(open.document.as_ref().map(Document::fields).unwrap_or_default())
+            Some(self.merged(graph, open).fields)
         })
     }
 
-    /// The paths of fields that have several values.
+    /// The paths of fields that have several values, which no merge rule combines.
     pub(crate) fn contested(&self, graph: &Graph, uid: &str) -> BTreeSet<String> {
         self.look(graph, uid, |open| {
-            open.document.as_ref().map(Document::contested).unwrap_or_default()
+            let paths = open.document.as_ref().map(Document::contested).unwrap_or_default();
+            if paths.is_empty() { paths } else { self.merged(graph, open).contested }
         })
+    }
+
+    /// The participants that were removed and edited concurrently.
+    pub(crate) fn removed_guests(&self, graph: &Graph, uid: &str) -> Vec<RemovedGuest> {
+        self.look(graph, uid, |open| self.merged(graph, open).removed_guests)
     }
 
     /// The paths of all fields.
@@ -389,6 +439,7 @@ impl Open {
             row,
             document: Ok(Document::new()),
             known: BTreeMap::new(),
+            texts: RefCell::default(),
             changed: None,
             is_noted: false,
         }
@@ -426,7 +477,8 @@ impl Open {
         {
             self.document = Err(broken);
         }
-        self.changed = Some(Changed { anew: true, ..Changed::default() });
+        let is_concurrent = self.changed.as_ref().is_some_and(|changed| changed.is_concurrent);
+        self.changed = Some(Changed { anew: true, is_concurrent, ..Changed::default() });
     }
 
     fn fold(&mut self, graph: &Graph, taken: &Taken<'_>) {
@@ -451,6 +503,8 @@ impl Open {
         let changed = self.changed.get_or_insert_default();
         changed.paths.extend(edit.fields.iter().map(|(path, _)| path.clone()));
         changed.by.push(at);
+        changed.is_concurrent |= self.row.latest.len() > 1;
+        self.texts.get_mut().retain(|path, _| edit.fields.iter().all(|(other, _)| other != path));
     }
 }
 

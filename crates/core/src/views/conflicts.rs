@@ -2,6 +2,7 @@
 
 mod of_events;
 mod of_policies;
+mod of_schedules;
 
 use serde_json::json;
 
@@ -57,6 +58,9 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
     match conflict {
         Conflict::Field { uid, path } => conflict_id(uid, path),
         Conflict::Time { uid, id } => of_mark(uid, Mark::Time(id.clone())),
+        Conflict::Dropped { uid, id } => of_mark(uid, Mark::Dropped(id.clone())),
+        Conflict::Split { uid } => of_mark(uid, Mark::Split),
+        Conflict::Guest { uid, path } => of_mark(uid, Mark::Guest(path.clone())),
         Conflict::Canceled { uid } => of_mark(uid, Mark::Canceled),
         Conflict::Orphan { uid, id } => of_mark(uid, Mark::Orphan(id.clone())),
         Conflict::Moved { uid, resource, office } => {
@@ -85,7 +89,10 @@ pub(crate) fn view(
 ) -> Option<ConflictView> {
     let mut view = match conflict {
         Conflict::Field { uid, path } => of_events::field(log, calendars, uid, path),
-        Conflict::Time { uid, id } => of_events::time(log, calendars, uid, id),
+        Conflict::Time { uid, id } => of_schedules::time(log, calendars, uid, id),
+        Conflict::Dropped { uid, id } => of_schedules::dropped(log, calendars, uid, id)?,
+        Conflict::Split { uid } => of_schedules::split(log, calendars, uid),
+        Conflict::Guest { uid, path } => of_events::guest(log, calendars, uid, path)?,
         Conflict::Canceled { uid } => of_events::canceled(log, calendars, uid),
         Conflict::Orphan { uid, id } => of_events::orphan(log, calendars, uid, id),
         Conflict::Moved { uid, resource, office } => {

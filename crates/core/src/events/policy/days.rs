@@ -9,11 +9,11 @@ use jiff::civil::{Date, DateTime, Time};
 use serde_json::{Value, json};
 
 use crate::error::{CommandError, Object, invalid};
+use crate::events::event::{self, Leaf};
 use crate::events::overrides::OVERRIDES;
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
-
-const RULES: &str = "recurrenceRules";
+use crate::events::time_fields::{DURATION, RULES, START};
 
 /// How many occurrences of a rule are searched for a day: over 250 years of daily meetings.
 const OCCURRENCES_MAX: usize = 100_000;
@@ -132,6 +132,94 @@ pub(crate) fn complete_edit(before: &Object, after: &Object) -> Result<Object, C
         patch.insert(Policy::FIELD.into(), Value::Object(moved));
     }
     Ok(patch)
+}
+
+/// Which form is right when the two disagree.
+#[derive(Clone, Copy)]
+pub(crate) enum Authority {
+    Calendar,
+    Terms,
+    /// The calendar's first day and the terms' last day. Fasti 0.1 stored a move and an end that way.
+    Both,
+}
+
+/// Whether calendars and reports show different days for a policy, or it ends before it starts.
+pub(crate) fn disagree(uid: &str, event: &Object) -> bool {
+    let Some(policy) = Policy::of(event).filter(|_| super::candidate_id(uid).is_some()) else {
+        return false;
+    };
+    let (Some(first), Some(start)) = (policy.start(), start_of(event)) else { return false };
+    let (last, shape) = (finite(policy.end()), Shape::of(event));
+    let differs =
+        |field: &str| schedule_patch(event, None, last, None).get(field) != event.get(field);
+    last.is_some_and(|last| last < first)
+        || match shape {
+            Shape::Span if start.date() == first => {
+                states_last_day(event)
+                    && shown_last_day(event) != last.or(Some(first))
+                    && differs(DURATION)
+            }
+            Shape::Span | Shape::Timed => start.date() != first,
+            Shape::Series => start.date() < first || last.is_some() && differs(RULES),
+        }
+}
+
+/// The merge patch that gives both forms the same days. `None` if the last would be before the first.
+pub(crate) fn repair(event: &Object, authority: Authority) -> Option<Object> {
+    let (policy, shape) = (Policy::of(event)?, Shape::of(event));
+    let (stated, shown) = (policy.start()?, start_of(event)?.date());
+    let first = match authority {
+        Authority::Terms => stated,
+        _ if shape == Shape::Series => stated.min(shown),
+        _ => shown,
+    };
+    let stated_last = finite(policy.end());
+    let last = match (authority, shape) {
+        (Authority::Calendar, Shape::Timed) => stated_last.filter(|last| *last >= first),
+        (Authority::Calendar, _) => shown_last_day(event).filter(|last| {
+            // A single day also stands for "no end".
+            *last > first || stated_last.is_some_and(|stated_last| stated_last == stated)
+        }),
+        _ => stated_last,
+    };
+    check_order(Some(first), last, "").ok()?;
+    let mut terms = json!({ "start": first.to_string() });
+    if last != stated_last {
+        terms["end"] = json!(last.map(|last| last.to_string()));
+    }
+    let mut patch = schedule_patch(event, Some(first), last, None);
+    patch.insert(Policy::FIELD.into(), terms);
+    Some(patch)
+}
+
+/// A value of `start`, `duration` or the rules, adjusted to the days. `None` if they do not determine it.
+pub(crate) fn derive(event: &Object, field: &str, value: &Leaf) -> Option<Leaf> {
+    let policy = Policy::of(event)?;
+    let mut event = event.clone();
+    event.insert(field.into(), value.to_json());
+    let first = match (field, Shape::of(&event)) {
+        (START, Shape::Span | Shape::Timed) => Some(policy.start()?),
+        (DURATION, Shape::Span) | (RULES, Shape::Series) if states_last_day(&event) => None,
+        _ => return None,
+    };
+    let mut patch = schedule_patch(&event, first, policy.end(), None);
+    patch.retain(|name, _| name == field);
+    event::flatten(&patch).ok()?.remove(field)
+}
+
+/// Recurrence rules without the parts that a last day sets.
+pub(crate) fn without_end(rules: &Leaf) -> Value {
+    let mut rules = rules.to_json();
+    for rule in rules.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        rule.retain(|name, _| name != "count" && name != "until");
+    }
+    rules
+}
+
+/// Whether the last day is a date or absent, rather than a placeholder or other text.
+fn states_last_day(event: &Object) -> bool {
+    event[Policy::FIELD].get("end").is_none()
+        || Policy::of(event).is_some_and(|policy| finite(policy.end()).is_some())
 }
 
 /// Whether an edit sets or removes a day in `fasti:policy`. `parsed` is its new value.

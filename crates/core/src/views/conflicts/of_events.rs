@@ -3,19 +3,18 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::Kind;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::error::Object;
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{self, OVERRIDES};
 use crate::events::place::{REMOVED, says_when};
-use crate::events::schedule::Schedule;
 use crate::events::status::Status;
 use crate::ids::{OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::model::{ChoiceView, ConflictKind, ConflictView};
 use crate::replica::Replica;
-use crate::rules::conflicts::{self, ADD, DROP, moved, times};
+use crate::rules::conflicts::{self, ADD, DROP, guests, moved};
 use crate::rules::history;
 use crate::state::CalendarState;
 use crate::views::choices::{choice, conflict_value};
@@ -47,25 +46,31 @@ pub(super) fn field(
     }
 }
 
-pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> ConflictView {
-    let (mut values, mut choices) = (Vec::new(), Vec::new());
-    for (writer, time) in times::choices(log, calendars, uid, id) {
-        let whole = json!({ "start": time.start, "duration": time.duration });
-        let span = whole.as_object().and_then(|whole| Schedule::of(whole).local_span());
-        let Some((start, end)) = span else { continue };
-        let value = json!({ "start": start.to_string(), "end": end.to_string() });
-        values.extend(writer.map(|at| conflict_value(log, at, value, "meant this time")));
-        let source = match writer {
-            Some(at) => format!("as {} meant it", log.name_of(&log.graph().author(at))),
-            None => "as it shows now".into(),
-        };
-        choices.push(choice(time.name(), format!("it is from {start} to {end}, {source}")));
-    }
-    let subject = if id.is_empty() { "it".into() } else { format!("its occurrence of {id}") };
-    let problem = format!(
-        "{subject} was moved while somebody changed its length: nobody wrote the end that shows"
-    );
-    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
+pub(super) fn guest(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    path: &str,
+) -> Option<ConflictView> {
+    let guest = guests::find(log, calendars, uid, path)?;
+    let event = Value::Object(event::unflatten(&guest.fields));
+    let edited = event.pointer(&format!("/{path}"))?.clone();
+    let name = [&edited["name"], &edited["email"], &edited["sendTo"]["imip"]];
+    let name = name.into_iter().find_map(Value::as_str).unwrap_or("a participant").to_owned();
+    let problem =
+        format!("{name} was removed while another office recorded a response or a change");
+    Some(ConflictView {
+        path: path.to_owned(),
+        values: vec![
+            conflict_value(log, guest.remover, Value::Null, "removed"),
+            conflict_value(log, guest.editor, edited.clone(), "edited, not knowing that"),
+        ],
+        choices: vec![
+            choice(Value::Null, format!("{name} stays removed")),
+            choice(edited, format!("{name} takes part, as edited")),
+        ],
+        ..base(log, calendars, uid, ConflictKind::Field, problem)
+    })
 }
 
 pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {

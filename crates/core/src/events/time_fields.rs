@@ -1,0 +1,44 @@
+//! The fields that make up an event's schedule.
+
+use super::overrides;
+
+pub(crate) const START: &str = "start";
+pub(crate) const DUE: &str = "due";
+pub(crate) const DURATION: &str = "duration";
+pub(crate) const TIME_ZONE: &str = "timeZone";
+pub(crate) const ALL_DAY: &str = "showWithoutTime";
+pub(crate) const RULES: &str = "recurrenceRules";
+pub(crate) const EXCLUDED_RULES: &str = "excludedRecurrenceRules";
+pub(crate) const FIRST_DAY: &str = "fasti:policy/start";
+pub(crate) const LAST_DAY: &str = "fasti:policy/end";
+/// In an override, drops its occurrence.
+pub(crate) const EXCLUDED: &str = "excluded";
+
+/// The schedule of an event as a whole.
+pub(crate) const OF_SERIES: [&str; 9] =
+    [START, DUE, DURATION, TIME_ZONE, ALL_DAY, RULES, EXCLUDED_RULES, FIRST_DAY, LAST_DAY];
+
+/// How a publisher wrote "no last day".
+pub(crate) const OPEN_END: [&str; 2] =
+    ["fasti:policy/payload/end_date", "fasti:policy/verbatim/end_date"];
+
+/// The time of one occurrence.
+pub(crate) const OF_OCCURRENCE: [&str; 5] = [START, DUE, DURATION, TIME_ZONE, ALL_DAY];
+
+/// The path of a field in an override, or in the event itself for an empty recurrence ID.
+pub(crate) fn path(recurrence_id: &str, name: &str) -> String {
+    if recurrence_id.is_empty() { name.to_owned() } else { overrides::prefix(recurrence_id) + name }
+}
+
+/// Whether a field belongs to the schedule of the event as a whole, without its exceptions.
+pub(crate) fn is_of_series(path: &str) -> bool {
+    OF_SERIES.contains(&path) || OPEN_END.contains(&path) || path.starts_with("timeZones/")
+}
+
+/// Whether a field adds, moves or drops one occurrence.
+pub(crate) fn is_exception(path: &str) -> bool {
+    overrides::recurrence_id(path).is_some()
+        && overrides::field_of(path).is_none_or(|name| {
+            OF_OCCURRENCE.contains(&name) || name == EXCLUDED || name == fasti_calendar::ADDED
+        })
+}
