@@ -186,6 +186,15 @@ impl Bookings {
         }
     }
 
+    /// Like [`Self::note_edited`], for an event that may need its first booking.
+    pub(crate) fn request_following(&mut self, uid: &str) {
+        self.unfollowed.insert(uid.to_owned());
+    }
+
+    pub(crate) fn has_unfollowed(&self) -> bool {
+        !self.unfollowed.is_empty()
+    }
+
     pub(crate) fn mark_followed(&mut self, uid: &str) {
         self.unfollowed.remove(uid);
     }

@@ -1,10 +1,13 @@
 //! The work that keeps the calendar state in line with the log, apart from applying single entries.
 
 pub(crate) mod destroy;
+mod effective;
 pub(crate) mod preview;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::effective::Projected;
+use crate::events::policy::parts;
 use crate::log::entry::Run;
 use crate::model::{Appended, Rsvp};
 use crate::mutation::{Mutation, is};
@@ -44,14 +47,26 @@ pub(crate) fn merge_queued(log: &mut Replica, calendars: &mut CalendarState) {
 pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> Finished {
     let mut finished = Finished { runs: log.seal(), ..Finished::default() };
     let log = &*log;
+    effective::add_missing(log, calendars);
     let mut edited = calendars.documents_mut().save();
+    // Parts come from their policies, whatever another office writes under their UIDs.
+    edited.retain(|(uid, _)| !parts::is_part(uid));
     note_booking_changes(log, calendars);
     note_private_changes(log, calendars, &mut edited);
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
     let responded = changed_responses(log, calendars, &rebooked, &edited);
+    let edited: Vec<(String, Changed, Projected)> = edited
+        .into_iter()
+        .map(|(uid, changed)| {
+            let versions = effective::versions(log, calendars, calendars.build_event(log, &uid));
+            (uid, changed, versions)
+        })
+        .collect();
+    let stale_policies = calendars.conflicts_mut().take_stale_policies();
+    let unedited = changed_unedited(log, calendars, &stale_policies, responded, &edited);
     // Apps fetch only the events that a change names.
     let last_entry = log.graph().len().saturating_sub(1);
-    calendars.changes_mut().add_unnamed(last_entry, responded.keys().cloned().collect());
+    calendars.changes_mut().add_unnamed(last_entry, unedited.keys().cloned().collect());
 
     let mut numbers = BTreeMap::new();
     for (number, Change { entry, uids, .. }) in calendars.changes_mut().store_pending() {
@@ -63,9 +78,9 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let last_number = calendars.changes().last();
     let number_of = |uid: &str| numbers.get(uid).copied().unwrap_or(last_number);
 
-    calendars.projection_mut().vacate_moved(edited.iter().map(|(uid, _)| uid.as_str()), number_of);
-    for (uid, changed) in edited {
-        project(log, calendars, &uid, &changed, number_of(&uid));
+    calendars.projection_mut().vacate_moved(edited.iter().map(|(uid, ..)| uid.as_str()), number_of);
+    for (uid, changed, versions) in edited {
+        project(log, calendars, &uid, &changed, versions, number_of(&uid));
         if let Some(problem) = calendars.documents().problem(log.graph(), &uid)
             && calendars.merge_queue_mut().mark_failed(&uid, last_entry)
         {
@@ -74,13 +89,13 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
             ));
         }
     }
-    for (uid, (copy, rsvps)) in responded {
-        calendars.projection_mut().store(&uid, number_of(&uid), Some(copy), rsvps);
+    for (uid, versions) in unedited {
+        store(log, calendars, &uid, versions, number_of(&uid));
     }
     for uid in calendars.projection_mut().take_resent() {
         calendars.projection_mut().renumber(&uid, number_of(&uid));
     }
-    for uid in calendars.conflicts_mut().take_stale_policies() {
+    for uid in stale_policies {
         let is_contested = policies::is_contested(log, calendars, &uid);
         calendars.conflicts_mut().set_policy(uid, is_contested);
     }
@@ -127,7 +142,7 @@ fn changed_responses(
     calendars: &CalendarState,
     rebooked: &BTreeSet<String>,
     edited: &[(String, Changed)],
-) -> BTreeMap<String, (WorkingCopy, Vec<Rsvp>)> {
+) -> BTreeMap<String, WorkingCopy> {
     let mut unedited: BTreeSet<&String> = rebooked.iter().collect();
     for (uid, _) in edited {
         unedited.remove(uid);
@@ -136,9 +151,42 @@ fn changed_responses(
     let changed = |uid: &String| {
         let (copy, before) = calendars.projection().with_rsvps(uid)?;
         let now = invitations::responses(log, calendars, uid, &copy.event);
-        now.iter().map(gist).ne(before.iter().map(gist)).then(|| (uid.clone(), (copy, now)))
+        now.iter().map(gist).ne(before.iter().map(gist)).then(|| (uid.clone(), copy))
     };
     unedited.into_iter().filter_map(changed).collect()
+}
+
+/// The events that change without an edit of their own: through a response, a decision, or their policy.
+fn changed_unedited(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    stale_policies: &BTreeSet<String>,
+    responded: BTreeMap<String, WorkingCopy>,
+    edited: &[(String, Changed, Projected)],
+) -> BTreeMap<String, Projected> {
+    let predecessors =
+        stale_policies.iter().flat_map(|uid| calendars.approvals().predecessors(uid));
+    let mut decided: BTreeSet<&String> = stale_policies.iter().chain(predecessors).collect();
+    for (uid, ..) in edited {
+        decided.remove(uid);
+    }
+    let mut changed = effective::outdated(log, calendars, decided.into_iter());
+    let policies = edited.iter().map(|(uid, _, versions)| (uid, versions)).chain(&changed);
+    let parts: Vec<_> = policies
+        .flat_map(|(uid, versions)| effective::changed_parts(calendars, uid, versions))
+        .collect();
+    changed.extend(parts);
+    for uid in changed.keys() {
+        if parts::is_meeting(uid) {
+            calendars.bookings_mut().request_following(uid);
+        } else {
+            calendars.bookings_mut().note_edited(uid);
+        }
+    }
+    for (uid, copy) in responded {
+        changed.entry(uid).or_insert_with(|| effective::versions(log, calendars, Some(copy)));
+    }
+    changed
 }
 
 fn project(
@@ -146,10 +194,10 @@ fn project(
     calendars: &mut CalendarState,
     uid: &str,
     changed: &Changed,
+    versions: Projected,
     number: u64,
 ) {
-    let copy = calendars.build_event(log, uid);
-    let event = copy.as_ref().map(|copy| &copy.event);
+    let event = versions.as_ref().map(|(copy, _)| &copy.event);
     for (mark, is_set) in detect(log, calendars, uid, changed, event) {
         calendars.conflicts_mut().set(uid, &mark, is_set);
     }
@@ -160,9 +208,20 @@ fn project(
             calendars.private_mut().purge(uid);
         }
     }
-    let rsvps = event.map(|event| invitations::responses(log, calendars, uid, event));
-    if calendars.projection_mut().store(uid, number, copy, rsvps.unwrap_or_default()) {
+    store(log, calendars, uid, versions, number);
+    calendars.projection_mut().mark_verified(uid);
+}
+
+fn store(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    uid: &str,
+    versions: Projected,
+    number: u64,
+) {
+    let rsvps =
+        versions.as_ref().map(|(copy, _)| invitations::responses(log, calendars, uid, &copy.event));
+    if calendars.projection_mut().store(uid, number, versions, rsvps.unwrap_or_default()) {
         calendars.approvals_mut().note_found_anew(uid);
     }
-    calendars.projection_mut().mark_verified(uid);
 }

@@ -7,20 +7,23 @@
 mod change;
 mod import;
 mod privacy;
+mod seen;
 mod target;
+mod terms;
 
 use std::collections::BTreeSet;
 
 pub(crate) use self::change::Change;
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
-pub(crate) use self::target::{Target, check_condition, check_uid};
+pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
 use crate::actor::Actor;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, FieldEdits};
 use crate::events::overrides::{self, mark_added, remove_orphans};
 use crate::events::parsed::Event;
 use crate::events::place::{REMOVED, is_calendar};
+use crate::events::policy::parts;
 use crate::events::status::Status;
 use crate::ids::EntryHash;
 use crate::person::PersonRole;
@@ -78,6 +81,10 @@ pub(crate) fn interpret(
 ) -> Result<Interpretation, CommandError> {
     let Input { uid, change, actor, condition, time } = input;
     actor.require(PersonRole::Editor, "edit events")?;
+    if parts::is_part(uid) && matches!(change, Change::Import { .. }) {
+        return Ok(Interpretation::Outdated(Vec::new()));
+    }
+    check_not_part(calendars, uid)?;
     let target = Target::load(log, calendars, uid);
     match change::resolve(log, calendars, &target, change, condition)? {
         Resolved::Current(edits) => edit_current_version(log, calendars, target, edits, time),

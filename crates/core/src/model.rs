@@ -100,6 +100,10 @@ pub struct EventView<E = Object> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "OfficeId")]
     pub office: Option<OfficeId>,
+    /// The approval state. Absent unless the event was proposed or decided on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ApprovalStatus")]
+    pub approval: Option<ApprovalStatus>,
     /// The event in JSCalendar format.
     #[schemars(with = "EventText")]
     pub event: E,
@@ -125,8 +129,8 @@ impl Serialize for EventText {
 impl EventView<EventText> {
     /// The same, to be looked into.
     pub fn read(self) -> EventView {
-        let Self { uid, etag, office, event } = self;
-        EventView { uid, etag, office, event: event.object() }
+        let Self { uid, etag, office, approval, event } = self;
+        EventView { uid, etag, office, approval, event: event.object() }
     }
 }
 

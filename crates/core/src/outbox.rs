@@ -453,7 +453,7 @@ impl Outbox {
         }
         note_revision(&mut self.pages, subscription, current);
         let selected = Selector::new(current, true).select(&self.pages, subscription);
-        let kind = selected.unwrap_or_else(|| current.kind_for(&subscription.filter));
+        let kind = selected.unwrap_or_else(|| current.kind_for(subscription.as_ref().into()));
         self.version = self.next_version(now);
         let owed = Owed::new(self.version, kind, now.wall);
         self.writes.push(Row::Version(self.version));
@@ -689,7 +689,7 @@ fn note_revision(pages: &mut Pages, subscription: &Subscription, current: &Curre
     if subscription.target.format() != Format::Plain {
         return true;
     }
-    let (progress, revision) = (Progress(subscription.id), current.revision(&subscription.filter));
+    let (progress, revision) = (Progress(subscription.id), current.revision(subscription.into()));
     let is_new = progress.revision(pages, &current.uid) != Some(revision);
     if is_new {
         progress.set_revision(pages, &current.uid, revision);

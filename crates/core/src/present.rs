@@ -9,25 +9,28 @@ use crate::error::Object;
 use crate::events::event;
 use crate::events::overrides::OVERRIDES;
 use crate::events::place::content;
+use crate::events::policy::parts;
 use crate::events::privacy::{self, Privacy};
 use crate::events::status::Status;
 use crate::ids::OfficeId;
-use crate::model::{EventText, EventView};
+use crate::model::{ApprovalStatus, EventText, EventView};
 
 /// The reader of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Audience {
-    /// This office's users and programs: the API, web UI, agenda, search and stream.
+    /// This office's programs and editors, who get the working copy.
     Office,
+    /// This office's agenda, web UI, mail and synced calendars, and programs that ask for the effective version.
+    Agenda,
     /// This office's CalDAV clients.
     CalendarApp,
     /// Anyone who has a feed's URL.
     Feed,
     /// An office that is joining and does not have the log yet.
     NewOffice,
-    /// This office's webhooks, brokers, mail and synced calendars.
+    /// This office's webhooks and brokers.
     Subscriber,
-    /// The same, with a subscription to approved versions only.
+    /// A subscription to approved versions only.
     ApprovedSubscriber,
     /// A compliance report, whose input is the shared log as of some point.
     Report,
@@ -46,7 +49,20 @@ pub(crate) struct Versions {
     working_copy: EventView<Content>,
     /// How much this office keeps from the network. `None` if it was not looked up.
     local_privacy: Option<Privacy>,
+    /// `None` if it was not looked up.
+    effective: Option<Shown>,
     approved: Option<Object>,
+}
+
+/// What this office's calendars show of an event. `rules::effective` decides it.
+pub(crate) enum Shown {
+    WorkingCopy,
+    Other {
+        etag: String,
+        event: Content,
+    },
+    /// The policy applies to other offices only.
+    Hidden,
 }
 
 /// One version, ready for output.
@@ -61,10 +77,30 @@ pub(crate) enum Content {
 
 /// The version that an audience sees, or `None` if it must not learn of the event.
 pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
-    let Versions { working_copy, local_privacy, approved } = versions;
-    let EventView { uid, etag, office, event } = working_copy;
+    let Versions { working_copy, local_privacy, effective, approved } = versions;
+    let EventView { uid, etag, office, approval, event } = working_copy;
+    let (etag, event) = match audience {
+        Audience::Office
+        | Audience::Subscriber
+        | Audience::ApprovedSubscriber
+        | Audience::Report => (etag, event),
+        Audience::Agenda | Audience::CalendarApp | Audience::Feed => match effective? {
+            Shown::WorkingCopy => (etag, event),
+            Shown::Other { etag, event } => (etag, event),
+            Shown::Hidden => return None,
+        },
+        // A preview has only one version, and no audience or parts, until the log arrives.
+        Audience::NewOffice => {
+            let is_same = match effective? {
+                Shown::WorkingCopy => true,
+                Shown::Other { .. } => approval.is_none(),
+                Shown::Hidden => false,
+            };
+            (is_same && !parts::is_part(&uid)).then_some((etag, event))?
+        }
+    };
     let event = match audience {
-        Audience::Office | Audience::Subscriber | Audience::Report => event,
+        Audience::Office | Audience::Agenda | Audience::Subscriber | Audience::Report => event,
         Audience::CalendarApp => Content::Parsed(content(&event.into_object())),
         Audience::Feed => {
             let event = content(&event.into_object());
@@ -83,7 +119,7 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
             Content::Parsed(event)
         }
     };
-    Some(Presented(EventView { uid, etag, office, event }))
+    Some(Presented(EventView { uid, etag, office, approval, event }))
 }
 
 /// What subscribers get in place of an event that they may have received and can no longer see.
@@ -94,8 +130,15 @@ pub(crate) fn tombstone(uid: &str) -> Object {
 
 impl Versions {
     pub(crate) fn new(uid: &str, etag: String, creator: Option<OfficeId>, event: Content) -> Self {
-        let working_copy = EventView { uid: uid.to_owned(), etag, office: creator, event };
-        Self { working_copy, local_privacy: None, approved: None }
+        let working_copy =
+            EventView { uid: uid.to_owned(), etag, office: creator, approval: None, event };
+        Self { working_copy, local_privacy: None, effective: None, approved: None }
+    }
+
+    /// Without this, audiences of the effective version see nothing.
+    pub(crate) fn with_effective(mut self, shown: Shown, approval: Option<ApprovalStatus>) -> Self {
+        self.working_copy.approval = approval;
+        Self { effective: Some(shown), ..self }
     }
 
     /// Without this, external audiences see nothing.
@@ -116,17 +159,17 @@ impl Presented {
     }
 
     pub(crate) fn into_view(self) -> EventView {
-        let EventView { uid, etag, office, event } = self.0;
-        EventView { uid, etag, office, event: event.into_object() }
+        let EventView { uid, etag, office, approval, event } = self.0;
+        EventView { uid, etag, office, approval, event: event.into_object() }
     }
 
     pub(crate) fn into_text_view(self) -> EventView<EventText> {
-        let EventView { uid, etag, office, event } = self.0;
+        let EventView { uid, etag, office, approval, event } = self.0;
         let json = match event {
             Content::Json(json) => json,
             Content::Parsed(object) => serde_json::to_string(&object).unwrap_or_default(),
         };
-        EventView { uid, etag, office, event: EventText(json) }
+        EventView { uid, etag, office, approval, event: EventText(json) }
     }
 }
 
@@ -175,7 +218,8 @@ mod tests {
         let approved = json!({ "title": "Approved" }).as_object().cloned();
         for (audience, if_private, if_secret) in [
             (Audience::Office, Some("Draft"), Some("Draft")),
-            (Audience::CalendarApp, Some("Draft"), Some("Draft")),
+            (Audience::Agenda, Some("Effective"), Some("Effective")),
+            (Audience::CalendarApp, Some("Effective"), Some("Effective")),
             (Audience::Subscriber, Some("Draft"), Some("Draft")),
             (Audience::ApprovedSubscriber, Some("Approved"), Some("Approved")),
             (Audience::Feed, Some("Busy"), None),
@@ -184,9 +228,11 @@ mod tests {
             for (privacy, expected) in
                 [(Privacy::Private, if_private), (Privacy::Secret, if_secret)]
             {
+                let event = Content::Json(json!({ "title": "Effective" }).to_string());
+                let shown = Shown::Other { etag: String::new(), event };
                 let versions = Versions {
                     approved: approved.clone(),
-                    ..versions().with_local_privacy(privacy)
+                    ..versions().with_local_privacy(privacy).with_effective(shown, None)
                 };
                 assert_eq!(title(versions, audience), expected.map(Value::from), "{audience:?}");
             }
@@ -195,7 +241,13 @@ mod tests {
 
     #[test]
     fn an_output_that_omits_an_input_gets_nothing() {
-        for audience in [Audience::Feed, Audience::NewOffice, Audience::ApprovedSubscriber] {
+        for audience in [
+            Audience::Agenda,
+            Audience::CalendarApp,
+            Audience::Feed,
+            Audience::NewOffice,
+            Audience::ApprovedSubscriber,
+        ] {
             assert_eq!(title(versions(), audience), None, "{audience:?}");
         }
     }

@@ -22,15 +22,19 @@ use crate::error::{CommandError, Object};
 use crate::events::place::is_calendar;
 use crate::events::privacy::Privacy;
 use crate::events::schedule::Schedule;
-use crate::model::{AgendaView, Appended, EventText, EventView, OccurrenceView};
+use crate::model::{AgendaView, Appended, EventText, EventView, OccurrenceView, Version};
 use crate::present::{self as presentation, Audience, Presented};
 use crate::state::private::Overlay;
-use crate::state::rows::{Stored, UNDATED, time_key, time_of};
+use crate::state::rows::{
+    EFFECTIVE_SPAN, EffectiveRow, Stored, UNDATED, effective_key, time_key, time_of,
+};
 
 pub use collections::{Item, ItemHead, News};
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX};
 
+/// The number of rows that a scan reads at a time.
+const ROWS_AT_ONCE: usize = 32;
 /// Most events on one page.
 const PAGE_MAX: usize = 1000;
 /// Most occurrences in an answer.
@@ -49,14 +53,19 @@ impl Reader<'_> {
         read(self.0, Table::Views, uid.as_bytes())
     }
 
+    fn effective_row(&self, uid: &str) -> Result<EffectiveRow, DiskError> {
+        Ok(read(self.0, Table::Meta, &effective_key(uid))?.unwrap_or_default())
+    }
+
     /// The version of a stored event that an audience sees.
     fn presented(
         &self,
         uid: &str,
         stored: Stored,
+        effective: EffectiveRow,
         audience: Audience,
     ) -> Result<Option<Presented>, DiskError> {
-        let mut versions = stored.into_versions(uid);
+        let mut versions = stored.into_versions(uid, effective);
         if audience.is_external() {
             let overlay: Option<Overlay> = read(self.0, Table::Own, uid.as_bytes())?;
             versions = versions
@@ -65,9 +74,57 @@ impl Reader<'_> {
         Ok(presentation::present(versions, audience))
     }
 
-    /// An event as this office sees it, unparsed.
-    fn text_view(&self, uid: &str) -> Result<Option<EventView<EventText>>, DiskError> {
-        Ok(self.stored(uid)?.and_then(|stored| view(uid, stored)))
+    /// One version of a stored event, unparsed.
+    fn view(
+        &self,
+        uid: &str,
+        stored: Stored,
+        version: Version,
+    ) -> Result<Option<EventView<EventText>>, DiskError> {
+        let audience = match version {
+            Version::Working => Audience::Office,
+            Version::Effective => Audience::Agenda,
+        };
+        let presented = self.presented(uid, stored, self.effective_row(uid)?, audience)?;
+        Ok(presented.map(Presented::into_text_view))
+    }
+
+    fn text_view(
+        &self,
+        uid: &str,
+        version: Version,
+    ) -> Result<Option<EventView<EventText>>, DiskError> {
+        self.stored(uid)?.map_or(Ok(None), |stored| self.view(uid, stored, version))
+    }
+
+    /// Visits one version of each event after a UID, in order, until `visit` returns false.
+    fn each_view(
+        &self,
+        after: &str,
+        version: Version,
+        mut visit: impl FnMut(EventView<EventText>) -> bool,
+    ) -> Result<(), DiskError> {
+        let mut after = after.to_owned();
+        loop {
+            // A disk cannot be read again from inside a range.
+            let mut rows = Vec::with_capacity(ROWS_AT_ONCE);
+            self.0.range(Table::Views, after.as_bytes(), &mut |key, row| {
+                if key != after.as_bytes() {
+                    rows.push((
+                        String::from_utf8_lossy(key).into_owned(),
+                        decoded(Table::Views, row),
+                    ));
+                }
+                rows.len() < ROWS_AT_ONCE
+            })?;
+            let Some((last, _)) = rows.last() else { return Ok(()) };
+            after.clone_from(last);
+            for (uid, stored) in rows.into_iter().filter(|(uid, _)| !is_calendar(uid)) {
+                if self.view(&uid, stored?, version)?.is_some_and(|view| !visit(view)) {
+                    return Ok(());
+                }
+            }
+        }
     }
 
     /// An event as it stands.
@@ -75,7 +132,12 @@ impl Reader<'_> {
     /// # Errors
     /// [`DiskError`]; likewise for all that follow.
     pub fn event(&self, uid: &str) -> Result<Option<EventView>, DiskError> {
-        Ok(self.text_view(uid)?.map(|view| view.read()))
+        self.event_in(uid, Version::Working)
+    }
+
+    /// Like [`Self::event`], in a chosen version. A policy for other offices has no effective version here.
+    pub fn event_in(&self, uid: &str, version: Version) -> Result<Option<EventView>, DiskError> {
+        Ok(self.text_view(uid, version)?.map(EventView::read))
     }
 
     /// A page of events by uid, and whether there are more.
@@ -83,25 +145,22 @@ impl Reader<'_> {
         &self,
         query: &EventsQuery,
     ) -> Result<(Vec<EventView<EventText>>, bool), DiskError> {
+        self.events_in(query, Version::Working)
+    }
+
+    /// Like [`Self::events`], in a chosen version.
+    pub fn events_in(
+        &self,
+        query: &EventsQuery,
+        version: Version,
+    ) -> Result<(Vec<EventView<EventText>>, bool), DiskError> {
         let parse = |text: &Option<String>| text.as_ref().and_then(|text| text.parse().ok());
         let (from, to): (Option<DateTime>, Option<DateTime>) =
             (parse(&query.from), parse(&query.to));
         let limit = query.limit.clamp(1, PAGE_MAX);
         let after = query.after.as_deref().unwrap_or_default();
-        let (mut page, mut more, mut bytes, mut failed) = (Vec::new(), false, 0, None);
-        self.0.range(Table::Views, after.as_bytes(), &mut |key, row| {
-            let uid = String::from_utf8_lossy(key);
-            if is_calendar(&uid) || uid == after {
-                return true;
-            }
-            let view = match decoded::<Stored>(Table::Views, row) {
-                Ok(stored) => view(&uid, stored),
-                Err(error) => {
-                    failed = Some(error);
-                    return false;
-                }
-            };
-            let Some(view) = view else { return true };
+        let (mut page, mut more, mut bytes) = (Vec::new(), false, 0);
+        self.each_view(after, version, |view| {
             if from.is_some() || to.is_some() {
                 let span = Schedule::of(&view.event.object()).local_span();
                 let Some((start, end)) = span else { return true };
@@ -110,14 +169,14 @@ impl Reader<'_> {
                     return true;
                 }
             }
-            bytes += row.len();
+            bytes += view.event.0.len();
             more = page.len() == limit || !page.is_empty() && bytes > ANSWER_BYTES_MAX;
             if !more {
                 page.push(view);
             }
             !more
         })?;
-        failed.map_or(Ok((page, more)), Err)
+        Ok((page, more))
     }
 
     /// The uids of events that may take place in a range. Those that have no time are not among them.
@@ -133,7 +192,9 @@ impl Reader<'_> {
     ) -> Result<Vec<Vec<String>>, DiskError> {
         let mut found = vec![Vec::new(); addresses.len()];
         for uid in self.near(range)? {
-            let view = self.text_view(&uid)?.filter(|view| view.event.0.contains("participants"));
+            let view = self
+                .text_view(&uid, Version::Effective)?
+                .filter(|view| view.event.0.contains("participants"));
             let Some(text) = view.map(|view| view.event.0.to_lowercase()) else { continue };
             for (_, uids) in addresses.iter().zip(&mut found).filter(|it| text.contains(it.0)) {
                 uids.push(uid.clone());
@@ -147,16 +208,26 @@ impl Reader<'_> {
         &self,
         range: &std::ops::Range<Timestamp>,
     ) -> Result<Vec<(i64, String)>, DiskError> {
-        let mut found = Vec::new();
+        let (mut found, mut effective) = (Vec::new(), BTreeMap::new());
         for length in 0..=Span::ENDLESS {
             let (first, last) = Span::reaching(length, range);
             let end = time_key(length, last.saturating_add(1), "");
-            self.0.range(Table::Times, &time_key(length, first, ""), &mut |key, _| {
+            self.0.range(Table::Times, &time_key(length, first, ""), &mut |key, value| {
                 let is_inside = *key < end[..];
-                found.extend(time_of(key).filter(|_| is_inside));
+                match time_of(key).filter(|_| is_inside) {
+                    Some((first, uid)) if value == EFFECTIVE_SPAN => {
+                        effective.insert(uid, first);
+                    }
+                    other => found.extend(other),
+                }
                 is_inside
             })?;
         }
+        // An event whose versions differ in time is listed once.
+        for (first, uid) in &mut found {
+            *first = effective.remove(uid).map_or(*first, |other| other.min(*first));
+        }
+        found.extend(effective.into_iter().map(|(uid, first)| (first, uid)));
         Ok(found)
     }
 
@@ -175,6 +246,18 @@ impl Reader<'_> {
     /// # Errors
     /// A range or a zone that is none, or the disk's.
     pub fn agenda(&self, query: &AgendaQuery) -> Result<AgendaView, CommandError> {
+        self.agenda_in(query, Version::Working)
+    }
+
+    /// Like [`Self::agenda`], in a chosen version.
+    ///
+    /// # Errors
+    /// As for [`Self::agenda`].
+    pub fn agenda_in(
+        &self,
+        query: &AgendaQuery,
+        version: Version,
+    ) -> Result<AgendaView, CommandError> {
         let invalid =
             |path: &str, problem: String| CommandError::Invalid { path: path.into(), problem };
         let zone = Zone::iana(&query.zone).ok_or_else(|| {
@@ -195,7 +278,10 @@ impl Reader<'_> {
             if first > agenda.end().as_second() {
                 continue;
             }
-            let Some(view) = self.text_view(&uid)? else { continue };
+            let Some(stored) = self.stored(&uid)?.filter(|row| row.is_listed(version)) else {
+                continue;
+            };
+            let Some(view) = self.view(&uid, stored, version)? else { continue };
             let Ok(series) = Series::new(Arc::new(times_of(&view.event))) else { continue };
             // A journal is about a day, and takes none of it.
             if Kind::of(series.event()) == Kind::Journal || !agenda.add(&uid, &series) {
@@ -219,7 +305,9 @@ impl Reader<'_> {
             let Some(Known { is_recurring, is_of_days, view }) = known.remove(uid) else {
                 continue;
             };
-            let Some(view) = view.map_or_else(|| self.text_view(uid), |it| Ok(Some(it)))? else {
+            let Some(view) =
+                view.map_or_else(|| self.text_view(uid, version), |it| Ok(Some(it)))?
+            else {
                 continue;
             };
             let size = view.event.0.len();
@@ -277,16 +365,11 @@ impl Reader<'_> {
         let mut events = Vec::new();
         for uid in change.uids.iter().filter(|uid| !is_calendar(uid)) {
             let stored = self.stored(uid)?.filter(|it| it.number == change.number);
-            events.extend(stored.and_then(|stored| view(uid, stored)).map(|view| view.read()));
+            let Some(stored) = stored else { continue };
+            events.extend(self.view(uid, stored, Version::Working)?.map(EventView::read));
         }
         Ok(events)
     }
-}
-
-/// A stored event as this office sees it.
-fn view(uid: &str, stored: Stored) -> Option<EventView<EventText>> {
-    presentation::present(stored.into_versions(uid), Audience::Office)
-        .map(Presented::into_text_view)
 }
 
 /// An event that takes place in a range, before it is known whether it is told.

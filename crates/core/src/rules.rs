@@ -2,6 +2,7 @@
 
 pub(crate) mod bookings;
 pub(crate) mod conflicts;
+pub(crate) mod effective;
 pub(crate) mod expiry;
 pub(crate) mod history;
 pub(crate) mod holds;

@@ -28,6 +28,7 @@ use crate::notice::{SignedNotice, Topic};
 use crate::person::PersonRole;
 use crate::present::{Audience, Presented, present};
 use crate::replica::Replica;
+use crate::rules::effective;
 use crate::rules::{history, permissions};
 use crate::state::CalendarState;
 use crate::state::working_copy::utc;
@@ -42,8 +43,9 @@ pub(crate) fn event(
     calendars: &CalendarState,
     uid: &str,
 ) -> Result<EventView, CommandError> {
-    let presented =
-        calendars.event(log, uid).and_then(|copy| present(copy.into_versions(), Audience::Office));
+    let presented = calendars
+        .event(log, uid)
+        .and_then(|copy| present(effective::versions(log, calendars, copy), Audience::Office));
     presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
 }
 

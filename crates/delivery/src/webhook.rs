@@ -43,6 +43,8 @@ struct Options {
     /// To be sent as well; they may hold secrets.
     headers: BTreeMap<String, String>,
     format: Format,
+    /// Whether to deliver policies as calendars show them.
+    effective: bool,
     /// See [`crate::target::declared_kind`].
     #[serde(rename = "kind")]
     _kind: Option<String>,
@@ -55,6 +57,7 @@ impl Default for Options {
             ca: None,
             headers: BTreeMap::new(),
             format: Format::default(),
+            effective: false,
             _kind: None,
         }
     }
@@ -86,7 +89,12 @@ impl Webhook {
 
     pub(crate) fn shown(&self) -> Value {
         let names: Vec<&String> = self.options.headers.keys().collect();
-        json!({ "timeout_s": self.options.timeout_s, "ca": self.options.ca, "headers": names })
+        let mut shown =
+            json!({ "timeout_s": self.options.timeout_s, "ca": self.options.ca, "headers": names });
+        if self.options.effective {
+            shown["effective"] = json!(true);
+        }
+        shown
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode};
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, History, Once,
-    Patch, Put, Restore, Written, WrittenView,
+    Patch, Put, Restore, Version, Written, WrittenView,
 };
 use fasti_core::{CommandError, Reader};
 use jiff::Timestamp;
@@ -54,6 +54,8 @@ pub(crate) struct ListQuery {
     expand: bool,
     /// Only with `expand`: the time zone of the range and of events without one. The default is UTC.
     zone: Option<String>,
+    /// The version of policies. The default is the working copy.
+    version: Option<Version>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -97,7 +99,7 @@ pub(crate) async fn list(
     };
     // It is put into words by whoever reads the disk as well: nobody else waits for a long answer.
     let read = move |reader: Reader<'_>| {
-        let (events, more) = reader.events(&events)?;
+        let (events, more) = reader.events_in(&events, asked.version.unwrap_or_default())?;
         let next = events.last().filter(|_| more).map(|event| event.uid.clone());
         Ok(ListResponse::Page(Rendered::new(Json(EventPage { events, next }))))
     };
@@ -115,7 +117,9 @@ async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Prob
     if !(1..=OCCURRENCES_MAX).contains(&query.limit) {
         return Err(Problem::malformed(format!("limit is a number from 1 to {OCCURRENCES_MAX}")));
     }
-    let read = move |reader: Reader<'_>| Ok(Rendered::new(Json(reader.agenda(&query)?)));
+    let version = asked.version.unwrap_or_default();
+    let read =
+        move |reader: Reader<'_>| Ok(Rendered::new(Json(reader.agenda_in(&query, version)?)));
     app.handle.read(read).await.map(ListResponse::Agenda)
 }
 
@@ -139,6 +143,8 @@ const WORDS_MAX: usize = 200;
 pub(crate) struct SearchQuery {
     /// The search terms, at most 200 bytes.
     words: String,
+    /// The version of policies. The default is the working copy.
+    version: Option<Version>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -152,13 +158,15 @@ pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
 
 pub(crate) async fn search(
     State(app): State<AppState>,
-    Query(SearchQuery { words }): Query<SearchQuery>,
+    Query(SearchQuery { words, version }): Query<SearchQuery>,
 ) -> Result<Json<SearchResults>, Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words has at most {WORDS_MAX} bytes")));
     }
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
-    let read = move |it: Reader<'_>| Ok::<_, Problem>(it.search(&words, &now, FOUND_MAX)?);
+    let read = move |it: Reader<'_>| {
+        Ok::<_, Problem>(it.search_in(&words, &now, FOUND_MAX, version.unwrap_or_default())?)
+    };
     Ok(Json(SearchResults { events: app.handle.read(read).await? }))
 }
 
@@ -226,14 +234,23 @@ responses! {
     }
 }
 
-pub(crate) const READ: Doc = Doc::new("readEvent", "Get an event").errors(&[404]);
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct ReadQuery {
+    /// The version of policies. The default is the working copy.
+    version: Option<Version>,
+}
+
+pub(crate) const READ: Doc = Doc::new("readEvent", "Get an event")
+    .details("A write whose `If-Match` has the effective version's ETag changes only what differs from that version.")
+    .errors(&[404]);
 
 pub(crate) async fn read(
     State(app): State<AppState>,
     Id(uid): Id,
+    Query(ReadQuery { version }): Query<ReadQuery>,
     cached: IfNoneMatch,
 ) -> Result<(ETag, ReadResponse), Problem> {
-    let view = event(&app, uid).await?;
+    let view = event(&app, uid, version.unwrap_or_default()).await?;
     let response = match cached.matches(&view.etag) {
         true => ReadResponse::Cached(NotModified(())),
         false => ReadResponse::Current(Event(view.event)),
@@ -333,7 +350,7 @@ pub(crate) async fn patch(
 }
 
 pub(crate) const CANCEL: Doc = Doc::new("cancelEvent", "Cancel an event")
-    .details("Sets the status to `cancelled` and returns the event. No data is removed.")
+    .details("Sets the status to `cancelled` and returns the event. No data is removed. For an approved policy, the cancellation is pending until it is approved.")
     .errors(&[404]);
 
 pub(crate) async fn cancel(
@@ -342,7 +359,7 @@ pub(crate) async fn cancel(
     Precondition(condition): Precondition,
 ) -> Result<(ETag, Event), Problem> {
     app.handle.ask(Cancel { uid: uid.clone(), condition }).await?;
-    let view = event(&app, uid).await?;
+    let view = event(&app, uid, Version::Working).await?;
     Ok((typed_etag(&view.etag)?, Event(view.event)))
 }
 
@@ -352,8 +369,9 @@ pub(crate) fn write_result(written: Written) -> Result<WriteResult, Problem> {
     Ok((typed_etag(&written.etag)?, Json(written)))
 }
 
-async fn event(app: &AppState, uid: String) -> Result<EventView, Problem> {
-    let read = move |it: Reader<'_>| it.event(&uid)?.ok_or(CommandError::UnknownEvent(uid));
+async fn event(app: &AppState, uid: String, version: Version) -> Result<EventView, Problem> {
+    let read =
+        move |it: Reader<'_>| it.event_in(&uid, version)?.ok_or(CommandError::UnknownEvent(uid));
     Ok(app.handle.read(read).await?)
 }
 

@@ -4,8 +4,10 @@
 //! because it is not a member yet.
 
 use crate::events::event;
+use crate::events::policy::parts;
 use crate::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::rows::Effective;
 use crate::state::working_copy::WorkingCopy;
 
 /// The limit on previews. A peer can send any number.
@@ -18,6 +20,7 @@ pub(crate) fn show(calendars: &mut CalendarState, events: Vec<(String, String)>)
     for (uid, json) in events {
         if projection.unverified() >= EVENTS_MAX
             || !event::is_uid(&uid)
+            || parts::is_part(&uid)
             || projection.row(&uid).is_some()
         {
             continue;
@@ -26,7 +29,7 @@ pub(crate) fn show(calendars: &mut CalendarState, events: Vec<(String, String)>)
         let object = serde_json::from_str(&json).ok();
         let Some(fields) = object.and_then(|object| event::flatten(&object).ok()) else { continue };
         let copy = WorkingCopy::new(&uid, None, event::unflatten(&fields));
-        projection.store(&uid, number, Some(copy), Vec::new());
+        projection.store(&uid, number, Some((copy, Effective::default())), Vec::new());
         projection.mark_unverified(&uid);
         shown.push(uid);
     }

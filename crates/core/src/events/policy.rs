@@ -2,9 +2,13 @@
 //! event of the calendar, `policy-<ID>`, which every publication about it changes field by field, so
 //! that two offices that publish different things about it at once keep both.
 
-mod days;
+pub(crate) mod days;
 mod id;
+pub(crate) mod meeting;
+pub(crate) mod parts;
 mod payload;
+pub(crate) mod readable;
+mod succession;
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
@@ -12,7 +16,8 @@ use serde_json::{Value, json};
 pub(crate) use self::days::complete_edit;
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
-pub(crate) use self::payload::{is_verbatim, payload, published};
+pub(crate) use self::payload::{is_verbatim, name_in_payload, payload, published};
+pub(crate) use self::succession::end_by;
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::place::NAME;
 use crate::events::policy_terms::Policy;
@@ -39,6 +44,8 @@ pub struct PolicyEvent {
     pub title: Option<String>,
     /// Whatever else the publisher says; kept as it is.
     pub data: Object,
+    /// A merge patch for the audience, meeting, deadlines and due date in `fasti:policy`.
+    pub terms: Object,
     /// Whether the publisher said that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
     /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
@@ -113,6 +120,7 @@ impl PolicyEvent {
     }
 
     fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
+        let terms = payload::take_terms(&mut payload);
         let mut verbatim = payload::null_marks(&payload);
         let policy = match payload.shift_remove("policy_id") {
             Some(Value::String(id)) if id::is_valid(&id) => id,
@@ -170,6 +178,7 @@ impl PolicyEvent {
             end,
             title,
             data,
+            terms,
             open_ended,
             verbatim,
             warnings,
@@ -210,7 +219,7 @@ impl PolicyEvent {
         let known = present.and_then(Policy::of);
         let start = self.start.or_else(|| known.as_ref()?.start());
         let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
-        let mut policy = Object::new();
+        let mut policy = self.terms.clone();
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
         if let Some(start) = self.start {
@@ -241,6 +250,11 @@ impl PolicyEvent {
         }
         Ok(patch)
     }
+}
+
+/// Reads exactly `YYYY-MM-DD`.
+pub(crate) fn parse_day(text: &str) -> Option<Date> {
+    text.parse().ok().filter(|_| text.len() == "YYYY-MM-DD".len())
 }
 
 fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandError> {

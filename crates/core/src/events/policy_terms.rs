@@ -100,6 +100,11 @@ impl Policy {
         self.end
     }
 
+    /// Whether the policy names no offices.
+    pub fn applies_to_all(&self) -> bool {
+        self.offices.is_none()
+    }
+
     /// Whether the policy applies to an office, given the first key that the office had.
     pub fn applies_to(&self, origin: &OfficeId) -> bool {
         self.offices.as_ref().is_none_or(|offices| offices.contains(origin))

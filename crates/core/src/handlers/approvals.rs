@@ -10,7 +10,7 @@ use crate::approvals::{
     Withdraw, content,
 };
 use crate::error::{CommandError, Condition, Object, invalid};
-use crate::interpret::{Change, check_condition};
+use crate::interpret::{Change, check_condition, check_not_part};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
@@ -133,6 +133,7 @@ fn find_public(
     condition: &Condition,
 ) -> Result<WorkingCopy, CommandError> {
     let policy = policies::find(tx.log(), tx.calendars(), id)?;
+    check_not_part(tx.calendars(), &policy.uid)?;
     check_condition(condition, Some(&policy))?;
     check_public(tx.calendars(), &policy.uid)?;
     Ok(policy)

@@ -12,7 +12,7 @@ use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
 use crate::events::schedule::{Schedule, ZONE};
 use crate::ids::ResourceId;
-use crate::interpret::{Change, check_uid};
+use crate::interpret::{Change, check_not_part, check_uid};
 use crate::model::BookRequest;
 use crate::rules::bookings::{self, Times, local_time};
 use crate::transaction::Transaction;
@@ -26,6 +26,7 @@ pub(crate) fn book(
     tx.refresh_bookings();
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
+    check_not_part(tx.calendars(), &uid)?;
     claims::check_caught_up(tx, &resource)?;
     let zone = zone.filter(|_| slots.is_empty());
     let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
@@ -56,6 +57,7 @@ pub(crate) fn cancel(
     uid: &str,
     resource: Option<&str>,
 ) -> Result<(), CommandError> {
+    check_not_part(tx.calendars(), uid)?;
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();

@@ -19,6 +19,7 @@ use crate::events::scheduling::schedule_tag;
 use crate::interpret::Change;
 use crate::model::EventView;
 use crate::present::{Audience, present};
+use crate::rules::effective;
 use crate::transaction::Transaction;
 
 /// `mails_invitations` says whether a subscription of this node invites attendees by mail.
@@ -74,7 +75,12 @@ pub(crate) fn delete(
     let DeleteObject { place, condition, schedule_tag } = request;
     let existing = find(tx, &place).ok_or(CommandError::UnknownEvent(place.name))?;
     check_schedule_tag(tx, schedule_tag.as_deref(), Some(&existing))?;
-    events::write(tx, &existing.uid, Change::Remove, &condition)
+    let written = events::write(tx, &existing.uid, Change::Remove, &condition)?;
+    if written.pending {
+        // The app has dropped its copy, even if the deletion was already pending.
+        tx.resend(&existing.uid);
+    }
+    Ok(written)
 }
 
 /// Moves or copies an event. The result is `created` unless it replaced another event.
@@ -126,8 +132,10 @@ pub(crate) fn relocate(
 /// The event at a place, as calendar apps get it.
 fn find(tx: &Transaction<'_>, place: &Place) -> Option<EventView> {
     let copy = tx.event(&tx.calendars().projection().uid_at(place)?).ok()?;
-    Place::of(&copy.uid, copy.event.object())?;
-    Some(present(copy.into_versions(), Audience::CalendarApp)?.into_view())
+    let shown = effective::of(tx.log(), tx.calendars(), &copy).event;
+    Place::of(&copy.uid, shown.as_ref().unwrap_or(&copy).event.object())?;
+    let versions = effective::versions(tx.log(), tx.calendars(), copy);
+    Some(present(versions, Audience::CalendarApp)?.into_view())
 }
 
 /// A calendar's properties. A calendar also exists without any, if it has events.
@@ -168,8 +176,8 @@ fn check_schedule_tag(
 /// Reports the ETag that calendar apps see, which also covers the responses of resources.
 fn precondition_failed(tx: &Transaction<'_>, existing: Option<&EventView>) -> CommandError {
     let item_etag = |view: &EventView| {
-        let row = tx.calendars().projection().row(&view.uid).filter(|row| row.etag == view.etag);
-        row.map_or_else(|| view.etag.clone(), |row| row.item_etag())
+        let stored = tx.calendars().projection().item_etag(&view.uid);
+        stored.filter(|etag| etag.starts_with(&view.etag)).unwrap_or_else(|| view.etag.clone())
     };
     CommandError::Precondition { now: existing.map(item_etag) }
 }
@@ -192,7 +200,13 @@ fn client_uid(event: &Object) -> &str {
 /// The iCalendar UID itself, unless an event in another calendar has it.
 fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String {
     let mut uid = client_uid.to_owned();
-    while tx.event(&uid).is_ok_and(|copy| Place::of(&uid, copy.event.object()).is_some()) {
+    let is_listed = |uid: &str| {
+        let working_copy = tx.event(uid).ok().map(|copy| copy.event);
+        let mut versions =
+            working_copy.into_iter().chain(effective::scheduled(tx.log(), tx.calendars(), uid));
+        versions.any(|event| Place::of(uid, event.object()).is_some())
+    };
+    while is_listed(&uid) {
         uid = uid_beside(&uid, calendar);
     }
     uid

@@ -4,12 +4,13 @@ use crate::booking::State;
 use crate::booking::resource::{Book, CLAIMS_MAX, ClaimId, Grant, Reservation, Slot};
 use crate::error::CommandError;
 use crate::events::parsed::Event;
+use crate::events::policy::parts;
 use crate::ids::ResourceId;
 use crate::replica::Replica;
 use crate::rules::bookings::{self, Times};
 use crate::rules::conflicts::moved;
-use crate::rules::history;
 use crate::rules::invitations::{Invited, times_to_book};
+use crate::rules::{effective, history, policies};
 use crate::state::CalendarState;
 use crate::transaction::Transaction;
 
@@ -49,6 +50,9 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
         // All bookings are checked once the node has caught up.
         return Ok(());
     }
+    if parts::is_part(uid) {
+        return book_meeting(tx, uid);
+    }
     let (log, calendars, office) = (tx.log(), tx.calendars(), tx.log().origin());
     let should_follow = |id: &ResourceId| {
         calendars.bookings().register(id).is_some_and(|register| {
@@ -61,8 +65,8 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
     if resources.is_empty() {
         return Ok(());
     }
-    let event = match calendars.event(log, uid) {
-        Some(copy) if !copy.event.is_canceled() => copy.event,
+    let event = match effective::scheduled(log, calendars, uid) {
+        Some(event) if !event.is_canceled() => event,
         // The edits of a removed office may be accepted again, so its event keeps its bookings.
         None if !history::was_erased(log, calendars, uid) => return Ok(()),
         _ => return release(tx, uid, &resources),
@@ -78,6 +82,26 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
     Ok(())
 }
 
+/// Books the room of a policy's meeting. The room's owner does this, so that exactly one office does.
+fn book_meeting(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    let event = tx.event(uid).ok().map(|copy| copy.event).filter(|event| !event.is_canceled());
+    let room = event.as_ref().and_then(|event| parts::room(event.object()));
+    let others = tx.calendars().bookings().of_event(uid).filter(|id| Some(*id) != room);
+    release(tx, uid, &others.collect::<Vec<_>>())?;
+    let (Some(event), Some(room), office) = (event, room, tx.log().origin()) else { return Ok(()) };
+    let Some(register) = tx.calendars().bookings().register(&room) else { return Ok(()) };
+    let reason = if register.live(uid, |author| *author == office).next().is_some() {
+        Reason::Following
+    } else if register.owner() == office && register.live(uid, |_| true).next().is_none() {
+        Reason::Requested
+    } else {
+        return Ok(());
+    };
+    // Without upcoming meetings, only the past bookings stay.
+    let times = Times::of(&event, tx.time()).unwrap_or_else(|_| Times::none_after(tx.time()));
+    claim(tx, room, uid, times, reason)
+}
+
 /// Updates the bookings after a local edit. Only the edit that cancels releases them.
 pub(super) fn follow_edit(
     tx: &mut Transaction<'_>,
@@ -85,6 +109,10 @@ pub(super) fn follow_edit(
     before: Option<&Event>,
     after: &Event,
 ) -> Result<(), CommandError> {
+    // Bookings follow the approved version, which an edit does not change.
+    if policies::approved(tx.log(), tx.calendars(), uid).is_some() {
+        return Ok(());
+    }
     if after.is_canceled() {
         return if before.is_some_and(Event::is_canceled) { Ok(()) } else { release_all(tx, uid) };
     }

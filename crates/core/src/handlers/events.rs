@@ -4,11 +4,11 @@ use super::{claims, invitations};
 use crate::command::Save;
 use crate::error::{CommandError, Condition, Object, Written};
 use crate::events::place::{CALENDAR_UIDS, Place};
-use crate::events::policy::PolicyEvent;
+use crate::events::policy::{PolicyEvent, name_in_payload};
 use crate::events::privacy::Privacy;
 use crate::interpret::{Change, Effect, Interpretation};
-use crate::rules::history;
 use crate::rules::invitations::Invited;
+use crate::rules::{history, policies};
 use crate::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -27,8 +27,15 @@ pub(crate) fn publish(
     publication: &PolicyEvent,
 ) -> Result<Written, CommandError> {
     let change = Change::Publish(publication);
-    let written = write(tx, &publication.uid(), change, &publication.condition)?;
-    Ok(Written { warnings: publication.warnings.clone(), ..written })
+    let written = write(tx, &publication.uid(), change, &publication.condition).map_err(
+        |error| match error {
+            CommandError::Invalid { path, problem } => {
+                CommandError::Invalid { path: name_in_payload(&path).unwrap_or(path), problem }
+            }
+            other => other,
+        },
+    )?;
+    Ok(Written { warnings: [publication.warnings.clone(), written.warnings].concat(), ..written })
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.
@@ -42,7 +49,12 @@ pub(crate) fn save(tx: &mut Transaction<'_>, request: Save) -> Result<Written, C
             return apply(tx, &uid, interpretation);
         }
     };
-    let before = before.filter(|event| Place::of(&uid, event.object()).is_some());
+    let is_approved = policies::approved(tx.log(), tx.calendars(), &uid).is_some();
+    if is_approved && matches!(interpretation, Interpretation::Unchanged(_)) {
+        // The app may have repeated a pending change, and now shows it.
+        tx.resend(&uid);
+    }
+    let before = before.filter(|event| is_approved || Place::of(&uid, event.object()).is_some());
     let invites = |event| !Invited::of(tx.calendars(), &uid, event).is_empty();
     let created = before.is_none();
     if !before.into_iter().chain([after]).any(invites) {
@@ -89,7 +101,7 @@ pub(super) fn apply(
         Interpretation::Edit(edit) => edit,
         Interpretation::Unchanged(Some(copy)) => {
             let entry = history::last_entry(tx.log(), tx.calendars(), uid);
-            return Ok(Written::new(uid, entry, copy.etag, false));
+            return Ok(note_pending(tx, Written::new(uid, entry, copy.etag, false)));
         }
         Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
@@ -98,5 +110,20 @@ pub(super) fn apply(
     let (entry, Effect { before, after, etag, warnings }) = tx.commit(*edit)?;
     claims::follow_edit(tx, uid, before.as_ref(), &after)?;
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
-    Ok(Written { warnings, ..Written::new(uid, entry, etag, before.is_none()) })
+    Ok(note_pending(tx, Written { warnings, ..Written::new(uid, entry, etag, before.is_none()) }))
+}
+
+/// Tells the writer if calendars go on showing the approved version.
+fn note_pending(tx: &Transaction<'_>, mut written: Written) -> Written {
+    let (log, calendars, uid) = (tx.log(), tx.calendars(), &written.uid);
+    if calendars.approvals().knows(uid)
+        && let Some(policy) = policies::current(log, calendars, uid).filter(|policy| policy.changed)
+    {
+        written.pending = true;
+        written.warnings.push(format!(
+            "this change to {:?} is pending; calendars show the approved version until it is approved",
+            policy.policy
+        ));
+    }
+    written
 }

@@ -1,16 +1,19 @@
 //! The command that applies an external system's copy of an event.
 
+use fasti_calendar::ical;
 use serde_json::json;
 
 use super::claims::{self, Reason};
 use super::events;
 use crate::error::{CommandError, Condition, Object};
+use crate::events::place::says_when;
+use crate::events::policy::parts;
 use crate::events::status::Status;
 use crate::ids::{EntryHash, Incarnation, ResourceId};
 use crate::interpret::{Change, Interpretation};
 use crate::model::ImportEdit;
 use crate::rules::bookings::{self, Times};
-use crate::rules::history;
+use crate::rules::{history, policies};
 use crate::transaction::Transaction;
 
 /// Returns the latest edits of the event that the system knows afterward. `branch_log` is an unused log.
@@ -20,7 +23,16 @@ pub(crate) fn import(
     branch_log: Incarnation,
 ) -> Result<Vec<EntryHash>, CommandError> {
     let uid = &edit.uid;
-    match tx.interpret(uid, Change::Import { edit, branch_log }, &Condition::Always)? {
+    let interpretation =
+        tx.interpret(uid, Change::Import { edit, branch_log }, &Condition::Always)?;
+    let is_protected = parts::is_part(uid) || policies::has_approvals(tx.calendars(), uid);
+    if is_protected
+        && !matches!(interpretation, Interpretation::Edit(_))
+        && is_moved_or_renamed(edit)
+    {
+        tx.resend(uid);
+    }
+    match interpretation {
         Interpretation::Outdated(heads) => return Ok(heads),
         Interpretation::Unchanged(_) => {}
         Interpretation::Edit(edit) if edit.is_concurrent() => {
@@ -36,6 +48,17 @@ pub(crate) fn import(
     Ok(history::heads(tx.log(), tx.calendars(), uid))
 }
 
+/// Whether a user's change makes the system show something else. Other differences may be the
+/// server's own, and writing over those would never end.
+fn is_moved_or_renamed(edit: &ImportEdit) -> bool {
+    let Some((before, _)) = &edit.before else { return false };
+    edit.event.as_ref().is_none_or(|after| {
+        let mut changed = ical::changed(before, after).into_iter();
+        changed.any(|name| name == "title" || name != "status" && says_when(name))
+            || Status::has_cancellation(before) != Status::has_cancellation(after)
+    })
+}
+
 /// Like [`import`], for a room's calendar. Adding an event books the room, and removing it releases the room.
 pub(crate) fn import_from_room(
     tx: &mut Transaction<'_>,
@@ -44,6 +67,9 @@ pub(crate) fn import_from_room(
     room: ResourceId,
 ) -> Result<Vec<EntryHash>, CommandError> {
     let uid = &edit.uid;
+    if parts::is_part(uid) {
+        return import(tx, edit, branch_log);
+    }
     tx.refresh_bookings();
     bookings::register(tx.calendars(), &room)?;
     let (log, all_bookings) = (tx.log(), tx.calendars().bookings());

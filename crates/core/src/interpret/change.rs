@@ -5,9 +5,9 @@
 use fasti_calendar::ical;
 use serde_json::{Value, json};
 
-use super::import;
 use super::privacy::deleted_calendar;
 use super::target::{Resolved, Target, check_condition, check_uid};
+use super::{import, seen, terms};
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{KNOWN_AS, Place, REMOVED, content};
@@ -18,7 +18,7 @@ use crate::ids::Incarnation;
 use crate::model::ImportEdit;
 use crate::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::working_copy::remove_derived;
+use crate::state::working_copy::{WorkingCopy, remove_derived};
 
 /// A change to an event, in the form that its input provides.
 pub(crate) enum Change<'a> {
@@ -64,6 +64,16 @@ pub(super) fn resolve(
     condition: &Condition,
 ) -> Result<Resolved, CommandError> {
     let (uid, fields) = (target.uid(), target.fields());
+    let finish = |edits| target.complete(terms::resolve(log, calendars, fields, edits)?);
+    // A program that read the effective version says so with that version's ETag.
+    let seen = match condition {
+        Condition::Matches(etags) if check_condition(condition, target.current()).is_err() => {
+            target.effective(log, calendars).filter(|copy| etags.contains(&copy.etag))
+        }
+        _ => None,
+    };
+    let given = condition;
+    let condition = if seen.is_some() { &Condition::Exists } else { given };
     let edits = match change {
         Change::Import { edit, branch_log } => {
             return import::compare(log, calendars, target, edit, branch_log);
@@ -72,31 +82,48 @@ pub(super) fn resolve(
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
             let patch = publication.patch(target.current().map(|copy| copy.event.object()))?;
-            let edits = event::merge_patch(fields, &patch)?;
+            let edits =
+                terms::resolve(log, calendars, fields, event::merge_patch(fields, &patch)?)?;
             // Another spelling of the same content must not require a new approval.
             let is_change = edits.keys().any(|path| !is_verbatim(path));
             Ok(if is_change { edits } else { FieldEdits::new() })
         }
-        Change::Replace(event) => target.complete(target.replace_with(event, condition)?),
+        Change::Replace(event) => {
+            let edits = target.replace_with(event, condition)?;
+            match &seen {
+                Some(seen) => {
+                    finish(from_seen(target, seen, |_| Ok(event::edited(fields.clone(), &edits)))?)
+                }
+                None => finish(edits),
+            }
+        }
         Change::Patch(mut patch) => {
             target.existing(condition)?;
             if patch.get("uid").is_some_and(|other| other != uid) {
                 return Err(invalid("uid", "an event keeps its uid; put a new one instead"));
             }
             remove_derived(&mut patch);
-            target.complete(event::merge_patch(fields, &patch)?)
+            let apply = |before: &Flat| {
+                Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
+            };
+            match &seen {
+                Some(seen) => finish(from_seen(target, seen, apply)?),
+                None => finish(event::merge_patch(fields, &patch)?),
+            }
         }
         Change::Cancel => event::merge_patch(
             fields,
             &Status::cancellation(target.existing(condition)?.event.kind()),
         ),
         Change::Upload { event, place } => {
-            target.complete(upload(target, &event, &place, condition)?)
+            let effective = target.effective(log, calendars);
+            finish(upload(target, effective.as_ref(), &event, &place, given)?)
         }
         Change::Remove => {
-            let listed =
-                target.listed().ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?;
-            check_condition(condition, Some(listed))?;
+            let effective = target.effective(log, calendars);
+            let listed = target.listed(effective.as_ref());
+            let listed = listed.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?;
+            check_condition(given, Some(listed))?;
             let mut patch = Status::cancellation(listed.event.kind());
             patch.insert(REMOVED.into(), json!(true));
             event::merge_patch(fields, &patch)
@@ -132,8 +159,23 @@ pub(super) fn resolve(
     edits.map(Resolved::Current)
 }
 
+/// The edits to the working copy, given how a change turns the effective version's fields into others.
+fn from_seen(
+    target: &Target<'_>,
+    seen: &WorkingCopy,
+    change: impl FnOnce(&Flat) -> Result<Flat, CommandError>,
+) -> Result<FieldEdits, CommandError> {
+    let mut before = seen.event.object().clone();
+    remove_derived(&mut before);
+    let old = event::flatten(&before)?;
+    let new = change(&old)?;
+    let edits = seen::rebase(target, &before, &event::unflatten(&new), event::replace(&old, &new))?;
+    Ok(event::carried_over(target.fields(), &edits))
+}
+
 fn upload(
     target: &Target<'_>,
+    effective: Option<&WorkingCopy>,
     event: &Object,
     place: &Place,
     condition: &Condition,
@@ -143,12 +185,13 @@ fn upload(
     place.check()?;
     let client_uid = event.get("uid").and_then(Value::as_str);
     client_uid.map(check_uid).transpose()?;
-    let listed = target.listed();
+    let listed = target.listed(effective);
     check_condition(condition, listed)?;
     let wanted = match listed {
         Some(copy) => {
             let before = ical::as_read(&content(copy.event.object()));
-            event::replace_members(&ical::changed(&before, event), &before, event)?
+            let edits = event::replace_members(&ical::changed(&before, event), &before, event)?;
+            if effective.is_some() { seen::rebase(target, &before, event, edits)? } else { edits }
         }
         // An event that was removed from its calendar starts over.
         None => {
@@ -161,8 +204,17 @@ fn upload(
     let mut address = place.members(uid);
     address.insert(KNOWN_AS.into(), json!(client_uid.filter(|client_uid| *client_uid != uid)));
     let mut edits = event::carried_over(target.fields(), &wanted);
-    let base = if listed.is_some() { target.fields() } else { &Flat::new() };
-    edits.extend(event::merge_patch(base, &address)?);
+    let base = match (listed, effective) {
+        (None, _) => &Flat::new(),
+        // An unchanged address must not undo a pending move or deletion.
+        (Some(_), Some(copy)) => &event::flatten(copy.event.object())?,
+        (Some(_), None) => target.fields(),
+    };
+    let moves = event::merge_patch(base, &address)?;
+    edits.extend(match effective {
+        Some(_) => event::carried_over(target.fields(), &moves),
+        None => moves,
+    });
     Ok(edits)
 }
 

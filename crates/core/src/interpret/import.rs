@@ -6,8 +6,8 @@
 use fasti_calendar::ical;
 use serde_json::json;
 
-use super::privacy;
 use super::target::{Resolved, Target, check_uid};
+use super::{privacy, seen};
 use crate::error::{CommandError, Condition, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::overrides::mark_added;
@@ -35,7 +35,16 @@ pub(super) fn compare(
     let (uid, graph) = (target.uid(), log.graph());
     check_uid(uid)?;
     let Some(current) = target.current() else { return create(log, calendars, target, import) };
-    let mut wanted = difference(&current.event, import)?;
+    let effective = target.effective(log, calendars);
+    let shown = &effective.as_ref().unwrap_or(current).event;
+    let mut wanted = difference(shown, import)?;
+    // The system's copy may have labels and notes from before the latest decision.
+    if let Some(after) = &import.event
+        && (effective.is_some() || calendars.approvals().knows(uid))
+    {
+        let before = import.before.as_ref().map_or(shown.object(), |(before, _)| before);
+        wanted = seen::rebase(target, before, after, wanted)?;
+    }
     if import.before.is_none()
         && has_private_part(calendars, uid, target.fields(), &FieldEdits::new())
     {

@@ -5,9 +5,10 @@ use fasti_calendar::Kind;
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{Place, is_calendar};
-use crate::events::policy;
+use crate::events::policy::{self, parts};
 use crate::ids::EntryHash;
 use crate::replica::{Branch, Replica};
+use crate::rules::effective;
 use crate::state::CalendarState;
 use crate::state::working_copy::{WorkingCopy, remove_derived};
 
@@ -55,9 +56,23 @@ impl<'a> Target<'a> {
         self.current
     }
 
-    /// The event, unless it was removed from its calendar.
-    pub(super) fn listed(&self) -> Option<&WorkingCopy> {
-        self.current().filter(|copy| Place::of(self.uid, copy.event.object()).is_some())
+    /// The effective version, if it differs from the working copy.
+    pub(super) fn effective(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+    ) -> Option<WorkingCopy> {
+        effective::of(log, calendars, self.current()?).event
+    }
+
+    /// The version that calendar apps have, unless it was removed from its calendar.
+    pub(super) fn listed<'b>(
+        &'b self,
+        effective: Option<&'b WorkingCopy>,
+    ) -> Option<&'b WorkingCopy> {
+        effective
+            .or(self.current())
+            .filter(|copy| Place::of(self.uid, copy.event.object()).is_some())
     }
 
     /// The event, if it exists and meets the condition. Calendars have requests of their own.
@@ -128,6 +143,22 @@ pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
         event::UID_BYTES_MAX
     );
     Err(invalid("uid", problem))
+}
+
+/// A policy's meeting and deadlines change only with the policy.
+pub(crate) fn check_not_part(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
+    if !parts::is_part(uid) {
+        return Ok(());
+    }
+    Err(match effective::source(calendars, uid) {
+        source if source == uid => {
+            invalid("uid", format!("UIDs that begin with {:?} are reserved", parts::UID_PREFIX))
+        }
+        source => CommandError::NotAllowed(format!(
+            "this meeting or deadline is set by policy {:?}; edit the policy to change it",
+            policy::candidate_id(&source).unwrap_or(&source)
+        )),
+    })
 }
 
 pub(crate) fn check_condition(

@@ -4,6 +4,7 @@ use super::following::Following;
 use super::write_gate::WriteGate;
 use crate::actor::Actor;
 use crate::derive::destroy::finish_erasure;
+use crate::events::policy::parts;
 use crate::gossip::Gossip;
 use crate::handlers::claims;
 use crate::handlers::sweep::Sweep;
@@ -124,6 +125,10 @@ impl Upkeep {
         let deadlines = [
             (self.followed_all.map(|last| last.after(FOLLOW_ALL_INTERVAL)), "follow events"),
             (self.following.next_due().filter(|_| may_write), "follow events"),
+            (
+                (is_active && calendars.bookings().has_unfollowed()).then(Instant::default),
+                "follow events",
+            ),
             (self.is_destroying.then(Instant::default), "destroy erased events"),
             (
                 self.sweep.next_due(calendars).filter(|_| is_active),
@@ -144,6 +149,10 @@ impl Upkeep {
                     books.filter(|book| book.author == office).map(|book| book.uid.clone()),
                 );
             }
+            calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+                uids.extend(parts::is_meeting(&uid).then(|| uid.clone()));
+                parts::is_part(&uid)
+            });
         }
         uids.into_iter().for_each(|uid| self.following.note(now, uid));
         if !log.may_write() {

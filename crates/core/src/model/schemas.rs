@@ -27,12 +27,16 @@ schema!("Id" for OfficeId, EntryHash, NetworkId, ResourceId, Digest = id);
 schema!("Event" for EventText = event);
 schema!("PolicyType" for PolicyKind = policy_type);
 schema!("PolicyPayload" for Payload = payload);
+schema!("PolicyOffice" for Office = office);
+schema!("PolicyMeeting" for Meeting = meeting);
 schema!("Publication" for PlainEnvelope = plain_envelope);
 schema!("CloudEvent" for CloudEnvelope = cloud_envelope);
 schema!("PolicyEvent" for PolicyEvent = policy_event);
 
 // The parts that `PolicyEvent::from_json` reads.
 enum Payload {}
+enum Office {}
+enum Meeting {}
 enum PlainEnvelope {}
 enum CloudEnvelope {}
 
@@ -75,6 +79,12 @@ fn event(generator: &mut SchemaGenerator) -> Schema {
             "recurrenceRules": { "type": "array", "items": object },
             "recurrenceOverrides": { "type": "object", "description": "Patches by recurrence ID.", "additionalProperties": object },
             "fasti:calendar": { "type": "string", "description": "The calendar's ID, or `default` if absent." },
+            "fasti:partOf": {
+                "description": "The policy that sets this meeting or deadline. Such events are read-only.",
+                "type": "object",
+                "additionalProperties": true,
+                "properties": { "uid": { "type": "string" }, "policy": { "type": "string" } },
+            },
             "fasti:policy": {
                 "description": "The published fields of a policy.",
                 "type": "object",
@@ -85,6 +95,10 @@ fn event(generator: &mut SchemaGenerator) -> Schema {
                     "start": day,
                     "end": day,
                     "payload": object,
+                    "offices": { "type": "array", "items": generator.subschema_for::<Office>() },
+                    "meetings": { "type": "array", "maxItems": 1, "items": generator.subschema_for::<Meeting>() },
+                    "deadlines": { "type": "object", "additionalProperties": day },
+                    "implementBy": day,
                 },
             },
         },
@@ -95,7 +109,7 @@ fn policy_type(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "enum": PolicyKind::ALL.map(PolicyKind::as_str) })
 }
 
-fn payload(_: &mut SchemaGenerator) -> Schema {
+fn payload(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "description": "A policy's fields. Additional fields are stored unchanged.",
         "type": "object",
@@ -114,6 +128,57 @@ fn payload(_: &mut SchemaGenerator) -> Schema {
                 "type": ["string", "null"], "pattern": "^([0-9]{4}-[0-9]{2}-[0-9]{2})?$",
             },
             "title": { "type": ["string", "null"] },
+            "fasti:offices": {
+                "description": "The offices that the policy applies to. Null or empty means all.",
+                "type": ["array", "null"], "items": generator.subschema_for::<Office>(),
+            },
+            "fasti:meeting": {
+                "description": "A recurring meeting between the first and last day. Null removes it.",
+                "anyOf": [generator.subschema_for::<Meeting>(), { "type": "null" }],
+            },
+            "fasti:deadlines": {
+                "description": "Days by name. Names that are not listed stay, and null removes one or all.",
+                "type": ["object", "null"],
+                "additionalProperties": { "type": ["string", "null"], "format": "date" },
+            },
+            "fasti:implement_by": {
+                "description": "The day by which offices must sign off.",
+                "type": ["string", "null"], "format": "date",
+            },
+        },
+    })
+}
+
+fn office(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "description": "An office's name or key. Fasti stores the object form.",
+        "anyOf": [{ "type": "string" }, {
+            "type": "object",
+            "required": ["office"],
+            "properties": { "office": { "type": "string" }, "name": { "type": "string" } },
+        }],
+    })
+}
+
+fn meeting(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": "object",
+        "required": ["time", "timeZone", "duration", "rule"],
+        "properties": {
+            "title": { "type": "string", "description": "The default is the policy's title." },
+            "time": { "type": "string", "pattern": "^[0-9]{2}:[0-9]{2}$", "examples": ["09:00"] },
+            "timeZone": { "type": "string", "examples": ["America/Denver"] },
+            "duration": { "type": "string", "examples": ["PT1H"] },
+            "rule": { "type": "string", "description": "An RRULE (RFC 5545).", "examples": ["FREQ=WEEKLY;BYDAY=MO"] },
+            "except": { "type": "array", "description": "Days without a meeting.", "items": { "type": "string", "format": "date" } },
+            "room": {
+                "description": "The name or ID of a resource to book. Fasti stores the object form.",
+                "anyOf": [{ "type": "string" }, {
+                    "type": "object",
+                    "required": ["id"],
+                    "properties": { "id": { "type": "string" }, "name": { "type": "string" } },
+                }],
+            },
         },
     })
 }

@@ -1,5 +1,7 @@
 //! The content of a delivery. Its event, payload and type all come from one version: the working
-//! copy, or the approved version for subscriptions that ask for it.
+//! copy, the effective version for calendars, or the approved version for subscriptions that ask for it.
+
+use std::cell::OnceCell;
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -7,17 +9,18 @@ use sha2::{Digest as _, Sha256};
 use super::finality;
 use super::progress::Revision;
 use super::transitions::{is_canceled, kind_of};
-use crate::approvals::{What, object};
+use crate::approvals::What;
 use crate::error::Object;
 use crate::events::event;
 use crate::events::parsed::Event;
-use crate::events::policy::{self, PolicyKind};
+use crate::events::policy::{self, PolicyKind, parts, readable};
+use crate::events::policy_terms::Policy;
 use crate::ids::{OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::model::PolicyState;
 use crate::present::{Audience, Presented, Versions, present, tombstone};
 use crate::replica::Replica;
-use crate::rules::{conflicts, history, policies};
+use crate::rules::{conflicts, effective, history, policies};
 use crate::state::CalendarState;
 use crate::state::working_copy::WorkingCopy;
 use crate::systems::subscription::Facts;
@@ -29,8 +32,13 @@ pub(super) struct Current<'a> {
     pub(super) log: &'a Replica,
     pub(super) calendars: &'a CalendarState,
     pub(super) uid: String,
+    /// The UID whose entries it comes from: for a policy's meeting or deadline, the policy's.
+    source: String,
     /// The working copy.
     event: Event,
+    /// `None` inside if the event is not in this office's calendars.
+    effective: OnceCell<Option<Event>>,
+    tombstone: OnceCell<Event>,
     pub(super) state: DeliveryState,
     /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
@@ -46,6 +54,28 @@ pub(super) struct Current<'a> {
     changed: i64,
     approval: Option<Value>,
     approved: Approved,
+}
+
+/// The changes and the version that a system gets.
+#[derive(Clone, Copy)]
+pub(super) struct Interest<'a> {
+    pub(super) filter: &'a Filter,
+    shows_effective: bool,
+}
+
+impl<'a> From<&'a Subscription> for Interest<'a> {
+    fn from(subscription: &'a Subscription) -> Self {
+        Self {
+            filter: &subscription.filter,
+            shows_effective: subscription.target.shows_effective(),
+        }
+    }
+}
+
+impl<'a> From<&'a Filter> for Interest<'a> {
+    fn from(filter: &'a Filter) -> Self {
+        Self { filter, shows_effective: false }
+    }
 }
 
 /// The version for subscriptions to approved content.
@@ -65,12 +95,22 @@ impl<'a> Current<'a> {
         finality: DeliveryState,
     ) -> Self {
         let copy = calendars.event(log, uid);
-        let (approval, content) = approval(log, calendars, copy.as_ref());
+        let source = effective::source(calendars, uid);
+        let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
+        let (approval, content) = approval(log, calendars, parent.as_ref().or(copy.as_ref()));
         let event = version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
-        let last = calendars.documents().latest(log.graph(), uid).pop();
+        let mut approved = Approved::new(log, calendars, &source, content);
+        if source != uid {
+            // A part comes from the approved version whenever there is one.
+            approved.event =
+                if approved.in_effect { event.clone() } else { Event::new(tombstone(uid)) };
+        }
+        let last = calendars.documents().latest(log.graph(), &source).pop();
         let (office, changed) = last
             .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
-        let state = if is_canceled(&event) { DeliveryState::Cancelled } else { finality };
+        // A pending cancellation is not final: calendars still need to hear when the event settles.
+        let is_over = is_canceled(&event) && !approved.in_effect;
+        let state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
         let rooms: Vec<ResourceId> = calendars.bookings().of_event(uid).collect();
@@ -83,6 +123,9 @@ impl<'a> Current<'a> {
             log,
             calendars,
             uid: uid.to_owned(),
+            source,
+            effective: OnceCell::new(),
+            tombstone: OnceCell::new(),
             rooms,
             rooms_left,
             event,
@@ -93,14 +136,17 @@ impl<'a> Current<'a> {
             office,
             changed,
             approval,
-            approved: Approved::new(calendars, uid, content),
+            approved,
         }
     }
 
-    pub(super) fn facts(&self, filter: &Filter, decided: bool) -> Facts<'_> {
-        let calendar = self.event_for(filter).named_calendar();
+    pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>, decided: bool) -> Facts<'_> {
+        let interest = interest.into();
+        let calendar = self.event_for(interest).named_calendar();
+        // A part changes only when its policy's effective version does.
+        let decided = decided || self.source != self.uid;
         Facts {
-            kind: self.kind_for(filter),
+            kind: self.kind_for(interest),
             calendar: calendar.unwrap_or_default(),
             office: self.office,
             approved: decided && self.approved.was_granted,
@@ -110,9 +156,10 @@ impl<'a> Current<'a> {
     }
 
     /// The type of the newest version.
-    pub(super) fn kind_for(&self, filter: &Filter) -> &'static str {
-        let event = self.event_for(filter);
-        let is_withdrawn = filter.approved && !self.approved.in_effect;
+    pub(super) fn kind_for(&self, interest: Interest<'_>) -> &'static str {
+        let event = self.event_for(interest);
+        let is_withdrawn =
+            interest.filter.approved && !self.approved.in_effect || self.is_absent(interest);
         match kind_of(event) {
             _ if is_withdrawn && self.is_policy() => PolicyKind::Cancel.as_str(),
             Some(kind) => kind.as_str(),
@@ -129,7 +176,7 @@ impl<'a> Current<'a> {
     /// The time of the last edit or, for approved content, of a later decision.
     pub(super) fn changed_at(&self, filter: &Filter) -> i64 {
         let Self { log, calendars, .. } = self;
-        let decision = calendars.approvals().last(&self.uid).filter(|_| filter.approved);
+        let decision = calendars.approvals().last(&self.source).filter(|_| filter.approved);
         decision.map_or(self.changed, |at| log.graph().node(at).time.max(self.changed))
     }
 
@@ -151,17 +198,17 @@ impl<'a> Current<'a> {
 
     /// Changes with each publication or edit (for approved content, each decision), and when a
     /// conflict opens or closes. It stays the same when the event settles.
-    pub(super) fn revision(&self, filter: &Filter) -> Revision {
+    pub(super) fn revision(&self, interest: Interest<'_>) -> Revision {
         let Self { log, calendars, .. } = self;
-        let cause = if filter.approved {
+        let cause = if interest.filter.approved {
             json!(calendars.approvals().policy(&self.uid).map(|policy| &policy.decisions))
         } else {
             json!([history::heads(log, calendars, &self.uid), self.has_conflict()])
         };
         // Tentative and settled count as one state.
-        let state = self.state_for(filter).max(DeliveryState::Settled);
+        let state = self.state_for(interest).max(DeliveryState::Settled);
         Sha256::digest(
-            json!([cause, state, event::etag(self.event_for(filter).object())]).to_string(),
+            json!([cause, state, event::etag(self.event_for(interest).object())]).to_string(),
         )
         .into()
     }
@@ -174,9 +221,15 @@ impl<'a> Current<'a> {
         selected: Option<&str>,
     ) -> Delivery {
         let (filter, uid) = (&subscription.filter, &self.uid);
-        let (Self { log, calendars, .. }, event) = (self, self.event_for(filter).object());
+        let (Self { log, calendars, .. }, interest) = (self, Interest::from(subscription));
+        let mut event = self.event_for(interest).object().clone();
+        if filter.approved && interest.shows_effective {
+            let description = readable::description(&event, &[]);
+            event.extend(description.map(|text| ("description".to_owned(), json!(text))));
+        }
         // The queued type may predate the filter, and so may be unapproved.
-        let queued = if filter.approved { self.kind_for(filter) } else { &owed.kind };
+        let is_outdated = filter.approved || self.is_absent(interest);
+        let queued = if is_outdated { self.kind_for(interest) } else { &owed.kind };
         let kind = selected.unwrap_or(queued);
         let id_only = || {
             let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
@@ -187,30 +240,66 @@ impl<'a> Current<'a> {
             uid: uid.clone(),
             version: owed.version,
             kind: kind.to_owned(),
-            state: self.state_for(filter),
+            state: self.state_for(interest),
             awaits_booking: self.awaits_booking,
             room_taken: filter
                 .room
                 .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
             made: owed.made,
             attempt: owed.attempts + 1,
-            event: event.clone(),
-            policy: policy::published(event).or_else(id_only),
+            policy: policy::published(&event).or_else(id_only),
             approval: self.approval.clone(),
-            payload: policy::payload(event).or_else(id_only),
+            payload: policy::payload(&event).or_else(id_only),
+            event,
             conflict: self.has_conflict(),
         }
     }
 
-    pub(super) fn event_for(&self, filter: &Filter) -> &Event {
-        if filter.approved { &self.approved.event } else { &self.event }
+    pub(super) fn event_for(&self, interest: Interest<'_>) -> &Event {
+        self.version_for(interest)
+            .unwrap_or_else(|| self.tombstone.get_or_init(|| Event::new(tombstone(&self.uid))))
+    }
+
+    /// Whether the event is for other offices, or is a part that its policy no longer has. Only
+    /// systems that received it earlier need to know.
+    pub(super) fn is_absent(&self, interest: Interest<'_>) -> bool {
+        self.version_for(interest).is_none()
+    }
+
+    /// Whether the working copy applies to an office, given the first key that the office had.
+    pub(super) fn applies_to(&self, origin: &OfficeId) -> bool {
+        self.event.policy().is_none_or(|terms| terms.applies_to(origin))
+    }
+
+    fn version_for(&self, Interest { filter, shows_effective }: Interest<'_>) -> Option<&Event> {
+        let Self { log, calendars, uid, .. } = self;
+        let effective = || {
+            let versions =
+                calendars.event(log, uid).map(|copy| effective::versions(log, calendars, copy));
+            match versions {
+                Some(versions) => {
+                    Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
+                }
+                None => (!parts::is_part(uid)).then(|| self.event.clone()),
+            }
+        };
+        let may_differ = || self.event.policy().is_some() || calendars.approvals().knows(uid);
+        if parts::is_part(uid) {
+            self.effective.get_or_init(effective).as_ref()?;
+        } else if shows_effective && !filter.approved && may_differ() {
+            return self.effective.get_or_init(effective).as_ref();
+        }
+        let event = if filter.approved { &self.approved.event } else { &self.event };
+        let applies = |terms: &Policy| terms.applies_to_all() || terms.applies_to(&log.origin());
+        event.policy().is_none_or(applies).then_some(event)
     }
 
     /// A room's calendar sees an event as canceled when the event releases the room.
-    fn state_for(&self, filter: &Filter) -> DeliveryState {
+    fn state_for(&self, interest: Interest<'_>) -> DeliveryState {
+        let filter = interest.filter;
         let has_left = filter.room.is_some_and(|room| self.rooms_left.contains(&room));
         let is_withdrawn = filter.approved && !self.approved.in_effect;
-        if has_left || is_withdrawn || is_canceled(self.event_for(filter)) {
+        if has_left || is_withdrawn || is_canceled(self.event_for(interest)) {
             DeliveryState::Cancelled
         } else {
             self.finality
@@ -230,14 +319,9 @@ impl<'a> Current<'a> {
 }
 
 impl Approved {
-    fn new(calendars: &CalendarState, uid: &str, in_effect: Option<Object>) -> Self {
+    fn new(log: &Replica, calendars: &CalendarState, uid: &str, in_effect: Option<Object>) -> Self {
         let policy = calendars.approvals().policy(uid);
-        let last_approved = || {
-            policy?.said.values().rev().find_map(|statement| match &statement.what {
-                What::Approved(content) => Some(object(content)),
-                _ => None,
-            })
-        };
+        let last_approved = || effective::last_approved(log, policy?);
         let mut statements = policy.into_iter().flat_map(|policy| policy.all.values());
         let was_granted = statements.any(|statement| matches!(statement.what, What::Approved(_)));
         let is_in_effect = in_effect.is_some();

@@ -8,6 +8,7 @@ use crate::ids::LogId;
 use crate::log::graph::Index;
 use crate::model::BookingState;
 use crate::replica::Replica;
+use crate::rules::effective;
 use crate::state::CalendarState;
 use crate::systems::DeliveryState;
 use crate::views;
@@ -108,6 +109,7 @@ pub(super) fn awaits_booking(calendars: &CalendarState, uid: &str) -> bool {
 
 /// The last entry that changed an event, or decided on it.
 pub(super) fn last(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Index> {
+    let uid = &effective::source(calendars, uid);
     calendars.documents().latest(log.graph(), uid).pop().max(calendars.approvals().last(uid))
 }
 

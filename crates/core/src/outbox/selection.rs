@@ -2,19 +2,21 @@
 
 use std::cell::OnceCell;
 
-use super::delivery::Current;
+use super::delivery::{Current, Interest};
 use super::finality;
+use super::keys::key;
 use super::progress::Progress;
 use super::transitions::{self, Transition};
-use crate::disk::Pages;
+use crate::disk::{Pages, Table};
 use crate::events::policy::{self, PolicyKind};
 use crate::events::policy_terms::Policy;
+use crate::ids::OfficeId;
 use crate::log::graph::Index;
 use crate::mutation::{Mutation, is};
 use crate::replica::Replica;
 use crate::state::CalendarState;
 use crate::systems::subscription::Facts;
-use crate::systems::{DeliveryState, Filter, Format, Subscription, System};
+use crate::systems::{Confirmed, DeliveryState, Format, Subscription, System};
 
 /// Matches one event against subscriptions. Reads the event's history at most once.
 pub(super) struct Selector<'a> {
@@ -48,8 +50,14 @@ impl<'a> Selector<'a> {
         cursor: impl FnOnce() -> Index,
     ) -> Option<&'static str> {
         let (filter, uid) = (&subscription.filter, &self.current.uid);
-        let facts = self.current.facts(filter, self.decided);
-        let newest = self.current.kind_for(filter);
+        let interest = Interest::from(subscription);
+        let facts = self.current.facts(interest, self.decided);
+        let newest = self.current.kind_for(interest);
+        if self.current.is_absent(interest) {
+            let confirmed: Confirmed =
+                pages.read_as(Table::Confirmed, &key(subscription.id, uid))?;
+            return (confirmed.state != DeliveryState::Cancelled).then_some(newest);
+        }
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
@@ -68,9 +76,9 @@ impl<'a> Selector<'a> {
         // A withdrawal reaches every CloudEvents subscription that wanted an approved version.
         let cursor =
             if filter.approved && !is_plain && !self.current.is_approved() { 0 } else { cursor() };
-        let open = self.matching(filter).filter(|transition| transition.at >= cursor);
+        let open = self.matching(interest).filter(|transition| transition.at >= cursor);
         // An end that was moved or removed since must not end the policy at the receiver.
-        let end = self.current.event_for(filter).policy().and_then(Policy::end);
+        let end = self.current.event_for(interest).policy().and_then(Policy::end);
         let is_boundary = |found: &Transition| {
             found.kind == PolicyKind::Start || found.kind == PolicyKind::End && found.end == end
         };
@@ -99,21 +107,22 @@ impl<'a> Selector<'a> {
             return (selected, None);
         }
         let cursor = Progress(subscription.id).cursor(pages, &self.current.uid);
-        let open = self.matching(&subscription.filter).filter(|found| found.at >= cursor);
+        let open = self.matching(subscription.into()).filter(|found| found.at >= cursor);
         match open.filter(|found| found.kind == PolicyKind::Start).map(|start| start.at).max() {
             Some(start) => (Some(PolicyKind::Start.as_str()), Some(start + 1)),
             None => (selected, None),
         }
     }
 
-    fn matching(&self, filter: &Filter) -> impl Iterator<Item = &Transition> {
+    fn matching(&self, interest: Interest<'_>) -> impl Iterator<Item = &Transition> {
+        let filter = interest.filter;
         let Current { log, calendars, uid, .. } = self.current;
         let mut all = self.edits.get_or_init(|| transitions::of_edits(log, calendars, uid));
         if filter.approved {
             all =
                 self.decisions.get_or_init(|| transitions::of_decisions(log, calendars, uid, all));
         }
-        let facts = self.current.facts(filter, self.decided);
+        let facts = self.current.facts(interest, self.decided);
         all.iter().filter(move |found| {
             filter.matches(&Facts { kind: found.kind.as_str(), office: found.office, ..facts })
         })
@@ -134,13 +143,20 @@ impl<'a> Concern<'a> {
         Some(Self { entry, current: Current::of(log, calendars, uid, DeliveryState::Tentative) })
     }
 
+    /// Whether the event is delivered at an office at all.
+    pub(crate) fn applies_to(&self, office: &OfficeId) -> bool {
+        let (log, entry) = (self.current.log, self.entry);
+        let tips: Vec<Index> = log.graph().tips().chain([entry]).collect();
+        self.current.applies_to(&log.roster().origin(log.graph(), *office, &tips))
+    }
+
     /// Whether the system subscribes to the newest version or to an earlier transition.
     pub(crate) fn is_of(&self, system: &System) -> bool {
         let (current, filter) = (&self.current, &system.filter);
         current.changed_at(filter) >= system.since && filter.matches(&current.facts(filter, true))
             || current.tracks_history(filter)
                 && Selector::new(current, true)
-                    .matching(filter)
+                    .matching(filter.into())
                     .any(|transition| current.log.graph().node(transition.at).time >= system.since)
     }
 }

@@ -5,17 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Kind;
 use serde_json::json;
 
-use super::{Reader, view};
+use super::Reader;
 use crate::disk::{DiskError, Table, decoded, read};
 use crate::error::Object;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
 use crate::log::Entries;
 use crate::log::row::Row;
 use crate::model::Rsvp;
-use crate::present::Audience;
+use crate::present::{Audience, present};
 use crate::state::rows::{
-    ChangeRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored, change_place,
-    departure_key, last_in, place_key, uid_key,
+    ChangeRow, EffectiveRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored,
+    change_place, departure_key, last_in, place_key, uid_key,
 };
 use crate::statement::Statement;
 
@@ -194,8 +194,9 @@ impl Reader<'_> {
     fn item_for(&self, uid: &str, audience: Audience) -> Result<Option<Item>, DiskError> {
         let Some(mut stored) = self.stored(uid)? else { return Ok(None) };
         let Some((calendar, name)) = stored.place.take() else { return Ok(None) };
-        let (etag, rsvps) = (stored.item_etag(), std::mem::take(&mut stored.rsvps));
-        Ok(self.presented(uid, stored, audience)?.map(|presented| {
+        let effective = self.effective_row(uid)?;
+        let (etag, rsvps) = (stored.item_etag(&effective), std::mem::take(&mut stored.rsvps));
+        Ok(self.presented(uid, stored, effective, audience)?.map(|presented| {
             let (place, event) = (Place { calendar, name }, presented.into_object());
             Item { uid: uid.to_owned(), place, etag, event, rsvps }
         }))
@@ -314,5 +315,6 @@ fn edited(row: &Row) -> Vec<String> {
 
 /// What is said of a calendar, unless it is to be no more.
 fn told(uid: &str, stored: Stored) -> Option<Object> {
-    Some(view(uid, stored)?.event.object()).filter(|about| about.get(REMOVED) != Some(&json!(true)))
+    let about = present(stored.into_versions(uid, EffectiveRow::default()), Audience::Office)?;
+    Some(about.into_object()).filter(|about| about.get(REMOVED) != Some(&json!(true)))
 }

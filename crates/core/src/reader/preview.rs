@@ -26,7 +26,9 @@ pub fn present(
     let (mut events, mut bytes) = (Vec::new(), 0);
     for uid in uids {
         let Some(stored) = reader.stored(&uid)? else { continue };
-        let Some(presented) = reader.presented(&uid, stored, Audience::NewOffice)? else {
+        let Some(presented) =
+            reader.presented(&uid, stored, reader.effective_row(&uid)?, Audience::NewOffice)?
+        else {
             continue;
         };
         let event = presented.into_text_view().event.0;

@@ -6,11 +6,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Reader, view};
-use crate::disk::{DiskError, Table, decoded};
-use crate::events::place::is_calendar;
-use crate::model::{EventText, EventView};
-use crate::state::rows::Stored;
+use super::Reader;
+use crate::disk::DiskError;
+use crate::model::{EventText, EventView, Version};
 
 /// What people call an event by.
 #[derive(Default, Deserialize)]
@@ -75,22 +73,24 @@ impl Reader<'_> {
         now: &str,
         limit: usize,
     ) -> Result<Vec<EventView<EventText>>, DiskError> {
+        self.search_in(words, now, limit, Version::Working)
+    }
+
+    /// Like [`Self::search`], in a chosen version.
+    pub fn search_in(
+        &self,
+        words: &str,
+        now: &str,
+        limit: usize,
+        version: Version,
+    ) -> Result<Vec<EventView<EventText>>, DiskError> {
         let words: Vec<String> =
             words.split_whitespace().map(plain).filter(|it| !it.is_empty()).collect();
-        let (mut all, mut failed) = (Vec::new(), None);
-        self.0.range(Table::Views, &[], &mut |key, row| {
-            let uid = String::from_utf8_lossy(key);
-            if words.is_empty() || is_calendar(&uid) {
-                return !words.is_empty();
-            }
-            let stored = match decoded::<Stored>(Table::Views, row) {
-                Ok(stored) => stored,
-                Err(error) => {
-                    failed = Some(error);
-                    return false;
-                }
-            };
-            let Some(view) = view(&uid, stored) else { return true };
+        if words.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut all = Vec::new();
+        self.each_view("", version, |view| {
             let told: Told = serde_json::from_str(&view.event.0).unwrap_or_default();
             let title = plain(&told.title);
             let in_title = words.iter().all(|word| title.contains(word));
@@ -99,17 +99,14 @@ impl Reader<'_> {
             };
             if in_title || words.iter().all(has) {
                 let is_past = told.rules.is_empty() && *told.start < *now;
-                all.push(Found { in_title, is_past, start: told.start, uid: uid.into_owned() });
+                all.push(Found { in_title, is_past, start: told.start, uid: view.uid });
             }
             true
         })?;
-        if let Some(error) = failed {
-            return Err(error);
-        }
         all.sort_by(Found::order);
         let mut events = Vec::new();
         for found in all.into_iter().take(limit) {
-            events.extend(self.text_view(&found.uid)?);
+            events.extend(self.text_view(&found.uid, version)?);
         }
         Ok(events)
     }

@@ -124,6 +124,11 @@ impl Times {
         Ok(Self { slots, from })
     }
 
+    /// No times after this Unix time in milliseconds.
+    pub(crate) fn none_after(now: i64) -> Self {
+        Self { slots: Vec::new(), from: now.div_euclid(1000) }
+    }
+
     /// Whether all slots have ended. `now` is a Unix time in milliseconds.
     pub(crate) fn is_over(&self, now: i64) -> bool {
         self.slots.iter().all(|slot| slot.end <= now.div_euclid(1000))

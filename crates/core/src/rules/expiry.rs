@@ -7,6 +7,7 @@ use super::{conflicts, history, holds, policies, privacy};
 use crate::approvals::What;
 use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, says_when};
+use crate::events::policy::parts;
 use crate::events::policy_terms::Policy;
 use crate::events::privacy::Privacy;
 use crate::ids::OfficeId;
@@ -42,9 +43,9 @@ pub(crate) fn assess(
     uid: &str,
     clock: i64,
 ) -> Expiry {
-    let Some(event) = calendars.event(log, uid).map(|copy| copy.event) else {
-        return Expiry::Distant;
-    };
+    // A part disappears with its policy.
+    let copy = calendars.event(log, uid).filter(|_| !parts::is_part(uid));
+    let Some(event) = copy.map(|copy| copy.event) else { return Expiry::Distant };
     let Some(&shortest) = rules.months.values().min() else { return Expiry::Distant };
     let earliest = last_second(&event).and_then(|end| months_after(end, shortest));
     if earliest.is_none_or(|second| second > clock.saturating_add(NOTICE)) {

@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::rows::{self, EVENT_COUNT, Placed, Stored, place_key, uid_key};
+use super::rows::{
+    self, EVENT_COUNT, Effective, EffectiveRow, HAS_EFFECTIVE_ROWS, Placed, Stored, place_key,
+    uid_key,
+};
 use super::working_copy::WorkingCopy;
 use crate::disk::{Pages, Table};
 use crate::events::place::{Place, is_calendar};
@@ -21,6 +24,8 @@ pub(crate) struct Projection {
     vacated: BTreeSet<String>,
     /// Unchanged events that sync tokens must list again after this step.
     resent: BTreeSet<String>,
+    /// False for a store that release 0.1 wrote last.
+    has_effective_rows: bool,
 }
 
 /// How CalDAV clients identify an event.
@@ -35,8 +40,16 @@ impl Projection {
     pub(super) fn open(pages: Pages) -> Self {
         let count = pages.read_as(Table::Meta, EVENT_COUNT.as_bytes()).unwrap_or_default();
         let (moves, vacated) = (BTreeMap::new(), BTreeSet::new());
-        let mut projection =
-            Self { pages, count, unverified: 0, moves, vacated, resent: BTreeSet::new() };
+        let has_effective_rows = pages.read(Table::Meta, HAS_EFFECTIVE_ROWS.as_bytes()).is_some();
+        let mut projection = Self {
+            pages,
+            count,
+            unverified: 0,
+            moves,
+            vacated,
+            resent: BTreeSet::new(),
+            has_effective_rows,
+        };
         projection.unverified = projection.unverified_uids().len() as u64;
         projection
     }
@@ -61,6 +74,34 @@ impl Projection {
     /// An event as of the last step.
     pub(crate) fn working_copy(&self, uid: &str) -> Option<WorkingCopy> {
         self.row(uid).map(|row| row.into_working_copy(uid))
+    }
+
+    /// The ETag that calendar apps saw after the last step.
+    pub(crate) fn item_etag(&self, uid: &str) -> Option<String> {
+        Some(self.row(uid)?.item_etag(&EffectiveRow::read(&self.pages, uid)))
+    }
+
+    pub(crate) fn has_effective(&self, uid: &str, effective: &Effective) -> bool {
+        EffectiveRow::read(&self.pages, uid) == EffectiveRow::of(effective)
+    }
+
+    /// Whether an event belongs to a policy for other offices, as of the last step.
+    pub(crate) fn is_hidden(&self, uid: &str) -> bool {
+        EffectiveRow::read(&self.pages, uid).is_hidden
+    }
+
+    /// The UIDs of a policy's meeting and deadlines, as of the last step.
+    pub(crate) fn parts_of(&self, uid: &str) -> Vec<String> {
+        EffectiveRow::read(&self.pages, uid).parts
+    }
+
+    /// Returns true once for each store: its policies must then get their effective versions.
+    pub(crate) fn begin_effective_versions(&mut self) -> bool {
+        let is_first = !std::mem::replace(&mut self.has_effective_rows, true);
+        if is_first {
+            self.pages.put_as(Table::Meta, HAS_EFFECTIVE_ROWS.as_bytes(), &true);
+        }
+        is_first
     }
 
     /// An event and the responses of its resources, as of the last step, if it invites any.
@@ -146,11 +187,11 @@ impl Projection {
         &mut self,
         uid: &str,
         number: u64,
-        event: Option<WorkingCopy>,
+        versions: Option<(WorkingCopy, Effective)>,
         rsvps: Vec<Rsvp>,
     ) -> bool {
-        let exists = event.is_some();
-        let existed = rows::show(&mut self.pages, uid, number, event, rsvps);
+        let exists = versions.is_some();
+        let existed = rows::show(&mut self.pages, uid, number, versions, rsvps);
         if is_calendar(uid) || exists == existed {
             return false;
         }

@@ -13,11 +13,14 @@ use crate::error::Object;
 use crate::events::parsed::Event;
 use crate::events::place::{Place, known_as};
 use crate::ids::OfficeId;
-use crate::model::Rsvp;
-use crate::present::{Content, Versions};
+use crate::model::{ApprovalStatus, Rsvp, Version};
+use crate::present::{Content, Shown, Versions};
 
 /// The length of the span of what has no time of its own.
 pub(crate) const UNDATED: u8 = 255;
+
+/// The value of a row in [`Table::Times`] for an effective version. The event may have a second row, for its working copy.
+pub(crate) const EFFECTIVE_SPAN: &[u8] = &[1];
 
 /// A row in [`Table::Views`], by uid.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -27,9 +30,9 @@ pub(crate) struct Stored {
     pub(crate) etag: String,
     /// See [`WorkingCopy::creator`].
     office: Option<OfficeId>,
-    /// Where it is: its calendar, and its name there.
+    /// The calendar and the name of its effective version.
     pub(crate) place: Option<(String, String)>,
-    /// Where it is in [`Table::Times`].
+    /// Where its working copy is in [`Table::Times`].
     span: Option<(u8, i64)>,
     /// JSCalendar.
     event: String,
@@ -37,19 +40,83 @@ pub(crate) struct Stored {
     pub(crate) rsvps: Vec<Rsvp>,
 }
 
+/// An event's effective version at this office. The default stands for an ordinary event.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Effective {
+    /// `None` if it equals the working copy.
+    pub(crate) event: Option<WorkingCopy>,
+    /// Whether the policy applies to other offices only.
+    pub(crate) is_hidden: bool,
+    pub(crate) approval: Option<ApprovalStatus>,
+    /// The events for its meeting and deadlines.
+    pub(crate) parts: Vec<WorkingCopy>,
+}
+
+/// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct EffectiveRow {
+    /// The ETag and the JSCalendar text.
+    event: Option<(String, String)>,
+    /// Where that event is in [`Table::Times`].
+    span: Option<(u8, i64)>,
+    pub(super) is_hidden: bool,
+    approval: Option<ApprovalStatus>,
+    pub(super) parts: Vec<String>,
+}
+
+impl EffectiveRow {
+    pub(super) fn read(pages: &Pages, uid: &str) -> Self {
+        pages.read_as(Table::Meta, &effective_key(uid)).unwrap_or_default()
+    }
+
+    pub(super) fn of(effective: &Effective) -> Self {
+        let Effective { event, is_hidden, approval, parts } = effective;
+        let text =
+            |copy: &WorkingCopy| serde_json::to_string(copy.event.object()).unwrap_or_default();
+        Self {
+            event: event.as_ref().map(|copy| (copy.etag.clone(), text(copy))),
+            span: event.as_ref().map(|copy| span(&copy.event)),
+            is_hidden: *is_hidden,
+            approval: *approval,
+            parts: parts.iter().map(|part| part.uid.clone()).collect(),
+        }
+    }
+
+    /// The effective version of a stored event.
+    fn object(&self, stored: &Stored) -> Object {
+        serde_json::from_str(self.event.as_ref().map_or(&stored.event, |(_, text)| text))
+            .unwrap_or_default()
+    }
+}
+
 impl Stored {
-    /// The entity tag for calendar apps, which are shown the answers as well: the event's, and theirs after a dash.
-    pub(crate) fn item_etag(&self) -> String {
+    /// The entity tag for calendar apps: the effective version's, and that of the resources' responses after a dash.
+    pub(crate) fn item_etag(&self, effective: &EffectiveRow) -> String {
+        let etag = effective.event.as_ref().map_or(&self.etag, |(etag, _)| etag);
         if self.rsvps.is_empty() {
-            return self.etag.clone();
+            return etag.clone();
         }
         let hash = Sha256::digest(postcard::to_stdvec(&self.rsvps).unwrap_or_default());
-        format!("{}-{}", self.etag, hex::encode(&hash[..4]))
+        format!("{etag}-{}", hex::encode(&hash[..4]))
+    }
+
+    /// Whether this version is in a calendar.
+    pub(crate) fn is_listed(&self, version: Version) -> bool {
+        match version {
+            Version::Working => self.span.is_some(),
+            Version::Effective => self.place.is_some(),
+        }
     }
 
     /// The input of [`crate::present::present`].
-    pub(crate) fn into_versions(self, uid: &str) -> Versions {
+    pub(crate) fn into_versions(self, uid: &str, effective: EffectiveRow) -> Versions {
+        let shown = match effective.event {
+            _ if effective.is_hidden => Shown::Hidden,
+            Some((etag, text)) => Shown::Other { etag, event: Content::Json(text) },
+            None => Shown::WorkingCopy,
+        };
         Versions::new(uid, self.etag, self.office, Content::Json(self.event))
+            .with_effective(shown, effective.approval)
     }
 
     pub(super) fn into_working_copy(self, uid: &str) -> WorkingCopy {
@@ -69,6 +136,10 @@ pub(crate) struct Placed {
     pub(crate) etag: String,
     /// Its place in [`Kind::ALL`].
     pub(crate) kind: u8,
+}
+
+pub(crate) fn effective_key(uid: &str) -> Vec<u8> {
+    [EFFECTIVE_ROWS.as_bytes(), uid.as_bytes()].concat()
 }
 
 /// Calendars' ids and names have no control characters.
@@ -103,22 +174,34 @@ pub(super) fn show(
     pages: &mut Pages,
     uid: &str,
     number: u64,
-    event: Option<WorkingCopy>,
+    versions: Option<(WorkingCopy, Effective)>,
     rsvps: Vec<Rsvp>,
 ) -> bool {
     let before = pages.read_as::<Stored>(Table::Views, uid.as_bytes());
-    let after = event.map(|WorkingCopy { etag, creator: office, event, .. }| {
-        let place = Place::of(uid, event.object()).map(|Place { calendar, name }| {
+    let old_row = before.as_ref().map(|_| EffectiveRow::read(pages, uid)).unwrap_or_default();
+    let new_row =
+        versions.as_ref().map(|(_, effective)| EffectiveRow::of(effective)).unwrap_or_default();
+    let after = versions.map(|(WorkingCopy { etag, creator: office, event, .. }, effective)| {
+        let span = Place::of(uid, event.object()).map(|_| span(&event));
+        let text = serde_json::to_string(event.object()).unwrap_or_default();
+        let shown = effective.event.map_or(event, |copy| copy.event);
+        let place = Place::of(uid, shown.object()).filter(|_| !effective.is_hidden);
+        let place = place.map(|Place { calendar, name }| {
             let name = free_name(pages, uid, &calendar, name);
             (calendar, name)
         });
-        let span = place.as_ref().map(|_| span(&event));
-        let text = serde_json::to_string(event.object()).unwrap_or_default();
-        (Stored { number, etag, office, place, span, event: text, rsvps }, event)
+        (Stored { number, etag, office, place, span, event: text, rsvps }, shown)
     });
-    let old = before.as_ref().map(|it| found_by(uid, it, &it.object())).unwrap_or_default();
-    let new =
-        after.as_ref().map(|(it, event)| found_by(uid, it, event.object())).unwrap_or_default();
+    let old =
+        before.as_ref().map(|stored| found_by(uid, stored, &old_row, &old_row.object(stored)));
+    let new = after.as_ref().map(|(stored, shown)| found_by(uid, stored, &new_row, shown.object()));
+    let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
+    if new_row != old_row {
+        match new_row == EffectiveRow::default() {
+            true => pages.remove(Table::Meta, &effective_key(uid)),
+            false => pages.put_as(Table::Meta, &effective_key(uid), &new_row),
+        }
+    }
     // What stays the same isn't written again: each row costs the disk a page or two.
     for ((table, key), row) in old.iter().filter(|it| !new.contains_key(it.0)) {
         // Another event may have come to its place in the same step.
@@ -151,7 +234,8 @@ pub(super) fn show(
 pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
     let Some(mut stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) else { return };
     let Some((calendar, name)) = stored.place.clone() else { return };
-    for ((table, key), row) in found_by(uid, &stored, &stored.object()) {
+    let effective = EffectiveRow::read(pages, uid);
+    for ((table, key), row) in found_by(uid, &stored, &effective, &effective.object(&stored)) {
         if table == Table::Places && pages.read(table, &key) == Some(row) {
             pages.remove(table, &key);
         }
@@ -187,15 +271,23 @@ fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
 }
 
 /// The rows by which an event is found, with their tables and keys.
-fn found_by(uid: &str, stored: &Stored, event: &Object) -> BTreeMap<(Table, Vec<u8>), Vec<u8>> {
+fn found_by(
+    uid: &str,
+    stored: &Stored,
+    effective: &EffectiveRow,
+    event: &Object,
+) -> BTreeMap<(Table, Vec<u8>), Vec<u8>> {
     let mut rows = BTreeMap::new();
     if let Some((calendar, name)) = &stored.place {
         let kind = Kind::of(event) as u8;
-        let placed = Placed { uid: uid.to_owned(), etag: stored.item_etag(), kind };
+        let placed = Placed { uid: uid.to_owned(), etag: stored.item_etag(effective), kind };
         let placed = postcard::to_stdvec(&placed).unwrap_or_default();
         rows.insert((Table::Places, place_key(calendar, name)), placed);
         let known_as = known_as(event).unwrap_or(uid);
         rows.insert((Table::Places, uid_key(calendar, known_as)), name.clone().into());
+    }
+    if let Some((length, first)) = effective.span {
+        rows.insert((Table::Times, time_key(length, first, uid)), EFFECTIVE_SPAN.to_vec());
     }
     if let Some((length, first)) = stored.span {
         rows.insert((Table::Times, time_key(length, first, uid)), Vec::new());
@@ -228,6 +320,8 @@ pub(crate) fn last_in(calendar: &str) -> Vec<u8> {
 /// Names in [`Table::Meta`].
 pub(crate) const LAST_NUMBER: &str = "last number";
 pub(crate) const EVENT_COUNT: &str = "events";
+pub(crate) const EFFECTIVE_ROWS: &str = "effective/";
+pub(super) const HAS_EFFECTIVE_ROWS: &str = "effective versions";
 pub(crate) const NUMBERING: &str = "numbering";
 pub(crate) const OFFICE_NAME: &str = "office name";
 pub(crate) const MAY_WRITE: &str = "may write";

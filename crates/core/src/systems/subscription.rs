@@ -85,6 +85,18 @@ impl Target {
             .map_or(Format::CloudEvents, |options| options.format)
     }
 
+    /// Whether the system is a calendar or a mailbox, or asks for effective versions with the `effective` option.
+    pub fn shows_effective(&self) -> bool {
+        #[derive(Deserialize)]
+        struct Options {
+            #[serde(default)]
+            effective: bool,
+        }
+        let calendars = ["caldav", "caldavs", "google", "microsoft", "smtp", "smtps", "file"];
+        calendars.contains(&self.scheme())
+            || serde_json::from_str::<Options>(&self.options).is_ok_and(|options| options.effective)
+    }
+
     /// The kind of system: the URL's scheme.
     pub fn scheme(&self) -> &str {
         self.url.split_once(':').map_or("", |it| it.0)

@@ -18,6 +18,15 @@ const KNOWN_FIELDS: [(&str, &[&str]); 4] = [
     ("title", &["title"]),
 ];
 
+/// The payload fields that set optional terms, and their members in `fasti:policy`. The prefix keeps them apart
+/// from publishers' own fields.
+const TERMS: [(&str, &str); 4] = [
+    ("fasti:offices", "offices"),
+    ("fasti:meeting", "meetings"),
+    ("fasti:deadlines", "deadlines"),
+    ("fasti:implement_by", "implementBy"),
+];
+
 /// The fields published so far, exactly as published, or `None` for an ordinary event.
 pub(crate) fn payload(event: &Object) -> Option<Object> {
     let policy = event.get(Policy::FIELD)?.as_object()?;
@@ -41,10 +50,34 @@ pub(crate) fn published(event: &Object) -> Option<Object> {
         fields.extend(policy.get(member).map(|value| (name.to_owned(), value.clone())));
     }
     fields.extend(event.get("title").map(|title| ("title".to_owned(), title.clone())));
+    for (name, member) in TERMS {
+        let value = policy.get(member);
+        let value = if member == "meetings" { value.and_then(|list| list.get(0)) } else { value };
+        fields.extend(value.map(|value| (name.to_owned(), value.clone())));
+    }
     for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
         fields.entry(name).or_insert_with(|| value.clone());
     }
     Some(fields)
+}
+
+/// Moves the optional terms out of a payload, into a merge patch for `fasti:policy`.
+pub(super) fn take_terms(payload: &mut Object) -> Object {
+    let take = |(name, member): (&str, &str)| match payload.shift_remove(name)? {
+        value if member == "meetings" && !value.is_null() => {
+            Some((member.to_owned(), Value::Array(vec![value])))
+        }
+        value => Some((member.to_owned(), value)),
+    };
+    TERMS.into_iter().filter_map(take).collect()
+}
+
+/// The publisher's name for a field path in the optional terms.
+pub(crate) fn name_in_payload(path: &str) -> Option<String> {
+    let path = path.strip_prefix(Policy::FIELD)?.strip_prefix('/')?;
+    TERMS
+        .into_iter()
+        .find_map(|(name, member)| Some(format!("{name}{}", path.strip_prefix(member)?)))
 }
 
 /// Whether a field path of an event is inside [`VERBATIM`].

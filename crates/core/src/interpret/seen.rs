@@ -1,0 +1,53 @@
+//! Turns an edit of the effective version into an edit of the working copy.
+//!
+//! Only what the editor changed is written. Saving an approved policy unchanged therefore never
+//! reverts a pending change, and labels and notes never become content.
+
+use serde_json::Value;
+
+use super::target::Target;
+use crate::error::{CommandError, Object};
+use crate::events::event::{self, FieldEdits, Leaf};
+use crate::events::policy::readable;
+
+/// Members that mean something only in combination.
+const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
+
+/// `edits` turn `before`, which the editor was given, into `after`.
+pub(super) fn rebase(
+    target: &Target<'_>,
+    before: &Object,
+    after: &Object,
+    mut edits: FieldEdits,
+) -> Result<FieldEdits, CommandError> {
+    let Some(working_copy) = target.current().map(|copy| copy.event.object()) else {
+        return Ok(edits);
+    };
+    let text = |event: &'_ Object, name: &str| {
+        event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
+    };
+    if edits.contains_key("title") {
+        let (shown, edited) = (text(before, "title"), text(after, "title"));
+        match readable::without_label(&edited, &shown) {
+            title if title == readable::without_label(&shown, &shown) => edits.remove("title"),
+            title => edits.insert("title".into(), Some(Leaf::Text(title.to_owned()))),
+        };
+    }
+    if edits.contains_key("description") {
+        let shown = text(before, "description");
+        let [old, new] = [&shown, &text(after, "description")]
+            .map(|text| readable::without_additions(text, &shown, working_copy));
+        if old == new {
+            edits.remove("description");
+        } else {
+            edits.insert("description".into(), Some(Leaf::Text(new)));
+        }
+    }
+    // Dragging the approved version must not inherit the length of a pending change.
+    if SCHEDULE.iter().any(|name| edits.contains_key(*name)) {
+        let differs = |name: &&str| before.get(*name) != working_copy.get(*name);
+        let names = SCHEDULE.into_iter().filter(differs).collect();
+        edits.extend(event::replace_members(&names, working_copy, after)?);
+    }
+    Ok(edits)
+}
