@@ -47,7 +47,7 @@ Friday, 29 March 2024
   02:00 - 03:00  Round  Hall  tentative
 
 Monday, 1 April 2024
-  until 2 Apr    Youth sports  changed since approval
+  all day        Youth sports  approved, change pending
   01:00 - 02:00  Round  Hall  tentative
   17:00          Report  to do
 

@@ -6,6 +6,7 @@
 mod calendar;
 pub(crate) mod config;
 mod help;
+mod policy_terms;
 mod run;
 mod systems;
 mod times;
@@ -23,6 +24,7 @@ use serde_json::Value;
 
 pub use self::calendar::*;
 pub use self::help::{command, parse};
+pub use self::policy_terms::PolicyTermsArgs;
 pub use self::run::*;
 pub use self::systems::*;
 pub use self::times::*;

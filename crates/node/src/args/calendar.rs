@@ -13,6 +13,7 @@ pub enum PolicyCall {
     ///
     ///   fasti policy publish policy_start --policy YSP-2024 --start 2024-04-01 --title "Youth sports"
     ///   fasti policy publish policy_update --policy YSP-2024 --data '{"budget": 12000}'
+    ///   fasti policy publish policy_update --policy YSP-2024 --meeting "FREQ=WEEKLY;BYDAY=MO" --meeting-time 09:00
     ///   fasti policy publish policy_end --policy YSP-2024 --end 2024-12-31
     #[command(verbatim_doc_comment)]
     Publish(PublishArgs),
@@ -38,7 +39,18 @@ pub enum PolicyCall {
         #[arg(long, value_name = "POLICY")]
         supersedes: Vec<String>,
     },
-    /// Withdraw a proposal or an approval; requires an approver office or the proposing office
+    /// Reject a proposal or a pending change; requires an approver office
+    ///
+    /// A rejected change is reverted to the approved version. A rejected first proposal is canceled in calendars.
+    Reject {
+        /// Which policy.
+        #[command(flatten)]
+        args: ApprovalArgs,
+        /// The explanation for the change's authors
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// Withdraw your proposal or, as an approver without one, the policy's approval
     Withdraw {
         /// The policy ID, such as YSP-2024
         policy: String,
@@ -86,6 +98,9 @@ pub struct PublishArgs {
     /// Publish only if the policy still has this ETag, as shown by `fasti policy show`
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
+    /// The audience, meeting and deadlines.
+    #[command(flatten)]
+    pub terms: Box<PolicyTermsArgs>,
 }
 
 /// `fasti event`

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ConflictKind, PolicyState, PolicyView};
+use fasti_core::command::{ConflictKind, PolicyState, PolicyView, Version};
 use jiff::civil::{Date, DateTime};
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::args::{AgendaArgs, Zone};
 use crate::cli::calls::conflicts;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, clean, pretty};
+use crate::cli::print::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, clean, pretty, word};
 
 /// Where the output is no terminal.
 const WIDTH: usize = 100;
@@ -31,7 +31,7 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
         None => first.checked_add(DAYS.days())?.into(),
     };
     let (from, to, zone) = (from.as_str(), to.as_str(), zone.as_str());
-    let (all, more) = occurrences(client, from, to, zone)?;
+    let (all, more) = occurrences(client, from, to, zone, Version::Effective)?;
     let is_wanted = |it: &&Value| {
         let calendar = it["event"]["fasti:calendar"].as_str();
         args.calendar.is_none() || calendar == args.calendar.as_deref()
@@ -61,8 +61,9 @@ pub(crate) fn occurrences(
     from: &str,
     to: &str,
     zone: &str,
+    version: Version,
 ) -> anyhow::Result<(Vec<Value>, bool)> {
-    let mut query = format!("/v1/events?expand=true&limit={LIMIT}");
+    let mut query = format!("/v1/events?expand=true&limit={LIMIT}&version={}", word(version));
     for (name, value) in [("from", from), ("to", to), ("zone", zone)] {
         let _ = write!(query, "&{name}={}", path_segment(value));
     }
@@ -157,7 +158,7 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
         notes.push((if event["progress"] == "completed" { "done" } else { "to do" }, PLAIN));
     }
     match (marks.changed.contains(uid), marks.approved.contains(uid)) {
-        (true, _) => notes.push(("changed since approval", YELLOW)),
+        (true, _) => notes.push(("approved, change pending", YELLOW)),
         (false, true) => notes.push(("approved", GREEN)),
         (false, false) => {}
     }

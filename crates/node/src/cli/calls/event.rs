@@ -12,6 +12,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use fasti_api::path_segment;
 use fasti_core::command::Object;
+use fasti_core::command::Version;
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
@@ -113,7 +114,8 @@ fn list(
     let mut events = match (from, to) {
         // Each occurrence is an event.
         (Some(from), Some(to)) => {
-            let (all, more) = occurrences(client, from.as_str(), to.as_str(), "UTC")?;
+            let (all, more) =
+                occurrences(client, from.as_str(), to.as_str(), "UTC", Version::Working)?;
             anyhow::ensure!(!more, "that is more than an answer holds: ask for fewer days");
             all
         }

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use fasti_api::path_segment;
-use fasti_core::command::{Object, PolicyState, PolicyView};
+use fasti_core::command::{Object, PolicyState, PolicyView, SignatureView};
+use fasti_core::event::{Flat, flatten};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -33,6 +34,9 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             let body = json!({ "supersedes": supersedes });
             say("approve", &args.policy, args.if_match.as_deref(), body)
         }
+        PolicyCall::Reject { args, reason } => {
+            say("reject", &args.policy, args.if_match.as_deref(), json!({ "reason": reason }))
+        }
         PolicyCall::Withdraw { policy } => say("withdraw", &policy, None, json!({})),
         PolicyCall::FourEyes { on } => {
             let on = on == Switch::On;
@@ -48,6 +52,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
 
 fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<String> {
     let mut payload = args.data.unwrap_or_default();
+    payload.extend(args.terms.fields());
     payload.insert("policy_id".into(), json!(args.policy));
     let day = |day: Date| Value::from(day.to_string());
     let named = [
@@ -94,6 +99,17 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
     }
+    facts
+        .extend(terms(policy.approved.first().map_or(&policy.content, |version| &version.content)));
+    let user = |by: &SignatureView| {
+        format!("{} at {}", signer(&by.name, by.person.as_deref()), time(by.time))
+    };
+    facts.extend(
+        policy.changed_by.iter().map(|by| ("pending", cell(format!("edited by {}", user(by))))),
+    );
+    for rejection in &policy.rejected {
+        facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
+    }
     if policy.changed {
         for (field, was, is) in changes(&policy) {
             facts.push(("changed", cell(format!("{field}: approved {was}, now {is}"))));
@@ -134,12 +150,57 @@ fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
     by.map(|it| (signer(&it.name, it.person.as_deref()), time(it.time))).collect()
 }
 
-/// What differs between what was approved and what stands now, by the names of the event's members.
+/// The days, audience, meeting and deadlines of one version.
+fn terms(content: &Object) -> Vec<(&'static str, Cell)> {
+    let Some(terms) = content.get("fasti:policy") else { return Vec::new() };
+    let members = [
+        ("first day", "start"),
+        ("last day", "end"),
+        ("offices", "offices"),
+        ("meeting", "meetings"),
+        ("sign off by", "implementBy"),
+    ];
+    let member = |(label, name)| Some((label, cell(describe(name, terms.get(name)?))));
+    let deadlines = terms["deadlines"].as_object().into_iter().flatten();
+    let deadlines =
+        deadlines.map(|(name, day)| ("deadline", cell(format!("{} {name}", plain(day)))));
+    members.into_iter().filter_map(member).chain(deadlines).collect()
+}
+
+/// A member of `fasti:policy`, on one line.
+fn describe(name: &str, value: &Value) -> String {
+    let join = |list: &Value, text: fn(&Value) -> String| {
+        list.as_array().map(|items| items.iter().map(text).collect::<Vec<_>>().join(", "))
+    };
+    let meeting = |meeting: &Value| {
+        let [rule, time, zone, length] =
+            ["rule", "time", "timeZone", "duration"].map(|name| plain(&meeting[name]));
+        let mut text = format!(
+            "{rule} at {time} {zone} for {}",
+            length.trim_start_matches("PT").to_lowercase()
+        );
+        text.extend(meeting["room"]["name"].as_str().map(|room| format!(" in {room}")));
+        text.extend(meeting["title"].as_str().map(|title| format!(", titled {title:?}")));
+        text.extend(meeting.get("except").map(|days| format!(", except {}", plain(days))));
+        text
+    };
+    let text = match name {
+        "offices" => join(value, |office| plain(&office["name"])),
+        "meetings" => join(value, meeting),
+        _ => None,
+    };
+    text.unwrap_or_else(|| plain(value))
+}
+
+/// The fields in which the working copy differs from the approved version, with both values.
 fn changes(policy: &PolicyView) -> Vec<(String, String, String)> {
-    let nothing = Object::new();
-    let (was, is) = (policy.approved.first().map_or(&nothing, |it| &it.content), &policy.content);
-    let names: BTreeSet<&String> = was.keys().chain(is.keys()).collect();
-    let differs = names.into_iter().filter(|name| was.get(*name) != is.get(*name));
-    let value = |of: &Object, name: &str| plain(of.get(name).unwrap_or(&Value::Null));
-    differs.map(|name| (name.clone(), value(was, name), value(is, name))).collect()
+    let approved = policy.approved.first().and_then(|version| flatten(&version.content).ok());
+    let (was, is) = (approved.unwrap_or_default(), flatten(&policy.content).unwrap_or_default());
+    let paths: BTreeSet<&String> = was.keys().chain(is.keys()).collect();
+    let differs = paths.into_iter().filter(|path| was.get(*path) != is.get(*path));
+    let value = |fields: &Flat, path: &str| {
+        let value = fields.get(path).map_or(Value::Null, |leaf| leaf.to_json());
+        describe(path.strip_prefix("fasti:policy/").unwrap_or_default(), &value)
+    };
+    differs.map(|path| (path.clone(), value(&was, path), value(&is, path))).collect()
 }

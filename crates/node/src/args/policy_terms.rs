@@ -1,0 +1,89 @@
+//! The options of `fasti policy publish` that set a policy's audience, meeting and deadlines.
+
+use clap::Args;
+use fasti_core::command::Object;
+use jiff::civil::{Date, Time};
+use serde_json::{Value, json};
+
+use super::{Duration, Zone};
+
+/// A policy's optional terms. Those that are not given stay as they are.
+#[derive(Debug, Default, Args)]
+#[command(next_help_heading = "Audience, meeting and deadlines")]
+pub struct PolicyTermsArgs {
+    /// The offices that the policy applies to (comma-separated names or keys)
+    #[arg(long, value_delimiter = ',', value_name = "OFFICES")]
+    pub offices: Option<Vec<String>>,
+    /// Apply the policy to all offices again
+    #[arg(long, conflicts_with = "offices")]
+    pub all_offices: bool,
+    /// The day by which offices must sign off
+    #[arg(long, value_name = "DATE")]
+    pub implement_by: Option<Date>,
+    /// A named deadline; without a date, removes it (repeatable)
+    #[arg(long = "deadline", value_name = "NAME=DATE", value_parser = deadline)]
+    pub deadlines: Vec<(String, Option<Date>)>,
+    /// Set the recurring meeting, with an RRULE such as "FREQ=WEEKLY;BYDAY=MO"; replaces all its earlier options
+    #[arg(long, value_name = "RULE", requires = "meeting_time")]
+    pub meeting: Option<String>,
+    /// The meeting's start, such as 09:00
+    #[arg(long, value_name = "TIME", requires = "meeting")]
+    pub meeting_time: Option<Time>,
+    /// The meeting's time zone [default: the system time zone]
+    #[arg(long, value_name = "ZONE", requires = "meeting")]
+    pub meeting_zone: Option<Zone>,
+    /// The meeting's length, such as 30m [default: 1h]
+    #[arg(long, value_name = "DURATION", requires = "meeting")]
+    pub meeting_length: Option<Duration>,
+    /// The meeting's title [default: the policy's title]
+    #[arg(long, value_name = "TITLE", requires = "meeting")]
+    pub meeting_title: Option<String>,
+    /// A room to book for the meeting
+    #[arg(long, value_name = "NAME", requires = "meeting")]
+    pub meeting_room: Option<String>,
+    /// Days without a meeting (comma-separated)
+    #[arg(long, value_delimiter = ',', value_name = "DATES", requires = "meeting")]
+    pub meeting_except: Vec<Date>,
+    /// Remove the meeting
+    #[arg(long, conflicts_with = "meeting")]
+    pub no_meeting: bool,
+}
+
+impl PolicyTermsArgs {
+    /// The fields for a publication's payload.
+    pub fn fields(&self) -> Object {
+        let day = |day: &Date| json!(day.to_string());
+        let deadlines =
+            self.deadlines.iter().map(|(name, date)| (name.clone(), json!(date.as_ref().map(day))));
+        let deadlines: Object = deadlines.collect();
+        let fields = [
+            ("fasti:offices", self.offices.as_ref().map(|names| json!(names))),
+            ("fasti:offices", self.all_offices.then_some(Value::Null)),
+            ("fasti:implement_by", self.implement_by.as_ref().map(day)),
+            ("fasti:deadlines", (!deadlines.is_empty()).then_some(Value::Object(deadlines))),
+            ("fasti:meeting", self.meeting_json()),
+            ("fasti:meeting", self.no_meeting.then_some(Value::Null)),
+        ];
+        fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+    }
+
+    fn meeting_json(&self) -> Option<Value> {
+        Some(json!({
+            "rule": self.meeting.as_ref()?,
+            "time": self.meeting_time?.strftime("%H:%M").to_string(),
+            "timeZone": Zone::or_here(self.meeting_zone.as_ref()).as_str(),
+            "duration": self.meeting_length.as_ref().map_or("PT1H".into(), Duration::iso),
+            "title": self.meeting_title,
+            "room": self.meeting_room,
+            "except": self.meeting_except.iter().map(Date::to_string).collect::<Vec<_>>(),
+        }))
+    }
+}
+
+fn deadline(text: &str) -> Result<(String, Option<Date>), String> {
+    let expected =
+        || "expected a name and a date, such as \"Applications due=2027-05-01\"".to_owned();
+    let (name, day) = text.rsplit_once('=').ok_or_else(expected)?;
+    let day = (!day.is_empty()).then(|| day.parse()).transpose().map_err(|_| expected())?;
+    Ok((name.trim().to_owned(), day))
+}
