@@ -9,7 +9,7 @@ pub(crate) mod splits;
 mod times;
 mod writes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::history;
 use crate::booking::Key;
