@@ -84,7 +84,7 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     assert_eq!(agreed(told()["changed"][0].clone()), conflict);
     let list = says(denver, &["conflicts"]);
     assert!(list.contains("title: \"B\"  Denver") && list.contains("approved, version"), "{list}");
-    assert!(list.contains("restore  the approved version shows again"), "{list}");
+    assert!(list.contains("restore  discard the change"), "{list}");
     decide(&dirs, 1, &conflict, "restore");
     assert_eq!(told(), json!({ "open": [], "changed": [] }));
     assert!(says(core, &["event", "show", "policy-A"]).contains("A"));

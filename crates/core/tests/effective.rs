@@ -125,7 +125,12 @@ fn labels_notes_and_links_never_become_content() {
     let patch = json!({"title": "[Proposed] Games"}).as_object().unwrap().clone();
     let request = Patch { uid: UID.into(), patch, condition: Condition::Matches(vec![seen.etag]) };
     offices.world.ask(offices.all[1], request).unwrap();
-    assert_eq!(offices.working_copy()["title"], "Games");
+    let copy = offices.working_copy();
+    assert_eq!(copy["title"], "Games");
+
+    let exported = offices.reader(1).event_in(UID, Version::Effective).unwrap().unwrap().event;
+    offices.world.put(offices.all[1], UID, exported.into());
+    assert_eq!(offices.working_copy(), copy);
 }
 
 #[test]

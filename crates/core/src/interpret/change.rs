@@ -89,6 +89,12 @@ pub(super) fn resolve(
             Ok(if is_change { edits } else { FieldEdits::new() })
         }
         Change::Replace(event) => {
+            // A file exported from a calendar app has no ETag, but has the effective version's notes.
+            let text = event.get("description");
+            let is_echo = |copy: &WorkingCopy| copy.event.object().get("description") == text;
+            let is_new_text = text.is_some() && !target.current().is_some_and(is_echo);
+            let echoed = || is_new_text.then(|| target.effective(log, calendars))?.filter(is_echo);
+            let seen = seen.or_else(echoed);
             let edits = target.replace_with(event, condition)?;
             match &seen {
                 Some(seen) => {

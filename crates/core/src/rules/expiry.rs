@@ -120,7 +120,10 @@ fn by_period(
     let policy =
         calendars.approvals().policy(uid).and_then(|_| policies::current(log, calendars, uid));
     let is_retired = policy.as_ref().is_some_and(|policy| {
-        matches!(policy.state, PolicyState::Superseded | PolicyState::Withdrawn)
+        matches!(
+            policy.state,
+            PolicyState::Superseded | PolicyState::Withdrawn | PolicyState::Rejected
+        )
     });
     let retired = is_retired.then(|| retired_at(log, calendars, uid)).flatten();
     let approved = policy.into_iter().flat_map(|policy| policy.approved);
@@ -171,6 +174,7 @@ fn retired_at(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64
     policy
         .decisions
         .iter()
+        .chain(&policy.rejections)
         .filter_map(|at| successor_start(at).max(Some(written_at(log, *at))))
         .max()
 }

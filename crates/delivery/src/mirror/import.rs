@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_calendar::Object;
-use fasti_core::command::ImportEdit;
+use fasti_core::command::{ImportEdit, Version};
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::{EntryHash, Reader};
 use futures::future::join_all;
@@ -477,7 +477,7 @@ impl Importer {
             agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
         if let Some((before, _)) = &mut before
             && !is_held
-            && let Ok(Some(here)) = Reader(&*mirror.disk).event(&uid)
+            && let Ok(Some(here)) = Reader(&*mirror.disk).event_in(&uid, Version::Effective)
         {
             mirror.remote.align(&here.event, before, &mut event);
         }

@@ -23,10 +23,10 @@ pub(super) fn contested(
     let policy = policies::current(log, calendars, uid)?;
     let (kind, problem, label) = if policy.disputed {
         let problem = "approvers who did not know of each other decided differently";
-        (ConflictKind::Dispute, problem, "shows now")
+        (ConflictKind::Dispute, problem, "working copy")
     } else {
-        let problem = "it was edited since it was approved; reports give the approved version";
-        (ConflictKind::Approval, problem, "shows now, not approved")
+        let problem = "a change is pending; calendars and reports show the approved version";
+        (ConflictKind::Approval, problem, "pending")
     };
     let paths = differing_paths(&policy);
     let excerpt = |content: &Object| {
@@ -57,8 +57,8 @@ pub(super) fn contested(
 fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
     if !policy.disputed {
         return vec![
-            choice("approve", "what shows now is approved by your office (for approvers)"),
-            choice("restore", "the approved version shows again, at every office"),
+            choice("approve", "approve the change (approvers only)"),
+            choice("restore", "discard the change and keep the approved version"),
         ];
     }
     let versions = policy.approved.iter().map(|approved| {

@@ -1,6 +1,7 @@
 //! `fasti event import` and `fasti event export`: files. The node speaks JSCalendar alone; iCalendar is read and written by
 //! `fasti_calendar`.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Read as _, Write as _};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -10,6 +11,7 @@ use std::thread;
 use anyhow::{Context as _, anyhow, bail};
 use fasti_calendar::ical;
 use fasti_core::command::Object;
+use fasti_core::domain::Policy;
 use serde_json::{Value, json};
 
 use super::automerge;
@@ -47,7 +49,7 @@ pub(crate) fn import(
     let file = read_file(&args.file)?;
     let mut done = Imported::default();
     let problems = if args.dry_run {
-        ical::read_each(&file, |_, _| {
+        read_events(&file, |_, _| {
             done.found += 1;
             true
         })
@@ -74,9 +76,30 @@ pub(crate) fn import(
     bail!("not all of {name} can be imported: {}", counted(done.problems.len(), "problem"))
 }
 
+/// Leaves out the meetings and deadlines of policies, which the node derives from the policy.
+fn read_events(file: &[u8], mut take: impl FnMut(usize, Object) -> bool) -> Vec<ical::Problem> {
+    let (mut parts, mut policies) = (Vec::new(), BTreeSet::new());
+    let mut problems = ical::read_each(file, |line, event| {
+        if let Some(link) = event.get("fasti:partOf") {
+            parts.push((line, link["policy"].as_str().unwrap_or_default().to_owned()));
+            return true;
+        }
+        policies.extend(Policy::of(&event).and_then(|terms| Some(terms.id()?.to_owned())));
+        take(line, event)
+    });
+    let orphans = parts.into_iter().filter(|(_, policy)| !policies.contains(policy));
+    problems.extend(orphans.map(|(line, policy)| ical::Problem {
+        line,
+        reason: format!(
+            "this meeting or deadline is set by policy {policy:?}, which is not in the file"
+        ),
+    }));
+    problems
+}
+
 fn read_in_batches(file: &[u8], batches: mpsc::SyncSender<Batch>) -> Vec<ical::Problem> {
     let mut batch = Batch::new();
-    let problems = ical::read_each(file, |line, event| {
+    let problems = read_events(file, |line, event| {
         batch.push((line, event));
         batch.len() < BATCH || batches.send(std::mem::take(&mut batch)).is_ok()
     });
