@@ -9,7 +9,7 @@ use fasti_calendar::{Agenda, Series, Zone};
 use fasti_core::collection::Place;
 use fasti_core::command::{
     AgendaQuery, Attendance, BookingState, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView,
-    EventsQuery,
+    EventsQuery, PolicyState, Version,
 };
 use fasti_core::reader::{Item, ItemHead, News};
 use fasti_core::step::Appended;
@@ -120,6 +120,7 @@ impl Oracles {
         let store = world.offices[at].disk.store.clone();
         let found = listed(view)
             .and_then(|()| answered(Reader(&*store), view))
+            .and_then(|()| shows_approved(Reader(&*store), view))
             .and_then(|()| self.follower(at).compare(Reader(&*store), shown(view)));
         self.read(at, found)
     }
@@ -146,6 +147,27 @@ fn listed(view: &View) -> Result<(), Problem> {
     let are_all = view.conflicts.len() < CONFLICTS_AT_ONCE;
     let is_right = listed.is_subset(&all) && (!are_all || wanted.is_subset(&listed));
     expect(is_right, || format!("{all:?} are displaced, and {listed:?} listed"))
+}
+
+/// Calendars show the approved schedule, whatever was edited since, and never confirm a proposal or a rejection.
+fn shows_approved(reader: Reader<'_>, view: &View) -> Result<(), Problem> {
+    if view.after.as_ref().is_none_or(|status| status.merging > 0) {
+        return Ok(());
+    }
+    for policy in &view.policies {
+        let Some(shown) = reader.event_in(&policy.uid, Version::Effective)? else { continue };
+        let is_right = match (policy.state, policy.approved.first()) {
+            (_, Some(approved)) => ["start", "duration", "status", "fasti:policy"]
+                .into_iter()
+                .all(|name| shown.event.get(name) == approved.content.get(name)),
+            (PolicyState::Proposed | PolicyState::Rejected, None) => {
+                shown.event.get("status").is_some_and(|status| status != "confirmed")
+            }
+            _ => true,
+        };
+        expect(is_right, || format!("its calendars show {:?} for {policy:?}", shown.event))?;
+    }
+    Ok(())
 }
 
 /// Apps are shown that a resource has accepted exactly where it is settled for the time that the event has.
@@ -272,31 +294,33 @@ fn all_of(reader: Reader<'_>) -> Result<(), Problem> {
             expect(before.is_none(), || format!("{uid:?} is in two places"))?;
         }
     }
-    for EventView { uid, etag, event, .. } in &events {
+    for EventView { uid, etag, .. } in &events {
         let alone = reader.event(uid)?.map(|it| it.etag);
         expect(alone.as_ref() == Some(etag), || {
             format!("{uid:?} is listed as {etag}, and is {alone:?}")
         })?;
         let place = placed.remove(uid);
-        let calendar = Place::of(uid, event).map(|it| it.calendar);
-        let found = place.as_ref().map(|it| (it.0.calendar.clone(), &it.1));
-        expect(found == calendar.map(|it| (it, etag)), || {
-            format!("{uid:?} says that it is elsewhere than {place:?}")
-        })?;
+        let shown = reader.event_in(uid, Version::Effective)?;
+        let expected =
+            shown.and_then(|view| Some((Place::of(uid, &view.event)?.calendar, view.etag)));
+        let found = place.as_ref().map(|it| (it.0.calendar.clone(), it.1.clone()));
+        expect(found == expected, || format!("{uid:?} says that it is elsewhere than {place:?}"))?;
     }
     expect(placed.is_empty(), || format!("{placed:?} are in calendars, and nowhere else"))?;
-    agenda(reader, &events)
+    agenda(reader, &events, Version::Working)?;
+    let (effective, _) = reader.events_in(&query, Version::Effective)?;
+    agenda(reader, &Vec::from_iter(effective.into_iter().map(EventView::read)), Version::Effective)
 }
 
 /// The agenda, for which few events are looked at, is as if all had been.
-fn agenda(reader: Reader<'_>, events: &[EventView]) -> Result<(), Problem> {
+fn agenda(reader: Reader<'_>, events: &[EventView], version: Version) -> Result<(), Problem> {
     let query = AgendaQuery {
         from: "2024-04-05T00:00:00".into(),
         to: "2024-04-19T00:00:00".into(),
         zone: "America/Denver".into(),
         limit: LIMIT,
     };
-    let shown = reader.agenda(&query)?;
+    let shown = reader.agenda_in(&query, version)?;
     let zone = Zone::iana(&query.zone);
     let moment = |text: &str| zone.as_ref()?.to_timestamp(text.parse().ok()?);
     let range = moment(&query.from).zip(moment(&query.to));
