@@ -20,7 +20,7 @@ use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
     idempotency, level, login, members, passwords, person_erasures, policies, probes, publish,
-    records, report, retention, sign_on, split, stream, subscriptions, undo, users,
+    records, report, retention, sign_off, sign_on, split, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -106,6 +106,7 @@ fn routes() -> Vec<Route> {
         APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
         APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};
         EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
+        EDITOR   post   "/v1/policies/{id}/sign-off"       sign_off::{sign_off, SIGN_OFF};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
         READER   get    "/v1/report"                       report::{report, REPORT};
 

@@ -23,6 +23,7 @@ pub(crate) mod publish;
 pub(crate) mod records;
 pub(crate) mod report;
 pub(crate) mod retention;
+pub(crate) mod sign_off;
 pub(crate) mod sign_on;
 pub(crate) mod split;
 pub(crate) mod stream;

@@ -178,6 +178,17 @@ fn policies(tour: &mut Tour) {
     tour.ask("POST /v1/policies/YSP-2024/withdraw", Value::Null);
 }
 
+/// These need feature level 2.
+fn evidence(tour: &mut Tour) {
+    let payload = json!({ "policy_id": "YSP-2025", "start_date": "2025-04-01" });
+    tour.ask("POST /v1/publish", json!({ "type": "policy_start", "payload": payload }));
+    tour.ask("POST /v1/policies/YSP-2025/approve", Value::Null);
+    tour.ask("POST /v1/policies/YSP-2025/sign-off", json!({ "note": "Posted at the front desk" }));
+    tour.ask("PATCH /v1/events/policy-YSP-2025", json!({ "title": "Youth" }));
+    tour.ask("POST /v1/policies/YSP-2025/reject", json!({ "reason": "The title is too vague" }));
+    tour.get("/v1/report?policy=YSP-2025");
+}
+
 fn bookings(tour: &mut Tour) {
     tour.ask("POST /v1/resources", json!({ "name": "Room 1" }));
     tour.ask("PATCH /v1/resources/Room%201", json!({ "after_s": 600 }));
@@ -272,6 +283,7 @@ fn members(tour: &mut Tour) {
     unknown.assert_problem(422, "invalid", "not 999");
     tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
+    evidence(tour);
     tour.ask(
         "PUT /v1/events/talk",
         json!({ "start": "2024-04-02T09:00:00", "participants": { "1": { "name": "Pat" } } }),

@@ -30,7 +30,9 @@ pub use crate::model::{
     ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
     SystemStatus, SystemView, UnconfirmedView, UndoneView, Version, WinnerView, WrittenView,
 };
+pub use crate::model::{EvidenceView, OfficeEvidence, SignOffView, VersionReport, VersionTotals};
 pub use crate::person::{Person, PersonRole};
+use crate::receipt_proof::ReceiptProof;
 use crate::statement::{Admit, Invite, Remove, Succeed};
 use crate::systems::{self, NewSubscription, Subscription, SubscriptionEdit};
 
@@ -601,6 +603,30 @@ requests! {
         ReleaseKey {
             /// The request's key.
             key: IdempotencyKey,
+        } for Anyone;
+    }
+
+    /// This office's first sign-off of the version.
+    SignedOff(SignOffView) {
+        /// Record that this office has implemented a version of a policy.
+        SignOff {
+            /// The policy ID, or an event's UID.
+            policy: String,
+            /// The version's digest. The default is the version in force.
+            version: Option<String>,
+            /// A note that all offices can read. May be empty.
+            note: String,
+        } for Office;
+    }
+
+    /// The signed entries.
+    ReceiptProof(ReceiptProof) {
+        /// A short proof that offices received a policy's current version.
+        ReceiptProofQuery {
+            /// The policy ID, or an event's UID.
+            policy: String,
+            /// The point in history.
+            as_of: AsOf,
         } for Anyone;
     }
 }

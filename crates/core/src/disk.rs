@@ -187,6 +187,15 @@ pub trait Disk: Send + Sync {
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError>;
 }
 
+/// Temporary storage for verifying a bundle that is larger than memory.
+pub trait Scratch: Disk {
+    /// Applies writes. They need not be durable.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    fn store(&self, writes: &[Write]) -> Result<(), DiskError>;
+}
+
 /// What a row says.
 pub(crate) fn decoded<T: DeserializeOwned>(table: Table, row: &[u8]) -> Result<T, DiskError> {
     exactly(row).map_err(|_| DiskError::damaged(table))
@@ -217,6 +226,13 @@ impl Memory {
                 None => drop(rows.remove(&(*table, key.clone()))),
             }
         }
+    }
+}
+
+impl Scratch for Memory {
+    fn store(&self, writes: &[Write]) -> Result<(), DiskError> {
+        self.commit(writes);
+        Ok(())
     }
 }
 

@@ -6,10 +6,14 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::ids::{EntryHash, NetworkId, OfficeId};
+use crate::level::Level;
 use crate::log::entry::{Signature, Signer};
 use crate::log::graph::{Clock, Index};
 use crate::model::AsOf;
 use crate::notice::SignedNotice;
+
+/// Marks the version of a bundle whose report has receipts. Fasti 0.1 could not decode another field.
+const REPORT_TAG: &str = "+report.2";
 
 /// What a report is about, and who says that this is all that it held of it. The office signs that, so that whoever
 /// leaves something out has signed it.
@@ -36,6 +40,24 @@ pub struct Question {
 }
 
 impl Question {
+    /// Whether the bundle contains a report with the logic of Fasti 0.1, so that 0.1 can verify it. Other bundles need not
+    /// contain one, because the verifier computes it.
+    pub fn has_legacy_report(&self) -> bool {
+        !Level::untag(&self.version).0.ends_with(REPORT_TAG)
+    }
+
+    /// The exporting program's version, without tags.
+    pub fn program_version(&self) -> &str {
+        let version = Level::untag(&self.version).0;
+        version.strip_suffix(REPORT_TAG).unwrap_or(version)
+    }
+
+    /// The `version` of this release's bundles in a network at this level.
+    pub(crate) fn version_at(level: Level) -> String {
+        let tag = if level > Level::BASE { REPORT_TAG } else { "" };
+        level.tag(&[env!("CARGO_PKG_VERSION"), tag].concat())
+    }
+
     pub(crate) fn digest(&self) -> [u8; 32] {
         let bytes = postcard::to_stdvec(self).unwrap_or_default();
         Sha256::new().chain_update(b"fasti/report/1\0").chain_update(bytes).finalize().into()
@@ -51,25 +73,32 @@ pub struct Evidence {
     pub signature: Signature,
     /// By offices.
     pub notices: Vec<SignedNotice>,
-    /// What lies under the heads.
+    pub(crate) selection: Selection,
+}
+
+/// The entries behind a report, by the exporting node's indexes.
+#[derive(Clone, Debug)]
+pub(crate) struct Selection {
+    /// The heads and their ancestors.
     pub(crate) inside: Clock,
-    /// How many entries the local log had.
+    /// The length of the local log.
     pub(crate) length: Index,
-    /// Of which entries the bodies belong to it, besides those that say who belongs to the network; none for all.
+    /// The entries whose bodies a bundle has, besides those that every bundle has. `None` for all.
     pub(crate) bodies: Option<BTreeSet<Index>>,
+    /// The membership statements, activations, erasures and approvals that the report depends on.
+    pub(crate) statements: BTreeSet<Index>,
 }
 
 impl Evidence {
     pub(crate) fn new(
         question: Question,
-        (inside, length): (Clock, Index),
-        bodies: Option<BTreeSet<Index>>,
+        selection: Selection,
         notices: Vec<SignedNotice>,
         signer: &Signer,
     ) -> Self {
         let question = Question { notices: digest(&notices), ..question };
         let signature = signer.sign(&question.digest());
-        Self { question, signature, notices, inside, length, bodies }
+        Self { question, signature, notices, selection }
     }
 }
 

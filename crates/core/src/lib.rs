@@ -23,14 +23,14 @@
 //! | `codec`, `ids`, `time`, `level`, `person`, `disk`, `error` | Basic types and the storage interface |
 //! | `log` | Entries, the causal graph and signing |
 //! | `actor`, `events`, `domain`, `collection` | Who acts; flattened JSCalendar, its Automerge documents and its typed views |
-//! | `approvals`, `approval`, `booking`, `retention` | State derived from entries on these subjects |
+//! | `approvals`, `approval`, `booking`, `receipts`, `retention` | State derived from entries on these subjects |
 //! | `statement`, `membership` | Entry bodies and the roster |
 //! | `replica` | The replicated log: stores and validates entries |
 //! | `systems`, `model`, `notice` | Subscriptions, response types and signed office status |
 //! | `present` | The version of an event that an audience sees |
-//! | `state`, `rules`, `derive` | Calendar state, the rules that read it, and the work that updates it after each step |
+//! | `state`, `rules`, `policy_versions`, `derive` | Calendar state, the rules that read it, and the work that updates it after each step |
 //! | `interpret`, `transaction` | What a requested change means, and the handle that writes it |
-//! | `evidence`, `command`, `step`, `backup` | Report inputs, requests, effects and backups |
+//! | `evidence`, `receipt_proof`, `command`, `step`, `backup` | Report inputs, requests, effects and backups |
 //! | `gossip` | Push, forwarding, anti-entropy and topology |
 //! | `views`, `outbox`, `handlers`, `idempotency` | Queries, pending deliveries, writes and retry detection |
 //! | `reader`, `report` | Snapshot reads, reports and proofs |
@@ -72,8 +72,11 @@ pub mod mutation;
 pub mod notice;
 pub mod outbox;
 mod person;
+mod policy_versions;
 mod present;
 pub mod reader;
+mod receipt_proof;
+pub mod receipts;
 mod replica;
 mod report;
 pub mod retention;

@@ -1,9 +1,12 @@
 //! The state machine of a node: inputs in, steps out.
 
+mod ack_keeper;
 mod announcer;
 mod config;
+mod confirmations;
 mod dispatch;
 mod following;
+mod receipt_queue;
 mod recovery;
 mod topology;
 mod upkeep;
@@ -11,9 +14,12 @@ mod write_gate;
 
 use std::sync::Arc;
 
+use self::ack_keeper::AckKeeper;
 use self::announcer::Announcer;
 pub use self::config::Config;
+use self::confirmations::Confirmations;
 use self::dispatch::Dispatcher;
+use self::receipt_queue::ReceiptQueue;
 use self::recovery::Recovery;
 use self::topology::Topology;
 use self::upkeep::Upkeep;
@@ -28,6 +34,7 @@ use crate::ids::{Digest, OfficeId};
 use crate::model::Appended;
 use crate::notice::SignedNotice;
 use crate::outbox::{self, Outbox};
+use crate::receipts::Claim;
 use crate::replica::{Limits, Replica};
 use crate::state::CalendarState;
 use crate::state::rows::NUMBERING;
@@ -84,6 +91,9 @@ pub struct Core {
     upkeep: Upkeep,
     topology: Topology,
     announcer: Announcer,
+    receipts: ReceiptQueue,
+    confirmations: Confirmations,
+    ack_keeper: AckKeeper,
     /// Writes that wait for the gate to open.
     parked: Vec<(RequestId, Command)>,
     replies: Vec<(RequestId, Reply)>,
@@ -135,6 +145,9 @@ impl Core {
                 now,
             ),
             recovery: Recovery::open(&pages),
+            receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
+            confirmations: Confirmations::default(),
+            ack_keeper: AckKeeper::open(log.graph(), &pages),
             log,
             calendars,
             gossip,
@@ -181,7 +194,10 @@ impl Core {
             },
             Input::Congested(peer) => gossip.congested(log, peer),
             Input::Listening(addresses) => gossip.listening(log, now, addresses),
-            Input::Tried(tried) => self.outbox.tried(now, tried),
+            Input::Tried(tried) => {
+                self.confirmations.tried(calendars, &mut self.pages, &tried);
+                self.outbox.tried(now, tried);
+            }
             Input::Tick => {}
         }
         self.gossip.tick(&mut self.log, now);
@@ -198,6 +214,7 @@ impl Core {
         if self.recovery.allows_upkeep() {
             self.upkeep.run(log, calendars, notes, gossip, gate, now);
         }
+        self.write_receipt(now);
     }
 
     /// The writes and effects of all inputs since the last step.
@@ -216,6 +233,7 @@ impl Core {
         effects
             .extend(self.replies.drain(..).map(|(request, reply)| Effect::Reply(request, reply)));
         self.deliver(now, finished.appended, &mut effects);
+        self.collect_evidence(now);
 
         let Self { log, gossip, pages, notes, .. } = self;
         self.topology.update(log, gossip, pages, now, &mut effects, &mut notes.alarms);
@@ -248,6 +266,10 @@ impl Core {
             self.recovery.next_due(),
             self.outbox.next_due().filter(|_| is_active),
             self.announcer.next_due(),
+            self.receipt_due().map(|due| {
+                let gate = if self.gate.is_open() { due } else { self.gate.deadline() };
+                (due.max(gate), "write a receipt")
+            }),
             self.calendars
                 .merge_queue()
                 .is_pending()
@@ -349,14 +371,53 @@ impl Core {
         outbox.save();
         // This effect starts imports and mailed notices.
         if !is_paused {
-            effects.extend(outbox.take_subscriptions().map(Effect::Subscriptions));
+            let subscriptions = outbox.take_subscriptions();
+            if subscriptions.is_some() {
+                self.confirmations.prune(outbox);
+            }
+            effects.extend(subscriptions.map(Effect::Subscriptions));
         }
         if !attempts.is_empty() {
+            self.confirmations.sent(log, calendars, &attempts);
             effects.push(Effect::Deliver(attempts));
         }
         self.announcer.announce_systems(log, gossip, outbox, now);
         if !appended.is_empty() {
             effects.push(Effect::Appended(appended));
+        }
+    }
+
+    /// Queues the receipts that this step makes due, and keeps the acknowledgments that stand in for receipts.
+    fn collect_evidence(&mut self, now: Now) {
+        let Self { log, calendars, outbox, pages, receipts, confirmations, ack_keeper, .. } = self;
+        for (at, uid) in calendars.receipts_mut().take_new_versions() {
+            ack_keeper.note_version(log, at);
+            receipts.push(log, calendars, pages, (Claim::Stored, &uid, at), now.monotonic);
+            if calendars.approvals().knows(&uid) {
+                confirmations.recheck(&uid);
+            }
+        }
+        for (at, uid) in confirmations.take_confirmed(log, calendars, outbox, pages) {
+            receipts.push(log, calendars, pages, (Claim::Confirmed, &uid, at), now.monotonic);
+        }
+        ack_keeper.update(log.graph(), &self.gossip.latest, calendars.acknowledgments_mut(), pages);
+    }
+
+    fn receipt_due(&self) -> Option<Instant> {
+        let due = self.receipts.next_due(&self.log)?;
+        (!self.recovery.is_catching_up() && !self.gossip.clock_stops_writes()).then_some(due)
+    }
+
+    fn write_receipt(&mut self, now: Now) {
+        if self.receipt_due().is_none_or(|due| due > now.monotonic) {
+            return;
+        }
+        let Self { log, calendars, gossip, pages, gate, receipts, notes, .. } = self;
+        let batch = ReceiptQueue::peek(log, calendars, pages);
+        if (batch.receipt.is_empty() || gate.try_open(log, gossip, now))
+            && let Err(error) = receipts.write(log, calendars, pages, batch, now)
+        {
+            notes.alarms.push(format!("could not write a receipt: {error}"));
         }
     }
 

@@ -24,6 +24,11 @@ pub(crate) struct Membership {
 }
 
 impl Membership {
+    /// The membership that these statements produce on their own, whatever their stored verdicts.
+    pub(crate) fn decided(context: &Context<'_>, statements: Vec<(Index, Statement)>) -> Self {
+        Self { roster: decide(context, &statements), statements, changed: true }
+    }
+
     /// Takes what an entry says of membership. Gives the offices of which something else is true now, if a removal made
     /// that so: what they wrote has to be judged again.
     pub(crate) fn take(

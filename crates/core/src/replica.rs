@@ -6,6 +6,7 @@
 mod bundle;
 pub(crate) mod erasures;
 mod levels;
+mod rewind;
 mod state_machine;
 #[cfg(test)]
 mod tests;
@@ -35,7 +36,9 @@ use crate::log::writer::{INCARNATION, Writer, next_place};
 use crate::membership::Membership;
 use crate::membership::removal::proposal;
 use crate::membership::roster::{Context, Proposal, Roster};
-use crate::statement::{ACTIVATE, EDIT, Erase, GATED_KINDS, Role, Statement, is_erasable};
+use crate::statement::{
+    ACTIVATE, EDIT, Erase, GATED_KINDS, Role, Statement, is_erasable, is_replayed,
+};
 
 /// A bundle with more new entries is applied in bulk mode: see [`Update::Validated`].
 const BULK_THRESHOLD: usize = 32;
@@ -116,7 +119,7 @@ impl Replica {
         }
     }
 
-    /// Reads the graph and replays every statement except edits, whose results are stored.
+    /// Reads the graph and replays every statement whose result is not stored.
     ///
     /// # Errors
     /// A description of the damage.
@@ -162,6 +165,11 @@ impl Replica {
     pub(crate) fn seal(&mut self) -> Vec<Run> {
         self.writer.seal(&mut self.graph);
         self.writer.take_fresh()
+    }
+
+    /// Signs the pending local entries early. [`Self::seal`] still returns their runs.
+    pub(crate) fn sign_pending(&mut self) {
+        self.writer.seal(&mut self.graph);
     }
 
     /// The rows to commit.
@@ -544,7 +552,7 @@ impl Replica {
         };
         let (at, has_body) = (self.graph.append(&header, parents), body.is_ok());
         self.graph.say(at, &Said { signature, about, body });
-        if kind != EDIT || verdict == Verdict::Deferred {
+        if is_replayed(kind) || verdict == Verdict::Deferred {
             self.pages.put(Table::Statements, &at.to_be_bytes(), Vec::new());
         }
         let statement = decoded.as_ref().and_then(|decoded| decoded.as_ref().ok());
@@ -702,7 +710,7 @@ impl Replica {
             let proposal = decoded.as_ref().map(|found| proposal(&self.context(), &node, found));
             let verdict = validator.validate(state, position, &node.parents, proposal);
             self.graph.set_verdict(at, verdict);
-            if node.kind == EDIT {
+            if !is_replayed(node.kind) {
                 self.pages.remove(Table::Statements, &at.to_be_bytes());
             }
             if let Ok(statement) = &decoded {
@@ -730,7 +738,7 @@ impl Replica {
 
     fn cancel_body_request(&mut self, at: Index) {
         self.erasures.remove_missing(at);
-        if self.graph.node(at).kind == EDIT {
+        if !is_replayed(self.graph.node(at).kind) {
             self.pages.remove(Table::Statements, &at.to_be_bytes());
         }
     }

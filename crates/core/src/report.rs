@@ -3,10 +3,18 @@
 //! signed words of what they hold, so that whoever has the same can find the same.
 
 mod dates;
+mod excerpt;
+mod gather;
+mod legacy;
+mod offices;
+mod past;
 pub mod proof;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use self::excerpt::receipt_proof;
+use self::gather::gather;
+use self::offices::Offices;
 use crate::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::error::CommandError;
 use crate::events::parsed::Event;
@@ -16,10 +24,9 @@ use crate::gossip::latest::LatestNotices;
 use crate::ids::{EntryHash, OfficeId};
 use crate::log::graph::{Clock, Graph, Index};
 use crate::model::{
-    AsOf, ErasedView, EventView, HolderView, PolicyReport, PolicyView, ReportView, SignatureView,
-    WrittenView,
+    AsOf, ErasedView, EventView, PolicyReport, PolicyView, ReportView, SignatureView, WrittenView,
 };
-use crate::notice::{SignedNotice, Topic};
+use crate::policy_versions::PolicyVersions;
 use crate::present::{Audience, Content, Versions, present};
 use crate::replica::Replica;
 use crate::report::dates::{Bounds, Writers};
@@ -81,6 +88,12 @@ impl Cut {
         hashes
     }
 
+    /// The time that the report describes, in Unix milliseconds.
+    fn time(&self, graph: &Graph, question: &Question) -> i64 {
+        let newest = || self.heads.iter().map(|at| graph.node(*at).time).max();
+        self.until.or_else(newest).unwrap_or(0).min(question.made)
+    }
+
     fn has(&self, graph: &Graph, at: Index) -> bool {
         graph.is_in(at, &self.inside)
     }
@@ -90,7 +103,6 @@ impl Cut {
 pub(crate) fn report(
     log: &Replica,
     calendars: &CalendarState,
-    latest: &LatestNotices,
     query: ReportQuery,
     now: i64,
 ) -> Result<Reported, CommandError> {
@@ -102,9 +114,9 @@ pub(crate) fn report(
     });
     if stands_alone(log, &cut) {
         let some = Some((after.unwrap_or_default(), POLICIES_AT_ONCE));
-        view(log, calendars, latest, &cut, &question, some).map(Reported::Report)
+        view(log, calendars, &cut, &question, some, None).map(Reported::Report)
     } else {
-        Ok(Reported::Evidence(Box::new(gather(log, calendars, latest, cut, question))))
+        Ok(Reported::Evidence(Box::new(gather(log, calendars, cut, question))))
     }
 }
 
@@ -112,7 +124,6 @@ pub(crate) fn report(
 pub(crate) fn evidence(
     log: &Replica,
     calendars: &CalendarState,
-    latest: &LatestNotices,
     query: EvidenceQuery,
     now: i64,
 ) -> Result<Box<Evidence>, CommandError> {
@@ -121,18 +132,20 @@ pub(crate) fn evidence(
         let problem = "nothing was written by then: not even the network was founded".into();
         return Err(CommandError::Invalid { path: "as_of".into(), problem });
     }
-    Ok(Box::new(gather(log, calendars, latest, cut, question)))
+    let evidence = gather(log, calendars, cut, question);
+    gather::check_bodies(log, calendars, &evidence)?;
+    Ok(Box::new(evidence))
 }
 
 /// The report of a replica that holds only the entries that the question concerns.
 pub(crate) fn report_of_all(
     log: &Replica,
     calendars: &CalendarState,
-    latest: &LatestNotices,
+    legacy: Option<&LatestNotices>,
     question: &Question,
 ) -> Result<ReportView, CommandError> {
     let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
-    view(log, calendars, latest, &cut, question, None)
+    view(log, calendars, &cut, question, None, legacy)
 }
 
 fn look(
@@ -152,7 +165,7 @@ fn look(
         network: log.network(),
         office,
         name: log.name_of(&office),
-        version: log.levels().active().tag(env!("CARGO_PKG_VERSION")),
+        version: Question::version_at(log.levels().active()),
         made: now,
         policy,
         as_of,
@@ -160,33 +173,6 @@ fn look(
         notices: [0; 32],
     };
     Ok((cut, question))
-}
-
-fn gather(
-    log: &Replica,
-    calendars: &CalendarState,
-    latest: &LatestNotices,
-    cut: Cut,
-    question: Question,
-) -> Evidence {
-    let counts = |notice: &&SignedNotice| {
-        let at = i64::try_from(notice.counter).unwrap_or(i64::MAX);
-        notice.topic == Topic::Acknowledgement && cut.until.is_some_and(|until| at <= until)
-    };
-    let mut notices: Vec<SignedNotice> =
-        latest.since(0).map(|it| &it.notice).filter(counts).cloned().collect();
-    notices.sort_by_key(|notice| notice.office);
-    // Who asks for one policy gets nobody else's events.
-    let of_it = |uid: &String| {
-        let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| it.all.keys());
-        let past = history::entries(calendars, uid);
-        said.copied().chain(past).collect::<Vec<_>>()
-    };
-    let policy = question.policy.as_deref();
-    let bodies =
-        policy.map(|id| uids(log, calendars, &cut, Some(id)).iter().flat_map(of_it).collect());
-    let place = (cut.inside, log.graph().len());
-    Evidence::new(question, place, bodies, notices, &log.writer().signer)
 }
 
 /// Whether these entries count for the same here as where nothing else is held. Else a removal cuts some of them off,
@@ -201,14 +187,15 @@ fn stands_alone(log: &Replica, cut: &Cut) -> bool {
     })
 }
 
-/// With all policies, or with `some`: those after a uid, at most so many.
+/// With all policies, or with `some`: those after a uid, at most so many. With `legacy`, it is the report of Fasti 0.1
+/// from those acknowledgments.
 fn view(
     log: &Replica,
     calendars: &CalendarState,
-    latest: &LatestNotices,
     cut: &Cut,
     question: &Question,
     some: Option<(String, usize)>,
+    legacy: Option<&LatestNotices>,
 ) -> Result<ReportView, CommandError> {
     let uids = uids(log, calendars, cut, question.policy.as_deref());
     let offices = offices(log, cut);
@@ -228,17 +215,44 @@ fn view(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let policies = uids.into_iter().filter(|uid| *uid > after).filter_map(|uid| {
-        let event = event::unflatten(&history::fields_at(log, calendars, &uid, has)?);
-        let versions = Versions::new(&uid, event::etag(&event), None, Content::Parsed(event));
-        let event = present(versions, Audience::Report)?.into_view();
-        let mut report = policy(log, calendars, latest, cut, &offices, event);
-        let PolicyReport { policy: PolicyView { approved, proposed, .. }, written, .. } =
-            &mut report;
-        let versions = approved.iter_mut().chain(proposed).flat_map(|it| &mut it.by);
-        versions.chain(written.iter_mut().map(|it| &mut it.by)).for_each(dated);
-        Some(report)
-    });
+    let audience = Offices::new(log, calendars, cut, cut.time(log.graph(), question));
+    let (mut policies, mut rows) = (Vec::new(), 0);
+    let existing = uids.iter().filter(|uid| **uid > after);
+    for mut policy in existing.filter_map(|uid| policy_at(log, calendars, cut, uid)).take(limit) {
+        // In a dispute, `written` and `holders` describe the first approved version.
+        let approved = policy.approved.first();
+        let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
+        let under = approval.map_or(cut.heads.clone(), |at| log.graph().node(at).parents.to_vec());
+        let mut written = written(log, calendars, &policy.uid, &under);
+        let content = approved.map_or(&policy.content, |version| &version.content);
+        let entry = approval.or_else(|| last_edit(log, calendars, cut, &policy.uid));
+        let holders = entry.map_or_else(Vec::new, |at| match legacy {
+            Some(latest) => legacy::holders(log, latest, cut, &offices, at),
+            None => audience.holders(content, at),
+        });
+        let (mut versions, mut omitted_versions) = (Vec::new(), 0);
+        if legacy.is_none() {
+            let all = PolicyVersions::of(log, calendars, &policy.uid, &has);
+            rows += all.listed.len() * offices.len();
+            if rows > HOLDERS_MAX {
+                let problem = format!(
+                    "the report would have more than {HOLDERS_MAX} pairs of a version and an office; ask for one policy at a time"
+                );
+                return Err(CommandError::Invalid { path: "policy".into(), problem });
+            }
+            let current = all.current(log.graph(), &policy);
+            let numbered = all.listed.iter().enumerate();
+            versions.extend(
+                numbered.map(|(nth, version)| audience.report(version, current == Some(nth))),
+            );
+            omitted_versions = all.omitted;
+        }
+        let PolicyView { approved, proposed, .. } = &mut policy;
+        (approved.iter_mut().chain(proposed).flat_map(|version| &mut version.by))
+            .chain(written.iter_mut().map(|edit| &mut edit.by))
+            .for_each(dated);
+        policies.push(PolicyReport { policy, written, holders, versions, omitted_versions });
+    }
     let mut erased = erased(log, cut);
     erased.iter_mut().for_each(|it| dated(&mut it.by));
     Ok(ReportView {
@@ -248,7 +262,7 @@ fn view(
         made: question.made,
         as_of: question.as_of.clone(),
         heads: cut.hashes(log.graph()),
-        policies: policies.take(limit).collect(),
+        policies,
         erased,
     })
 }
@@ -275,7 +289,7 @@ fn uids(
     let has = |at| cut.has(log.graph(), at);
     match policy {
         Some(id) => {
-            let mut named = [policy::uid(id), id.to_owned()].into_iter();
+            let mut named = uid_candidates(id).into_iter();
             named
                 .find(|uid| history::fields_at(log, calendars, uid, has).is_some())
                 .into_iter()
@@ -283,6 +297,11 @@ fn uids(
         }
         None => policies::uids(log, calendars, &has),
     }
+}
+
+/// The UIDs that a policy ID can mean, in order of preference.
+fn uid_candidates(id: &str) -> [String; 2] {
+    [policy::uid(id), id.to_owned()]
 }
 
 /// Who were members then.
@@ -296,32 +315,20 @@ fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
     was_member.map(|(office, _)| *office).collect()
 }
 
-fn policy(
-    log: &Replica,
-    calendars: &CalendarState,
-    latest: &LatestNotices,
-    cut: &Cut,
-    offices: &[OfficeId],
-    EventView { uid, etag, event, .. }: EventView,
-) -> PolicyReport {
-    let (uid, includes) = (uid.as_str(), |at| cut.has(log.graph(), at));
-    let view = policies::state_at(log, calendars, uid, &Event::new(event), &etag, &includes);
-    // Of several versions that were approved at once the first is told of here; `disputed` says so.
-    let approved = view.approved.first().and_then(|it| it.by.first());
-    let entry = approved.and_then(|by| log.graph().index(&by.entry));
-    let (written, entry) = match entry {
-        Some(at) => (written(log, calendars, uid, &log.graph().node(at).parents), Some(at)),
-        // Of what nobody approved: as it was last.
-        None => {
-            let edits = history::edits(log, calendars, uid)
-                .into_iter()
-                .filter(|at| cut.has(log.graph(), *at));
-            let by_time = |at: &Index| (log.graph().node(*at).time, log.graph().node(*at).hash);
-            (written(log, calendars, uid, &cut.heads), edits.max_by_key(by_time))
-        }
-    };
-    let holders = entry.map(|at| holders(log, latest, cut, offices, at)).unwrap_or_default();
-    PolicyReport { policy: view, written, holders }
+/// A policy's approval state as of the cut, if it existed.
+fn policy_at(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> Option<PolicyView> {
+    let has = |at| cut.has(log.graph(), at);
+    let event = event::unflatten(&history::fields_at(log, calendars, uid, has)?);
+    let versions = Versions::new(uid, event::etag(&event), None, Content::Parsed(event));
+    let EventView { etag, event, .. } = present(versions, Audience::Report)?.into_view();
+    Some(policies::state_at(log, calendars, uid, &Event::new(event), &etag, &has))
+}
+
+/// The edit with the latest date.
+fn last_edit(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> Option<Index> {
+    let graph = log.graph();
+    let edits = history::edits(log, calendars, uid).into_iter().filter(|at| cut.has(graph, *at));
+    edits.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))
 }
 
 /// Who wrote what of the event as it stood below an entry: the fields by the entry that wrote each.
@@ -345,35 +352,4 @@ fn written(
     // Nodes hold entries in the order in which they came.
     written.sort_by_key(|it| (it.by.time, it.by.entry));
     written
-}
-
-/// Which offices held an entry, and since when that is known of each: by what it wrote upon it, or said that it held.
-fn holders(
-    log: &Replica,
-    latest: &LatestNotices,
-    cut: &Cut,
-    offices: &[OfficeId],
-    entry: Index,
-) -> Vec<HolderView> {
-    let graph = log.graph();
-    let view = |office: &OfficeId| {
-        let notice = latest.about(office, Topic::Acknowledgement);
-        let said = notice.and_then(|notice| {
-            let at = i64::try_from(notice.counter).ok()?;
-            let heads = SignedNotice::acknowledgement(notice)?.heads;
-            let heads: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
-            let covers = graph.is_ancestor(entry, &heads);
-            (covers && cut.until.is_some_and(|until| at <= until)).then_some(at)
-        });
-        // Of an office with several logs, or two histories, the first by its clock.
-        let wrote = graph.first_descendant(*office, entry).filter(|at| cut.has(graph, *at));
-        let wrote = wrote.map(|at| (graph.node(at).time, graph.node(at).hash)).min();
-        HolderView {
-            office: *office,
-            name: log.name_of(office),
-            since: wrote.map(|it| it.0).or(said),
-            entry: wrote.map(|it| it.1),
-        }
-    };
-    offices.iter().map(view).collect()
 }

@@ -3,6 +3,7 @@
 //! [`CalendarState`] routes each update of the log to the component that it concerns. Each
 //! component owns its tables. Rules that read several of them are functions in `rules`.
 
+pub(crate) mod acknowledgments;
 pub(crate) mod changes;
 pub(crate) mod cleanup;
 pub(crate) mod conflicts;
@@ -10,6 +11,7 @@ pub(crate) mod documents;
 pub(crate) mod merge_queue;
 pub(crate) mod private;
 pub(crate) mod projection;
+pub(crate) mod receipt_index;
 pub(crate) mod rows;
 pub(crate) mod working_copy;
 
@@ -18,6 +20,7 @@ use std::sync::Arc;
 
 use serde_json::json;
 
+use self::acknowledgments::Acknowledgments;
 use self::changes::Changes;
 use self::cleanup::Cleanup;
 use self::conflicts::Conflicts;
@@ -25,6 +28,7 @@ use self::documents::{Documents, Taken};
 use self::merge_queue::MergeQueue;
 use self::private::PrivateDetails;
 use self::projection::Projection;
+use self::receipt_index::ReceiptIndex;
 use self::working_copy::{WorkingCopy, add_derived, utc};
 use crate::approvals::{Approval, Approvals};
 use crate::booking::resource::Reservation;
@@ -32,6 +36,7 @@ use crate::booking::{Bookings, People};
 use crate::disk::{Disk, DiskError, Pages, Write};
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{remove_orphans, without_orphans};
+use crate::events::policy;
 use crate::ids::{NetworkId, OfficeId, ResourceId};
 use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
@@ -56,6 +61,8 @@ pub(crate) struct CalendarState {
     conflicts: Conflicts,
     changes: Changes,
     projection: Projection,
+    receipts: ReceiptIndex,
+    acknowledgments: Acknowledgments,
 }
 
 /// Defines the shared and the mutable accessor of each component.
@@ -86,6 +93,8 @@ impl CalendarState {
             conflicts: Conflicts::open(pages()),
             changes: Changes::open(pages()),
             projection: Projection::open(pages()),
+            receipts: ReceiptIndex::new(pages()),
+            acknowledgments: Acknowledgments::new(pages()),
         }
     }
 
@@ -100,10 +109,12 @@ impl CalendarState {
         conflicts, conflicts_mut: Conflicts;
         changes, changes_mut: Changes;
         projection, projection_mut: Projection;
+        receipts, receipts_mut: ReceiptIndex;
+        acknowledgments, acknowledgments_mut: Acknowledgments;
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 7] {
+    pub(crate) fn pages(&self) -> [&Pages; 9] {
         [
             self.documents.pages(),
             self.private.pages(),
@@ -112,6 +123,8 @@ impl CalendarState {
             self.conflicts.pages(),
             self.changes.pages(),
             self.projection.pages(),
+            self.receipts.pages(),
+            self.acknowledgments.pages(),
         ]
     }
 
@@ -125,6 +138,8 @@ impl CalendarState {
             self.conflicts.pages_mut(),
             self.changes.pages_mut(),
             self.projection.pages_mut(),
+            self.receipts.pages_mut(),
+            self.acknowledgments.pages_mut(),
         ];
         let mut writes = Vec::new();
         for pages in buffers {
@@ -221,6 +236,25 @@ impl CalendarState {
         }
     }
 
+    /// Whether offices record their evidence for an event's versions.
+    pub(crate) fn needs_receipts(&self, uid: &str) -> bool {
+        policy::candidate_id(uid).is_some() || self.approvals.knows(uid)
+    }
+
+    /// Notes an accepted statement that makes a policy version.
+    fn note_version(&mut self, at: Index, statement: &Statement) {
+        let is_version = |uid| match statement {
+            Statement::Edit(_) => self.needs_receipts(uid),
+            Statement::Approval(Approval::Approve(_)) => true,
+            // The earlier edits of an ordinary event got no receipts.
+            Statement::Approval(Approval::Propose(_)) => policy::candidate_id(uid).is_none(),
+            _ => false,
+        };
+        if let Some(uid) = statement.event().filter(|uid| is_version(uid)) {
+            self.receipts.note_version(at, uid);
+        }
+    }
+
     /// The events that a statement changes.
     fn affected_events(&self, statement: &Statement) -> Vec<String> {
         match statement {
@@ -228,6 +262,7 @@ impl CalendarState {
             Statement::Reservation(Reservation::Grant(grant)) => {
                 self.bookings.events_of(&grant.requests).into_iter().collect()
             }
+            Statement::SignOff(_) => Vec::new(),
             other => other.event().map(str::to_owned).into_iter().collect(),
         }
     }
@@ -252,6 +287,7 @@ impl CalendarState {
                 self.cleanup.retry_blocked();
             }
             Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
+            Statement::Receipt(receipt) => self.receipts.insert(graph, at, &receipt),
             Statement::FourEyes(setting) => self.approvals.set_four_eyes(at, setting),
             Statement::Reservation(reservation) => {
                 self.bookings.take(graph, at, &reservation, members);
@@ -370,6 +406,11 @@ impl StateMachine for CalendarState {
 
     fn apply(&mut self, graph: &Graph, roster: &Roster, update: Update<'_>) {
         let members = &Members { graph, roster };
+        if let Some((at, statement)) = update.new_verdict()
+            && members.counts(at)
+        {
+            self.note_version(at, statement);
+        }
         match update {
             Update::Appended { at, statement: Some(Statement::Edit(edit)), has_body: true } => {
                 self.changes.add_edit(at, &edit.uid);
@@ -400,6 +441,7 @@ impl StateMachine for CalendarState {
             Update::BodyArrived { at, statement } => match statement {
                 Statement::Edit(edit) => self.merge_queue.rebuild(&edit.uid, at),
                 Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
+                Statement::Receipt(receipt) => self.receipts.insert(graph, at, &receipt),
                 Statement::Approval(approval) => {
                     self.add_approval(members, at, &approval);
                     // Its descendants were applied before it.

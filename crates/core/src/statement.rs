@@ -13,6 +13,7 @@ use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::level::{Activate, Feature};
 use crate::log::entry::{About, Link, Signature, Signer, Verifier};
 use crate::log::graph::{Graph, Index};
+use crate::receipts::{RECEIPTS, Receipt, SIGN_OFFS, SignOff};
 use crate::retention::Keep;
 use crate::retention::cleanup::{Cleanup, PERSON_ERASURE, PRIVATE_EXPIRY};
 
@@ -219,8 +220,14 @@ const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 /// The kind of [`Activate`], the first one that Fasti 0.1 does not know.
 pub(crate) const ACTIVATE: u16 = 18;
 
+/// The kind of [`Receipt`].
+pub const RECEIPT: u16 = 24;
+
+/// The kind of [`SignOff`].
+pub const SIGN_OFF: u16 = 25;
+
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = 23;
+pub(crate) const NEWEST: u16 = SIGN_OFF;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
@@ -230,12 +237,20 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
     (21, PERSON_ERASURE),
     (22, REJECTIONS),
     (23, REJECTIONS),
+    (RECEIPT, RECEIPTS),
+    (SIGN_OFF, SIGN_OFFS),
 ];
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
 pub(crate) fn is_erasable(kind: u16) -> bool {
     // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.
     kind == EDIT || APPROVALS.contains(&kind) || kind >= ACTIVATE
+}
+
+/// Whether a node applies entries of this kind again at startup. The results of the other kinds are stored, because their
+/// number grows with everyday use.
+pub(crate) fn is_replayed(kind: u16) -> bool {
+    !matches!(kind, EDIT | RECEIPT | SIGN_OFF)
 }
 
 /// The body of an entry.
@@ -269,6 +284,10 @@ pub enum Statement {
     Activate(Activate),
     /// Kinds 19 to 21.
     Cleanup(Cleanup),
+    /// Kind 24.
+    Receipt(Receipt),
+    /// Kind 25.
+    SignOff(SignOff),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
@@ -305,6 +324,8 @@ impl Statement {
             | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Receipt(_)
+            | Self::SignOff(_)
             | Self::Reservation(_) => None,
         }
     }
@@ -314,6 +335,7 @@ impl Statement {
         match self {
             Self::Edit(it) => Some(&it.uid),
             Self::Approval(it) => Some(it.uid()),
+            Self::SignOff(sign_off) => Some(&sign_off.uid),
             Self::Reservation(Reservation::Book(it)) => Some(&it.uid),
             _ => None,
         }
@@ -336,7 +358,7 @@ impl Statement {
 
     /// Whether an erasure of its subject rejects it.
     pub(crate) fn is_void_after_erasure(&self) -> bool {
-        matches!(self, Self::Edit(_) | Self::Approval(_))
+        matches!(self, Self::Edit(_) | Self::Approval(_) | Self::SignOff(_))
     }
 
     /// Whether its content is canonical and within the limits. The roster checks statements about
@@ -349,6 +371,8 @@ impl Statement {
             Self::Erase(erase) => erase.is_sound(),
             Self::Keep(keep) => keep.is_sound(),
             Self::Cleanup(cleanup) => cleanup.is_sound(),
+            Self::Receipt(receipt) => receipt.is_well_formed(),
+            Self::SignOff(sign_off) => sign_off.is_well_formed(),
             Self::Found(_)
             | Self::Invite(_)
             | Self::Admit(_)
@@ -378,7 +402,9 @@ impl Statement {
             | Self::Edit(_)
             | Self::Approval(_)
             | Self::Reservation(_)
+            | Self::SignOff(_)
             | Self::Cleanup(_) => &[Role::Admin, Role::Approver, Role::Office],
+            Self::Receipt(_) => &[Role::Admin, Role::Approver, Role::Office, Role::Auditor],
         }
     }
 
@@ -393,6 +419,8 @@ impl Statement {
             | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Receipt(_)
+            | Self::SignOff(_)
             | Self::Reservation(_) => false,
             Self::Found(_)
             | Self::Invite(_)
@@ -431,6 +459,8 @@ impl Statement {
             Self::Cleanup(Cleanup::Expire(events)) => (19, postcard::to_stdvec(events)),
             Self::Cleanup(Cleanup::ErasePerson(names)) => (20, postcard::to_stdvec(names)),
             Self::Cleanup(Cleanup::PersonErased(result)) => (21, postcard::to_stdvec(result)),
+            Self::Receipt(receipt) => (RECEIPT, postcard::to_stdvec(receipt)),
+            Self::SignOff(sign_off) => (SIGN_OFF, postcard::to_stdvec(sign_off)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -471,6 +501,8 @@ impl Statement {
             21 => exactly(body).map(Cleanup::PersonErased).map(Self::Cleanup),
             22 => exactly(body).map(Approval::Reject).map(Self::Approval),
             23 => exactly(body).map(Approval::Retract).map(Self::Approval),
+            RECEIPT => exactly(body).map(Self::Receipt),
+            SIGN_OFF => exactly(body).map(Self::SignOff),
             _ => Err(Unreadable::Unknown),
         }
     }

@@ -16,6 +16,7 @@ use crate::ids::EntryHash;
 use crate::interpret::{Change, Edit, Effect, Input, Interpretation, PrivateUpdate, interpret};
 use crate::level::Activate;
 use crate::log::entry::BODY_BYTES_MAX;
+use crate::receipts::SignOff;
 use crate::replica::{Branch, Draft, Replica};
 use crate::retention::Keep;
 use crate::retention::cleanup::Cleanup;
@@ -71,6 +72,7 @@ records!(
     Remove,
     Reservation,
     Review,
+    SignOff,
     Succeed
 );
 

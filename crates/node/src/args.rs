@@ -7,6 +7,7 @@ mod calendar;
 pub(crate) mod config;
 mod help;
 mod run;
+mod sign_off;
 mod systems;
 mod times;
 
@@ -24,6 +25,7 @@ use serde_json::Value;
 pub use self::calendar::*;
 pub use self::help::{command, parse};
 pub use self::run::*;
+pub use self::sign_off::*;
 pub use self::systems::*;
 pub use self::times::*;
 

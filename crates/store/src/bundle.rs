@@ -2,10 +2,11 @@
 //! checked, is the core's ([`fasti_core::proof`]); here is the file.
 //!
 //! It is a file of blocks (`blocks`) that opens with `"fasti report" | BUNDLE_FORMAT u32 | 0 u32`, numbers big-endian.
-//! Each block is postcard of one [`Record`] after another, compressed with zstd. The format changes with what a report
-//! says, as it is compared byte for byte.
+//! Each block is postcard of one [`Record`] after another, compressed with zstd. Its first record says which report
+//! logic applies.
 
 use std::io::{Read, Write};
+use std::sync::Arc;
 
 use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified};
 use fasti_core::{Disk, DiskError};
@@ -14,6 +15,7 @@ use crate::blocks::{
     BLOCK_BYTES, BLOCK_BYTES_MAX, BlockError, BlockReader, BlockWriter, OPENING_BYTES, Opening,
     pack, unpack,
 };
+use crate::scratch::Spill;
 
 /// The format of bundles that this version writes and reads.
 pub const BUNDLE_FORMAT: u32 = 1;
@@ -78,7 +80,25 @@ fn opening() -> Opening {
     opening
 }
 
-/// Writes a bundle, and gives the report in it. Takes the time and the memory of judging all of its entries anew.
+/// Writes a bundle in bounded memory. At feature level 1 this is [`write_bundle`], because Fasti 0.1 needs the report in the
+/// file. Otherwise it only copies entries.
+///
+/// # Errors
+/// See [`BundleError`]. The output is then incomplete.
+pub fn stream_bundle(
+    disk: &dyn Disk,
+    evidence: &Evidence,
+    sink: impl Write,
+) -> Result<(), BundleError> {
+    if evidence.question.has_legacy_report() {
+        return write_bundle(disk, evidence, sink).map(drop);
+    }
+    let mut packer = Packer::begin(sink)?;
+    each_record(disk, evidence, |record| packer.add(&record))?;
+    packer.finish()
+}
+
+/// Writes a bundle that contains its report, and returns the report. Validates all entries again, as [`check_bundle`] does.
 ///
 /// # Errors
 /// See [`BundleError`]. What was written until then is no bundle.
@@ -87,15 +107,12 @@ pub fn write_bundle(
     evidence: &Evidence,
     sink: impl Write,
 ) -> Result<Verified, BundleError> {
-    let mut packer = Packer { blocks: BlockWriter::begin(sink, &opening())?, block: Vec::new() };
-    let mut check = Check::default();
-    let mut take = |record: Record| {
+    let mut packer = Packer::begin(sink)?;
+    let mut check = Check::with_scratch(Arc::new(Spill::default()));
+    each_record(disk, evidence, |record| {
         packer.add(&record)?;
-        Ok::<_, BundleError>(check.take(record)?)
-    };
-    take(Record::Question(evidence.question.clone(), evidence.signature))?;
-    evidence.entries(disk, &mut take)?;
-    evidence.notices.iter().cloned().map(Record::Notice).try_for_each(take)?;
+        Ok(check.take(record)?)
+    })?;
     let pieces: Vec<Record> = check.judge()?.pieces().collect();
     for piece in pieces {
         packer.add(&piece)?;
@@ -105,13 +122,14 @@ pub fn write_bundle(
     Ok(check.finish()?)
 }
 
-/// Checks a bundle, trusting nothing but the network's id that it is found to be about. Needs no store.
+/// Checks a bundle, trusting nothing but the network's id that it is found to be about. Needs no store, but a large bundle
+/// needs about as much space in the temporary directory as a node with its entries.
 ///
 /// # Errors
 /// See [`BundleError`].
 pub fn check_bundle(source: impl Read) -> Result<Verified, BundleError> {
     let mut blocks = BlockReader::open(source, &opening())?;
-    let mut check = Check::default();
+    let mut check = Check::with_scratch(Arc::new(Spill::default()));
     while let Some(packed) = blocks.next()? {
         let plain = unpack(&packed)?;
         let mut rest = &plain[..];
@@ -126,6 +144,16 @@ pub fn check_bundle(source: impl Read) -> Result<Verified, BundleError> {
     Ok(check.finish()?)
 }
 
+fn each_record(
+    disk: &dyn Disk,
+    evidence: &Evidence,
+    mut take: impl FnMut(Record) -> Result<(), BundleError>,
+) -> Result<(), BundleError> {
+    take(Record::Question(evidence.question.clone(), evidence.signature))?;
+    evidence.entries(disk, &mut take)?;
+    evidence.notices.iter().cloned().map(Record::Notice).try_for_each(take)
+}
+
 struct Packer<W> {
     blocks: BlockWriter<W>,
     /// Records of the next block.
@@ -133,6 +161,10 @@ struct Packer<W> {
 }
 
 impl<W: Write> Packer<W> {
+    fn begin(sink: W) -> Result<Self, BundleError> {
+        Ok(Self { blocks: BlockWriter::begin(sink, &opening())?, block: Vec::new() })
+    }
+
     fn add(&mut self, record: &Record) -> Result<(), BundleError> {
         let bytes = record.encode();
         if bytes.len() > BLOCK_BYTES_MAX {

@@ -12,6 +12,7 @@
 //! | `sealed`, `packed` | rows under checksums, and compressed ones |
 //! | `renewal` | giving back the room of what was deleted, and leaving nothing of it |
 //! | `backup`, `bundle`, `blocks` | files that go elsewhere: all that an office needs; a report with its proof |
+//! | `scratch` | temporary rows for verifying a bundle |
 //! | `error` | what can go wrong, and what to do |
 //!
 //! ```
@@ -64,6 +65,7 @@ mod error;
 mod packed;
 mod renewal;
 mod reopenable;
+mod scratch;
 mod sealed;
 mod snapshot;
 mod store;
@@ -72,7 +74,7 @@ mod tables;
 pub use backup::{
     BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, read_attachments, seal,
 };
-pub use bundle::{BUNDLE_FORMAT, BundleError, check_bundle, write_bundle};
+pub use bundle::{BUNDLE_FORMAT, BundleError, check_bundle, stream_bundle, write_bundle};
 pub use error::{CommitError, CreateError, OpenError, ReadError};
 pub use reopenable::CACHE_BYTES;
 pub use snapshot::Snapshot;

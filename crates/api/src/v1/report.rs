@@ -1,7 +1,9 @@
 //! The compliance report's route: collects the report and passes it to the renderer for the requested format.
 
 mod csv;
+mod evidence;
 mod html;
+mod schedule;
 mod text;
 mod wording;
 
@@ -10,7 +12,7 @@ use axum::http::{StatusCode, header};
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    AsOf, EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, ReportView, Reported,
+    AsOf, EvidenceQuery, POLICIES_AT_ONCE, ReceiptProofQuery, ReportQuery, ReportView, Reported,
 };
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
@@ -60,6 +62,9 @@ enum Format {
     /// The report with its signed entries and acknowledgments, which anyone can check with `fasti report verify`. Only one
     /// bundle is built at a time, and a failure truncates it.
     Bundle,
+    /// A short proof that offices signed for one policy's current version, for `fasti report verify`. It proves neither
+    /// completeness nor that the approval was valid. Needs `policy`.
+    Receipts,
 }
 
 responses! {
@@ -72,9 +77,11 @@ responses! {
     }
 }
 
-pub(crate) const REPORT: Doc =
-    Doc::new("report", "Report approved policies, their authors and the offices that held them")
-        .errors(&[404, 422]);
+pub(crate) const REPORT: Doc = Doc::new(
+    "report",
+    "Report policy versions, their approvals and each office's receipt and sign-off",
+)
+.errors(&[404, 409, 422]);
 
 pub(crate) async fn report(
     State(app): State<AppState>,
@@ -87,6 +94,12 @@ pub(crate) async fn report(
         let bundle = backup::pieces(app.handle.services().reports.bundle(evidence)).await?;
         let done = audit::did("exported a report that proves itself");
         return Ok((Some(done), ReportResponse::Bundle(bundle)));
+    }
+    if let Some(Format::Receipts) = asked.format {
+        let policy = policy.ok_or_else(|| Problem::malformed("format=receipts needs a policy"))?;
+        let proof = app.handle.ask(ReceiptProofQuery { policy, as_of }).await?;
+        let done = audit::did("exported a proof of receipt");
+        return Ok((Some(done), ReportResponse::Bundle(Binary(proof.encode().into()))));
     }
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let format = asked.format.unwrap_or(Format::Json);
@@ -142,7 +155,7 @@ fn render(report: ReportView, format: Format) -> Result<ReportResponse, Problem>
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
             ReportResponse::Html((policy, Html(html(&report).into())))
         }
-        Format::Bundle => return Err(Problem::unexpected()),
+        Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })
 }
 

@@ -9,7 +9,7 @@ use crate::error::CommandError;
 use crate::gossip::Gossip;
 use crate::handlers::{
     approvals, bookings, caldav, conflicts, erase, erase_person, events, import, levels, members,
-    plan, resources, retention, split, undo,
+    plan, resources, retention, sign_off, split, undo,
 };
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Incarnation, OfficeId};
@@ -128,6 +128,7 @@ impl Dispatcher<'_> {
                 approvals::reject(tx, &request.policy, &request.reason, &request.condition)?;
                 policy(tx, &request.policy)
             }),
+            Command::SignOff(request) => self.write(actor, request, sign_off::sign_off),
             Command::FourEyes(setting) => self.write(actor, setting, approvals::set_four_eyes),
 
             Command::AddResource(new) => self.write(actor, new, |tx, new| {
@@ -206,10 +207,15 @@ impl Dispatcher<'_> {
                 query.reply(|query| Ok(views::policies::page(log, calendars, actor, &query)))
             }
             Command::Report(query) => {
-                query.reply(|query| report::report(log, calendars, &gossip.latest, query, now.wall))
+                query.reply(|query| report::report(log, calendars, query, now.wall))
             }
-            Command::Evidence(query) => query
-                .reply(|query| report::evidence(log, calendars, &gossip.latest, query, now.wall)),
+            Command::Evidence(query) => {
+                query.reply(|query| report::evidence(log, calendars, query, now.wall))
+            }
+            Command::ReceiptProofQuery(query) => query.reply(|query| {
+                self.log.sign_pending();
+                report::receipt_proof(self.log, self.calendars, query, now.wall)
+            }),
 
             Command::Resources(query) => {
                 query.reply(|_| Ok(views::bookings::resources(log, calendars, actor)))

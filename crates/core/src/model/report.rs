@@ -1,7 +1,7 @@
 //! Compliance reports.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{AsOf, PolicyView, SignatureView, WrittenView};
 use crate::ids::{EntryHash, NetworkId, OfficeId};
@@ -47,8 +47,107 @@ pub struct PolicyReport {
     pub policy: PolicyView,
     /// The edits that produced the approved version, or the latest version if none is approved.
     pub written: Vec<WrittenView>,
-    /// The member offices, and since when each has held that version.
+    /// The member offices in that version's audience, and since when each has held it.
     pub holders: Vec<HolderView>,
+    /// The approved versions, and the published ones before the first approval, oldest first.
+    pub versions: Vec<VersionReport>,
+    /// The number of older unapproved versions that are not listed. A report about an earlier time has them.
+    pub omitted_versions: u64,
+}
+
+/// A policy version, and the evidence from each office in its audience.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct VersionReport {
+    /// A digest of the content.
+    pub version: String,
+    /// The version's title.
+    pub title: String,
+    /// False if it was published without an approval.
+    pub approved: bool,
+    /// Whether it was in force as of the report.
+    pub current: bool,
+    /// The approval, or the last edit.
+    pub by: SignatureView,
+    /// The last day for signing off, which ends in UTC.
+    pub implement_by: Option<String>,
+    /// The sums over `offices`, without former members.
+    pub totals: VersionTotals,
+    /// Sorted by name.
+    pub offices: Vec<OfficeEvidence>,
+}
+
+/// Numbers of offices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct VersionTotals {
+    /// The members in the audience.
+    pub offices: u64,
+    /// Those that received the version.
+    pub received: u64,
+    /// Those whose systems confirmed it.
+    pub confirmed: u64,
+    /// Those that signed it off.
+    pub signed_off: u64,
+    /// Those whose sign-off is overdue.
+    pub overdue: u64,
+}
+
+/// One office's evidence for a policy version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct OfficeEvidence {
+    /// The office's newest public key.
+    pub office: OfficeId,
+    /// The office's name.
+    pub name: String,
+    /// Whether it is an auditor, which cannot sign off and is never overdue.
+    pub auditor: bool,
+    /// Whether it is a former member. Those are listed only if they received the version.
+    pub removed: bool,
+    /// When its node had stored the version.
+    pub received: Option<EvidenceView>,
+    /// When every system that was sent the version had confirmed it. Null for an office without such systems.
+    pub confirmed: Option<EvidenceView>,
+    /// Its first sign-off.
+    pub signed_off: Option<EvidenceView>,
+    /// Whether the version is in force and past its due date without a sign-off.
+    pub overdue: bool,
+}
+
+/// A signed statement in a report.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Evidence")]
+pub struct EvidenceView {
+    /// The time by the office's clock (Unix milliseconds).
+    pub time: i64,
+    /// The entry's hash. Null for an acknowledgment from an office that could not write receipts.
+    pub entry: Option<EntryHash>,
+    /// Whether the office's removal voided the entry.
+    pub cut_off: bool,
+    /// Sign-offs only: the user, if the office recorded one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub person: Option<String>,
+    /// Sign-offs only: the note, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub note: Option<String>,
+}
+
+/// An office's record that it has implemented a policy version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "SignOff")]
+pub struct SignOffView {
+    /// The publisher's policy ID, or the event's UID.
+    pub policy: String,
+    /// The event's UID.
+    pub uid: String,
+    /// A digest of the version's content.
+    pub version: String,
+    /// Who signed off, and when.
+    pub by: SignatureView,
+    /// The note, if there is one.
+    pub note: Option<String>,
+    /// True if the office had already signed off this version. The response then describes the first sign-off.
+    pub repeated: bool,
 }
 
 /// Evidence that an office held a version of a policy.
@@ -62,6 +161,6 @@ pub struct HolderView {
     /// The latest time at which it can have received the version, by its own clock (Unix milliseconds). Null without
     /// evidence.
     pub since: Option<i64>,
-    /// The office's first descendant entry, which is the proof. Null if the proof is a signed acknowledgment.
+    /// The office's first descendant entry. Null if the only proof is a signed acknowledgment.
     pub entry: Option<EntryHash>,
 }

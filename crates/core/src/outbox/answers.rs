@@ -40,6 +40,11 @@ impl Outbox {
         Ok(Arc::clone(&self.lines[&self.find(system)?].subscription))
     }
 
+    /// Each subscription, and whether it has a pending or dead delivery of an event.
+    pub(crate) fn outstanding(&self, uid: &str) -> impl Iterator<Item = (SubscriptionId, bool)> {
+        self.lines.iter().map(move |(id, line)| (*id, line.slots.contains_key(uid)))
+    }
+
     pub(crate) fn subscriptions(&self) -> Vec<SubscriptionView> {
         let mut views: Vec<SubscriptionView> = self.lines.values().map(view).collect();
         views.sort_by(|a, b| a.name.cmp(&b.name));

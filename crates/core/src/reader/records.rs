@@ -223,6 +223,10 @@ fn words(statement: &Statement) -> Value {
                 json!({ "event": reject.uid, "rejected": content, "reason": reject.reason })
             }
         },
+        Statement::SignOff(sign_off) => {
+            json!({ "event": sign_off.uid, "signed_off": true, "note": sign_off.note })
+        }
+        Statement::Receipt(_) => json!({ "about": "receipts" }),
         Statement::Reservation(Reservation::Book(it)) => {
             let times = it.claims.iter().map(|it| json!({ "start": it.start, "end": it.end }));
             json!({ "event": it.uid, "booked": times.collect::<Vec<_>>() })

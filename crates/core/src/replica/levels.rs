@@ -26,6 +26,10 @@ impl Levels {
         self.activations.values().copied().max().unwrap_or_default()
     }
 
+    pub(crate) fn activations(&self) -> impl Iterator<Item = Index> {
+        self.activations.keys().copied()
+    }
+
     pub(crate) fn supported(&self) -> Level {
         self.supported
     }

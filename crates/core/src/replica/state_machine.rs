@@ -59,3 +59,17 @@ pub(crate) enum Update<'a> {
     /// The stored statements have been replayed at startup.
     Loaded,
 }
+
+impl Update<'_> {
+    /// The entry that just got a verdict for its statement. A replay at startup does not count.
+    pub(crate) fn new_verdict(&self) -> Option<(Index, &Statement)> {
+        match self {
+            Self::Appended { at, statement: Some(statement), .. }
+            | Self::Undeferred { at, statement } => Some((*at, statement)),
+            Self::BodyArrived { at, statement } | Self::VerdictChanged { at, statement, .. } => {
+                Some((*at, statement))
+            }
+            _ => None,
+        }
+    }
+}

@@ -10,24 +10,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::exactly;
 use crate::derive;
-use crate::disk::{Disk, DiskError, Memory};
+use crate::disk::{Disk, DiskError, Memory, Scratch};
 use crate::error::CommandError;
 use crate::events::event::canonical;
 use crate::events::policy;
-use crate::evidence::digest;
 pub use crate::evidence::{Evidence, Question};
+use crate::evidence::{Selection, digest};
 use crate::gossip::latest::LatestNotices;
 use crate::ids::{EntryHash, NetworkId, OfficeId};
 use crate::level::Level;
-use crate::log::entry::{About, Ed25519, Erased, Run, Signature, Signer, Verifier};
+use crate::log::entry::{About, Ed25519, Erased, Link, Run, Signature, Signer, Verifier};
 use crate::log::graph::Index;
 use crate::log::{Chunks, Entries};
 use crate::model::ReportView;
 use crate::notice::{SignedNotice, Topic};
+pub use crate::receipt_proof::{
+    ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, RECEIPT_PROOF_BYTES_MAX, ReceiptProof,
+    ReceiptProofError,
+};
 use crate::replica::{Limits, Refused, Replica};
-use crate::report::report_of_all;
+use crate::report::{legacy, report_of_all};
 use crate::state::CalendarState;
-use crate::statement::is_for_all;
+use crate::statement::{RECEIPT, is_for_all, is_replayed};
 
 /// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a
 /// stranger gives us to check must not take more, and what we make must be taken elsewhere.
@@ -35,6 +39,12 @@ pub const PROOF_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
 /// What an entry counts for besides twice its body and its parents: it lies in memory before it is judged and after.
 const ENTRY_BYTES: usize = 1536;
+
+/// With scratch storage, the memory for an entry that leaves nothing there but its index.
+const INDEX_BYTES: usize = 16;
+
+/// Batches of events that are merged between two writes to the scratch storage.
+const MERGES_PER_STEP: usize = 64;
 
 /// Bytes of a piece of the report.
 pub const PIECE_BYTES: usize = 64 * 1024;
@@ -98,23 +108,26 @@ impl Evidence {
         disk: &dyn Disk,
         mut take: impl FnMut(Record) -> Result<(), E>,
     ) -> Result<(), E> {
+        let Selection { inside: clock, length, bodies, .. } = &self.selection;
         let (mut entries, mut chunks) = (Entries::new(disk), Chunks::new());
         // Entries that are not signed, and on which none of their log has followed.
         let mut open: BTreeSet<EntryHash> = BTreeSet::new();
         let mut beyond = BTreeSet::new();
         for at in 0.. {
-            if at >= self.length && open.is_empty() {
+            if at >= *length && open.is_empty() {
                 break;
             }
-            let inside = at < self.length && entries.is_in(at, &self.inside)?;
+            let inside = at < *length && entries.is_in(at, clock)?;
             if !inside && open.is_empty() {
                 continue;
             }
             let mut row = entries.row(at)?;
             let link = &mut row.entry.link;
-            if let (Some(bodies), Ok(body)) = (&self.bodies, &link.body)
+            if let (Some(bodies), Ok(body)) = (bodies, &link.body)
                 && !bodies.contains(&at)
                 && !is_for_all(link.kind)
+                // Receipts contain only hashes.
+                && link.kind != RECEIPT
             {
                 link.body = Err(Erased(body.commitment()));
             }
@@ -225,10 +238,20 @@ pub enum ProofError {
         /// Another version made it.
         hint: String,
     },
+    /// The node's disk or the scratch storage failed.
+    #[error("storage error: {0}")]
+    Storage(String),
 }
 
-/// Takes a bundle record by record. Needs memory for the entries, up to [`PROOF_BYTES_MAX`].
+impl From<DiskError> for ProofError {
+    fn from(error: DiskError) -> Self {
+        Self::Storage(error.0.to_string())
+    }
+}
+
+/// Takes a bundle record by record. Needs memory for the entries, up to [`PROOF_BYTES_MAX`]; see [`Check::with_scratch`].
 pub struct Check {
+    scratch: Option<Arc<dyn Scratch>>,
     verifier: Arc<dyn Verifier>,
     state: State,
 }
@@ -243,7 +266,8 @@ struct Gathering {
     question: Question,
     log: Replica,
     calendars: CalendarState,
-    disk: Arc<Memory>,
+    disk: Arc<dyn Scratch>,
+    is_in_memory: bool,
     bytes: usize,
     notices: Vec<SignedNotice>,
 }
@@ -255,7 +279,7 @@ pub struct Verified {
     pub question: Question,
     /// The report, made anew.
     pub report: ReportView,
-    /// The same as canonical JSON.
+    /// The same as canonical JSON, without newer fields if [`Question::has_legacy_report`].
     pub json: Vec<u8>,
     /// How many entries were judged.
     pub entries: u64,
@@ -270,11 +294,16 @@ pub struct Verified {
 
 impl Default for Check {
     fn default() -> Self {
-        Self { verifier: Arc::new(Ed25519), state: State::Beginning }
+        Self { scratch: None, verifier: Arc::new(Ed25519), state: State::Beginning }
     }
 }
 
 impl Check {
+    /// Keeps the entries in empty scratch storage. Edits, receipts and omitted bodies then need almost no memory.
+    pub fn with_scratch(scratch: Arc<dyn Scratch>) -> Self {
+        Self { scratch: Some(scratch), ..Self::default() }
+    }
+
     /// Takes the next record.
     ///
     /// # Errors
@@ -285,7 +314,7 @@ impl Check {
                 if !self.verifier.verify(&question.office, &question.digest(), &signature) {
                     return Err(ProofError::NotSigned { office: question.office });
                 }
-                let gathering = Gathering::new(question, &self.verifier);
+                let gathering = Gathering::new(question, &self.verifier, self.scratch.take());
                 self.state = State::Gathering(Box::new(gathering));
                 Ok(())
             }
@@ -327,7 +356,8 @@ impl Check {
     /// [`ProofError`]
     pub fn finish(mut self) -> Result<Verified, ProofError> {
         let verified = self.judge()?;
-        if verified.compared < verified.json.len() {
+        let needs_report = verified.compared > 0 || verified.question.has_legacy_report();
+        if needs_report && verified.compared < verified.json.len() {
             return Err(verified.differs(&[]));
         }
         match self.state {
@@ -339,15 +369,20 @@ impl Check {
 
 impl Gathering {
     /// The replica has a throwaway key, and writes nothing.
-    fn new(question: Question, verifier: &Arc<dyn Verifier>) -> Self {
-        let (signer, disk) = (Signer::from_seed(&[0; 32]), Arc::new(Memory::default()));
+    fn new(
+        question: Question,
+        verifier: &Arc<dyn Verifier>,
+        scratch: Option<Arc<dyn Scratch>>,
+    ) -> Self {
+        let (signer, is_in_memory) = (Signer::from_seed(&[0; 32]), scratch.is_none());
+        let disk = scratch.unwrap_or_else(|| Arc::new(Memory::default()));
         // Entries that the bundle's author deferred must be deferred here too, or the report would differ.
         let level = Level::untag(&question.version).1.min(Level::NEWEST);
         let (network, limits) = (question.network, Limits { level, ..Limits::default() });
         let log =
             Replica::new(network, signer, Arc::clone(verifier), disk.clone(), [0; 32], limits);
         let calendars = CalendarState::open(network, &(disk.clone() as Arc<dyn Disk>));
-        Self { question, log, calendars, disk, bytes: 0, notices: Vec::new() }
+        Self { question, log, calendars, disk, is_in_memory, bytes: 0, notices: Vec::new() }
     }
 
     fn entries(&mut self, sealed: Vec<Sealed>, verifier: &dyn Verifier) -> Result<(), ProofError> {
@@ -369,10 +404,9 @@ impl Gathering {
                 runs.push(run);
             }
         }
-        let bytes =
-            runs.iter().flat_map(|run| &run.links).map(|link| 4 * link.size() + ENTRY_BYTES);
+        let bytes = runs.iter().flat_map(|run| &run.links).map(|link| self.memory_for(link));
         self.bytes = bytes.fold(self.bytes, usize::saturating_add);
-        if self.bytes > PROOF_BYTES_MAX {
+        if self.bytes.saturating_add(self.log.graph().histories() * ENTRY_BYTES) > PROOF_BYTES_MAX {
             return Err(ProofError::TooLarge);
         }
         let first = runs.first().map(|run| (run.log.author, run.first));
@@ -388,14 +422,32 @@ impl Gathering {
             let problem = "some of them were there before".into();
             return Err(ProofError::Unsound { office, seq, problem });
         }
+        self.finish_step()
+    }
+
+    fn memory_for(&self, link: &Link) -> usize {
+        if self.is_in_memory || link.body.is_ok() && is_replayed(link.kind) {
+            4 * link.size() + ENTRY_BYTES
+        } else {
+            INDEX_BYTES
+        }
+    }
+
+    fn finish_step(&mut self) -> Result<(), ProofError> {
         derive::finish_step(&mut self.log, &mut self.calendars);
-        self.disk.commit(&self.log.take_writes().unwrap_or_default());
-        self.disk.commit(&self.calendars.take_writes().unwrap_or_default());
-        Ok(())
+        // A verifier writes no receipts.
+        self.calendars.receipts_mut().take_new_versions();
+        let mut writes = self.log.take_writes()?;
+        writes.extend(self.calendars.take_writes()?);
+        Ok(self.disk.store(&writes)?)
     }
 
     fn notice(&mut self, notice: SignedNotice, verifier: &dyn Verifier) -> Result<(), ProofError> {
-        if self.notices.last().is_some_and(|last| last.office >= notice.office) {
+        let is_misplaced = |last: &SignedNotice| match self.question.has_legacy_report() {
+            true => last.office >= notice.office,
+            false => (last.office, last.counter) >= (notice.office, notice.counter),
+        };
+        if self.notices.last().is_some_and(is_misplaced) {
             return Err(ProofError::Order("acknowledgements are not sorted by office"));
         }
         if notice.topic != Topic::Acknowledgement || !notice.is_genuine(verifier) {
@@ -409,8 +461,8 @@ impl Gathering {
         Ok(())
     }
 
-    fn judge(self) -> Result<Verified, ProofError> {
-        let Self { question, mut log, mut calendars, notices, .. } = self;
+    fn judge(mut self) -> Result<Verified, ProofError> {
+        let Self { question, log, notices, .. } = &self;
         let network = question.network;
         if log.graph().index(&EntryHash(network.0)).is_none() {
             return Err(ProofError::NoFounding(network));
@@ -423,13 +475,15 @@ impl Gathering {
         if let Some(head) = heads.difference(&asked).next() {
             return Err(ProofError::Beyond(*head));
         }
-        if digest(&notices) != question.notices {
+        if digest(notices) != question.notices {
             return Err(ProofError::Notices);
         }
-        while calendars.merge_queue().is_pending() {
-            derive::merge_queued(&mut log, &mut calendars);
+        while self.calendars.merge_queue().is_pending() {
+            (0..MERGES_PER_STEP)
+                .for_each(|_| derive::merge_queued(&mut self.log, &mut self.calendars));
+            self.finish_step()?;
         }
-        derive::finish_step(&mut log, &mut calendars);
+        let Self { question, mut log, mut calendars, notices, .. } = self;
         let left_out = log.erasures().missing();
         let uids = question.policy.iter().flat_map(|id| [policy::uid(id), id.clone()]);
         let abouts: Vec<About> = uids.map(|uid| About::event(&network, &uid)).collect();
@@ -446,10 +500,20 @@ impl Gathering {
         }
         let left_out = left_out.len() as u64;
         let mut latest = LatestNotices::default();
-        notices.into_iter().for_each(|notice| latest.reload(notice));
+        for notice in notices {
+            calendars.acknowledgments_mut().push(&notice);
+            latest.reload(notice);
+        }
+        let legacy = question.has_legacy_report().then_some(&latest);
         let report =
-            report_of_all(&log, &calendars, &latest, &question).map_err(ProofError::NoReport)?;
-        let json = serde_json::to_value(&report).map(|it| canonical(&it)).unwrap_or_default();
+            report_of_all(&log, &calendars, legacy, &question).map_err(ProofError::NoReport)?;
+        // A failed read looks like missing data until the write buffers are taken.
+        log.take_writes()?;
+        calendars.take_writes()?;
+        let json = canonical(&match legacy {
+            Some(_) => legacy::json(&report),
+            None => serde_json::to_value(&report).unwrap_or_default(),
+        });
         Ok(Verified {
             question,
             report,
@@ -488,7 +552,7 @@ impl Verified {
             String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN)]).into_owned()
         };
         let this = env!("CARGO_PKG_VERSION");
-        let hint = match Level::untag(&self.question.version).0 {
+        let hint = match self.question.program_version() {
             made if made == this => String::new(),
             made => format!(
                 " (it was made by version {made}, and this is {this}: check it with that one)"

@@ -5,9 +5,12 @@ use crate::approvals::REJECTIONS;
 use crate::command::{POLICIES_AT_ONCE, Policies};
 use crate::error::CommandError;
 use crate::events::parsed::Event;
+use crate::events::policy_terms::Policy;
 use crate::model::{Act, EventView, PolicyState, PolicyView};
 use crate::person::PersonRole;
+use crate::policy_versions::{applies_to, content_in_force};
 use crate::present::{Audience, present};
+use crate::receipts::SIGN_OFFS;
 use crate::replica::Replica;
 use crate::rules::{permissions, policies};
 use crate::state::CalendarState;
@@ -62,11 +65,19 @@ fn view(
         && log.levels().active() >= REJECTIONS.level
         && permissions::check_public(calendars, &uid).is_ok()
         && permissions::check_approver(log, actor, "").is_ok();
+    let may_sign_off = log.may_write()
+        && actor.has_role(PersonRole::Editor)
+        && log.levels().active() >= SIGN_OFFS.level
+        && permissions::check_public(calendars, &uid).is_ok()
+        && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &uid))
+        && content_in_force(calendars, &view)
+            .is_some_and(|content| applies_to(content, &log.origin()));
     let actions = [
         (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
         (Act::Approve, may_approve),
         (Act::Reject, may_reject),
         (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, &uid).is_ok()),
+        (Act::SignOff, may_sign_off),
     ];
     let may = actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act));
     Some(PolicyView { may: Some(may.collect()), ..view })

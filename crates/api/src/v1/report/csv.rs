@@ -1,14 +1,20 @@
 //! Renders the report as CSV for spreadsheets.
 
-use fasti_core::command::{HolderView, ReportView};
+use fasti_core::command::{HolderView, OfficeEvidence, ReportView, VersionReport};
 
-use super::wording::{clean, content, day, signer, state, utc};
+use super::schedule;
+use super::wording::{clean, content, day, pending, rejections, reported, signer, state, utc};
 
-/// RFC 4180: a line for each policy and office.
+const EVIDENCE_COLUMNS: usize = 15;
+
+/// RFC 4180: a row for each policy and holder. Rows for other versions and former members follow, with `holds` empty.
 pub(super) fn csv(report: &ReportView) -> String {
     let mut out = String::from(
         "policy,state,changed,version,title,start,end,approved_by,approved_key,approved_at,approved_not_before,approved_date_possible,approved_entry,\
-         office,office_key,holds,holds_since,proof_entry\r\n",
+         office,office_key,holds,holds_since,proof_entry,\
+         evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
+         signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
+         changed_by,rejected,meetings,deadlines\r\n",
     );
     for policy in &report.policies {
         let view = &policy.policy;
@@ -38,19 +44,74 @@ pub(super) fn csv(report: &ReportView) -> String {
                 holder.entry.map(|it| it.to_string()).unwrap_or_default(),
             ]
         };
-        let none = std::array::from_fn(|_| String::new());
-        let offices: Vec<[String; 5]> = match policy.holders.is_empty() {
-            true => vec![none],
-            false => policy.holders.iter().map(of_office).collect(),
-        };
-        for office in offices {
-            let cells: Vec<String> =
-                of_policy.iter().chain(&office).map(|cell| quoted(cell)).collect();
-            out.push_str(&cells.join(","));
+        let details = [
+            pending(policy),
+            rejections(policy),
+            schedule::meetings(reported(policy)),
+            schedule::deadlines(reported(policy)),
+        ]
+        .map(|phrases| phrases.join("; "));
+        let mut row = |office: [String; 5], evidence: [String; EVIDENCE_COLUMNS]| {
+            let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
+            out.push_str(&cells.map(|cell| quoted(cell)).collect::<Vec<_>>().join(","));
             out.push_str("\r\n");
+        };
+        // The holders' rows also carry the evidence for the version in force.
+        let current = policy.versions.iter().find(|version| version.current);
+        for holder in &policy.holders {
+            let evidence = current.and_then(|version| {
+                let office =
+                    version.offices.iter().find(|office| office.office == holder.office)?;
+                Some(evidence(version, office))
+            });
+            row(of_office(holder), evidence.unwrap_or_default());
+        }
+        if policy.holders.is_empty() {
+            row(Default::default(), Default::default());
+        }
+        for version in policy.versions.iter().rev() {
+            for office in &version.offices {
+                if version.current
+                    && policy.holders.iter().any(|holder| holder.office == office.office)
+                {
+                    continue;
+                }
+                let mut cells: [String; 5] = Default::default();
+                (cells[0], cells[1]) = (office.name.clone(), office.office.to_string());
+                row(cells, evidence(version, office));
+            }
         }
     }
     out
+}
+
+fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDENCE_COLUMNS] {
+    let all = [&office.received, &office.confirmed, &office.signed_off].map(Option::as_ref);
+    let [received_at, confirmed_at, signed_off_at] =
+        all.map(|found| found.map(|found| utc(found.time)).unwrap_or_default());
+    let [received_entry, confirmed_entry, signed_off_entry] = all.map(|found| {
+        found.and_then(|found| found.entry).map(|hash| hash.to_string()).unwrap_or_default()
+    });
+    let signed_off = office.signed_off.clone().unwrap_or_default();
+    let cut_off = ["received", "confirmed", "signed_off"].into_iter().zip(all);
+    let cut_off = cut_off.filter(|(_, found)| found.is_some_and(|found| found.cut_off));
+    [
+        version.version.clone(),
+        version.approved.to_string(),
+        version.current.to_string(),
+        version.implement_by.clone().unwrap_or_default(),
+        received_at,
+        received_entry,
+        confirmed_at,
+        confirmed_entry,
+        signed_off_at,
+        signed_off_entry,
+        signed_off.person.unwrap_or_default(),
+        signed_off.note.unwrap_or_default(),
+        office.overdue.to_string(),
+        office.removed.to_string(),
+        cut_off.map(|(name, _)| name).collect::<Vec<_>>().join(" "),
+    ]
 }
 
 /// A cell of CSV. One that a spreadsheet would take for a formula is made a text: names and titles come from

@@ -2,11 +2,12 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::{PolicyReport, ReportView};
+use fasti_core::command::{EvidenceView, PolicyReport, ReportView, VersionReport};
 
+use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, as_of_words, changes, clean, content, dated, day, erased, field_names, missing,
-    proposals, signer, state, utc,
+    pending, proposals, rejections, signer, state, times, utc,
 };
 
 /// What the page may load: nothing.
@@ -66,6 +67,10 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
         let end = if end.is_empty() { String::new() } else { format!(" to {}", escaped(end)) };
         let _ = writeln!(out, "<p>{}{end}</p>", escaped(start));
     }
+    for (label, phrase) in times(policy) {
+        let (initial, rest) = label.split_at(1);
+        let _ = writeln!(out, "<p>{}{rest}: {}</p>", initial.to_uppercase(), escaped(&phrase));
+    }
     for version in &view.approved {
         for by in &version.by {
             let _ = writeln!(
@@ -89,13 +94,21 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
     for change in changes(policy) {
         let _ = writeln!(out, "<p class=\"missing\">Changed since: {}</p>", escaped(&change));
     }
+    for author in pending(policy) {
+        let _ = writeln!(out, "<p>Pending change {}</p>", escaped(&author));
+    }
+    for rejection in rejections(policy) {
+        let _ = writeln!(out, "<p>Rejected {}</p>", escaped(&rejection));
+    }
     for written in &policy.written {
         let fields = escaped(&field_names(written.fields.iter().map(String::as_str)));
         let (name, at) = (escaped(&signer(&written.by)), dated(&written.by));
         let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
     }
-    if !policy.holders.is_empty() {
-        let held = policy.holders.len() - missing(policy).count();
+    let held = policy.holders.len() - missing(policy).count();
+    if policy.versions.iter().any(|version| version.current) {
+        let _ = writeln!(out, "<p>Held by {held} of {} offices</p>", policy.holders.len());
+    } else if !policy.holders.is_empty() {
         let _ = writeln!(
             out,
             "<table><caption>Held by {held} of {} offices</caption><thead><tr><th>Office</th><th>Holds it since, at the \
@@ -116,7 +129,40 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
         }
         out.push_str("</tbody></table>");
     }
+    policy.versions.iter().rev().for_each(|version| html_version(out, version));
+    if let Some(note) = omitted(policy.omitted_versions) {
+        let _ = writeln!(out, "<p>{note}</p>");
+    }
     out.push_str("</section>\n");
+}
+
+fn html_version(out: &mut String, version: &VersionReport) {
+    let _ = writeln!(
+        out,
+        "<table><caption>Version {}<br><span class=\"state\">{}</span></caption><thead><tr><th>Office</th>\
+         <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
+        escaped(&heading(version)),
+        escaped(&summary(version))
+    );
+    let cell = |evidence: Option<&EvidenceView>, warning: Option<&str>| match (evidence, warning) {
+        (Some(evidence), _) => {
+            let entry = evidence.entry.map(|hash| format!("<br><code>entry {hash}</code>"));
+            escaped(&describe(evidence)) + &entry.unwrap_or_default()
+        }
+        (None, Some(warning)) => format!("<span class=\"missing\">{warning}</span>"),
+        (None, None) => String::new(),
+    };
+    for office in &version.offices {
+        let _ = writeln!(
+            out,
+            "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>",
+            escaped(&office_name(office)),
+            cell(office.received.as_ref(), Some("not known")),
+            cell(office.confirmed.as_ref(), None),
+            cell(office.signed_off.as_ref(), office.overdue.then_some("overdue"))
+        );
+    }
+    out.push_str("</tbody></table>");
 }
 
 fn escaped(text: &str) -> String {

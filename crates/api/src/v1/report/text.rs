@@ -2,15 +2,21 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::ReportView;
+use fasti_core::command::{PolicyReport, ReportView};
 
+use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, as_of_words, changes, clean, content, dated, day, erased, field_names, missing,
-    proposals, signer, state, utc,
+    pending, proposals, rejections, signer, state, times, utc,
 };
 
 /// As wide as the narrowest terminal that people use.
 const COLUMNS: usize = 80;
+
+/// The label of a continuation line.
+const INDENT: &str = "            ";
+
+const NO_RECEIPT: &str = "NOT KNOWN TO HOLD IT";
 
 /// The report for the terminal.
 pub fn text(report: &ReportView) -> String {
@@ -27,6 +33,9 @@ pub fn text(report: &ReportView) -> String {
         if !start.is_empty() {
             let end = if end.is_empty() { String::new() } else { format!(" to {end}") };
             wrap(&mut out, "  when      ", &format!("{start}{end}"));
+        }
+        for (label, phrase) in times(policy) {
+            wrap(&mut out, &format!("  {label:10}"), &phrase);
         }
         for version in &view.approved {
             for by in &version.by {
@@ -49,27 +58,20 @@ pub fn text(report: &ReportView) -> String {
         for change in changes(policy) {
             wrap(&mut out, "  changed   ", &change);
         }
+        for author in pending(policy) {
+            wrap(&mut out, "  pending   ", &format!("change {author}"));
+        }
+        for rejection in rejections(policy) {
+            wrap(&mut out, "  rejected  ", &rejection);
+        }
         for written in &policy.written {
             let (by, fields) =
                 (&written.by, field_names(written.fields.iter().map(String::as_str)));
             let line = format!("by {} at {}: {fields}", signer(by), dated(by));
             wrap(&mut out, "  written   ", &line);
         }
-        if policy.holders.is_empty() {
-            continue;
-        }
-        let held = policy.holders.len() - missing(policy).count();
-        let _ = writeln!(out, "  held by   {held} of {} offices", policy.holders.len());
-        for holder in &policy.holders {
-            let since = match (holder.since, holder.entry) {
-                (Some(since), Some(_)) => {
-                    format!("since {} at the latest, by what it wrote", utc(since))
-                }
-                (Some(since), None) => format!("since {} at the latest, by its word", utc(since)),
-                (None, _) => "NOT KNOWN TO HOLD IT".into(),
-            };
-            wrap(&mut out, "            ", &format!("{}: {since}", holder.name));
-        }
+        holders(&mut out, policy);
+        versions(&mut out, policy);
     }
     if report.policies.is_empty() {
         let _ = writeln!(out, "\n{NO_POLICY}");
@@ -83,6 +85,56 @@ pub fn text(report: &ReportView) -> String {
     }
     report.heads.iter().for_each(|head| wrap(&mut out, "  ", &head.to_string()));
     clean(&out)
+}
+
+fn holders(out: &mut String, policy: &PolicyReport) {
+    if policy.holders.is_empty() {
+        return;
+    }
+    let held = policy.holders.len() - missing(policy).count();
+    let _ = writeln!(out, "  held by   {held} of {} offices", policy.holders.len());
+    // The version in force lists the same offices.
+    if policy.versions.iter().any(|version| version.current) {
+        return;
+    }
+    for holder in &policy.holders {
+        let since = match (holder.since, holder.entry) {
+            (Some(since), Some(_)) => {
+                format!("since {} at the latest, by what it wrote", utc(since))
+            }
+            (Some(since), None) => format!("since {} at the latest, by its word", utc(since)),
+            (None, _) => NO_RECEIPT.into(),
+        };
+        wrap(out, INDENT, &format!("{}: {since}", holder.name));
+    }
+}
+
+/// Newest first.
+fn versions(out: &mut String, policy: &PolicyReport) {
+    for version in policy.versions.iter().rev() {
+        wrap(out, "  version   ", &heading(version));
+        wrap(out, INDENT, &summary(version));
+        for office in &version.offices {
+            let received =
+                office.received.as_ref().map(|found| format!("received {}", describe(found)));
+            let received = received.unwrap_or_else(|| NO_RECEIPT.into());
+            wrap(out, INDENT, &format!("{}: {received}", office_name(office)));
+            let details = [
+                office
+                    .confirmed
+                    .as_ref()
+                    .map(|found| format!("systems confirmed {}", describe(found))),
+                office.signed_off.as_ref().map(|found| format!("signed off {}", describe(found))),
+                office.overdue.then(|| "SIGN-OFF OVERDUE".into()),
+            ];
+            for detail in details.into_iter().flatten() {
+                wrap(out, &format!("{INDENT}  "), &detail);
+            }
+        }
+    }
+    if let Some(note) = omitted(policy.omitted_versions) {
+        wrap(out, INDENT, &note);
+    }
 }
 
 /// Writes a line behind its label, in as many as it takes in 80 columns.

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::{
-    AsOf, ErasedView, HolderView, Object, PolicyReport, ReportView, SignatureView,
+    AsOf, ErasedView, HolderView, Object, PolicyReport, RejectionView, ReportView, SignatureView,
 };
 use jiff::Timestamp;
 use serde_json::Value;
+
+use super::schedule;
 
 /// A time (milliseconds since 1970) in UTC.
 pub(super) fn utc(millis: i64) -> String {
@@ -47,17 +49,47 @@ pub(super) fn state(policy: &PolicyReport) -> String {
 
 /// What is reported of a policy: the version that was approved, or as it stands where none was.
 pub(super) fn content<'a>(policy: &'a PolicyReport, name: &str) -> &'a str {
-    let approved = policy.policy.approved.first().map(|it| &it.content);
-    let content = approved.unwrap_or(&policy.policy.content);
+    let content = reported(policy);
     content.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
 /// The days of a policy: as its publisher said them.
 pub(super) fn day<'a>(policy: &'a PolicyReport, name: &str) -> &'a str {
-    let approved = policy.policy.approved.first().map(|it| &it.content);
-    let content = approved.unwrap_or(&policy.policy.content);
+    let content = reported(policy);
     let said = content.get("fasti:policy").and_then(|it| it.get(name)).and_then(Value::as_str);
     said.unwrap_or_default()
+}
+
+/// The approved content, or the working copy if none is approved.
+pub(super) fn reported(policy: &PolicyReport) -> &Object {
+    policy.policy.approved.first().map_or(&policy.policy.content, |approval| &approval.content)
+}
+
+/// The reported content's times, each with a label.
+pub(super) fn times(policy: &PolicyReport) -> Vec<(&'static str, String)> {
+    let content = reported(policy);
+    let labeled = [
+        ("time", Vec::from_iter(schedule::event_time(content))),
+        ("repeats", schedule::recurrence(content)),
+        ("meeting", schedule::meetings(content)),
+        ("deadline", schedule::deadlines(content)),
+    ];
+    let phrases =
+        |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
+    labeled.into_iter().flat_map(phrases).collect()
+}
+
+/// The authors of the pending change.
+pub(super) fn pending(policy: &PolicyReport) -> Vec<String> {
+    let authors = policy.policy.changed_by.iter();
+    authors.map(|by| format!("by {} at {}", signer(by), dated(by))).collect()
+}
+
+pub(super) fn rejections(policy: &PolicyReport) -> Vec<String> {
+    let describe = |RejectionView { version, reason, by, .. }: &RejectionView| {
+        format!("version {version} by {} at {}: {reason:?}", signer(by), dated(by))
+    };
+    policy.policy.rejected.iter().map(describe).collect()
 }
 
 /// What a field is to people; none for those that say how an event is written and not what it says.

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal as _, Write as _};
 
 use anyhow::{Context as _, bail};
+use clap::ValueEnum as _;
 use fasti_api::path_segment;
 use fasti_core::command::RecordView;
 use jiff::civil::Date;
@@ -17,17 +18,13 @@ pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::
     if let Some(person) = &args.person {
         return about(client, person, args, json || args.format == ReportFormat::Json);
     }
-    let format = match (args.format, json) {
-        (ReportFormat::Json, _) | (ReportFormat::Text, true) => "json",
-        (ReportFormat::Text, false) => "text",
-        (ReportFormat::Csv, _) => "csv",
-        (ReportFormat::Html, _) => "html",
-        (ReportFormat::Bundle, _) => return bundle(client, args),
-    };
-    let path = path(format, args);
-    match format {
-        "json" => Ok(pretty(&client.get(&path)?)),
-        _ => client.text(&path),
+    let format =
+        if json && args.format == ReportFormat::Text { ReportFormat::Json } else { args.format };
+    let format = format.to_possible_value().context("unknown report format")?;
+    match format.get_name() {
+        "json" => Ok(pretty(&client.get(&path("json", args))?)),
+        binary @ ("bundle" | "receipts") => proof(client, binary, args),
+        text => client.text(&path(text, args)),
     }
 }
 
@@ -83,14 +80,14 @@ fn about(
 }
 
 /// Writes it to standard output as it comes.
-fn bundle(client: &Client, args: &ReportArgs) -> anyhow::Result<String> {
+fn proof(client: &Client, format: &str, args: &ReportArgs) -> anyhow::Result<String> {
     let mut out = io::stdout().lock();
     if out.is_terminal() {
         bail!(
-            "a bundle is nothing to read on a terminal: fasti report --format bundle > report.fasti"
+            "this format is binary; redirect it to a file: fasti report --format {format} > report.fasti"
         );
     }
-    let Some(mut stream) = client.stream(&path("bundle", args))? else {
+    let Some(mut stream) = client.stream(&path(format, args))? else {
         // Says what to do.
         return client.text("/v1/status");
     };

@@ -6,32 +6,58 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use fasti_api::report_text;
+use fasti_core::NetworkId;
 use fasti_core::command::AsOf;
-use fasti_core::level::Level;
-use fasti_core::proof::Verified;
+use fasti_core::proof::{ReceiptProof, Verified};
 use fasti_store::check_bundle;
 use serde_json::json;
 
+use super::verify_receipts;
 use crate::args::VerifyArgs;
 use crate::cli::print::{self, cell};
+
+const NOT_PROVEN: [&str; 3] = [
+    "that the exporting office omitted no receipts or newer entries",
+    "that the times are right, if several offices' clocks were wrong",
+    "that staff read a policy, or that a sign-off is true",
+];
 
 pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
     let stdin = args.file == Path::new("-");
     let name = if stdin { "standard input".into() } else { args.file.display().to_string() };
-    let source: Box<dyn Read> = match stdin {
+    let mut source: Box<dyn Read> = match stdin {
         true => Box::new(io::stdin().lock()),
         false => Box::new(BufReader::new(
             File::open(&args.file).with_context(|| format!("{name} can't be read"))?,
         )),
     };
+    let mut magic = Vec::new();
+    (&mut source)
+        .take(ReceiptProof::MAGIC.len() as u64)
+        .read_to_end(&mut magic)
+        .with_context(|| format!("{name} can't be read"))?;
+    let source = magic.as_slice().chain(source);
+    if magic == ReceiptProof::MAGIC {
+        let proven = verify_receipts::check(source).with_context(|| name.clone())?;
+        check_network(&name, proven.network, args)?;
+        return Ok(if json {
+            print::pretty(&verify_receipts::facts(&proven))
+        } else {
+            verify_receipts::text(&name, &proven, args.network.is_some())
+        });
+    }
     let verified = check_bundle(source).with_context(|| name.clone())?;
-    let network = verified.question.network.to_string();
+    check_network(&name, verified.question.network, args)?;
+    Ok(if json { print::pretty(&facts(&verified)) } else { told(&name, &verified, args) })
+}
+
+fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::Result<()> {
     if let Some(wanted) = &args.network
-        && !wanted.eq_ignore_ascii_case(&network)
+        && !wanted.eq_ignore_ascii_case(&network.to_string())
     {
         bail!("{name} is about another network: {network}, where {wanted} is wanted");
     }
-    Ok(if json { print::pretty(&facts(&verified)) } else { told(&name, &verified, args) })
+    Ok(())
 }
 
 /// For programs.
@@ -39,12 +65,13 @@ fn facts(verified: &Verified) -> serde_json::Value {
     let Verified { question, report, entries, left_out, rejected, deferred, .. } = verified;
     json!({
         "network": question.network,
-        "made_by": { "office": question.office, "name": question.name, "version": Level::untag(&question.version).0 },
+        "made_by": { "office": question.office, "name": question.name, "version": question.program_version() },
         "entries": entries,
         "left_out": left_out,
         "rejected": rejected,
         "deferred": deferred,
         "report": report,
+        "not_proven": NOT_PROVEN,
     })
 }
 
@@ -74,11 +101,17 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         );
         cells.push(("", cell(problem)));
     }
-    cells.push(("report", cell("follows from the entries, to the byte")));
+    let report_check = if question.has_legacy_report() {
+        "follows from the entries, to the byte"
+    } else {
+        "computed from the entries"
+    };
+    cells.push(("report", cell(report_check)));
     if !matches!(question.as_of, AsOf::Entries(_)) {
         // What nobody can prove, so that nobody takes it for proved.
         let vouched = format!("that nothing was left out is the word of {}, signed", question.name);
         cells.push(("", cell(vouched)));
     }
+    cells.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
     print::card(&format!("{name} proves what it says"), cells) + "\n" + &report_text(report)
 }

@@ -6,28 +6,30 @@ use std::sync::Arc;
 use fasti_api::services::{ByteStream, Reports, ServiceError};
 use fasti_core::command::ReportView;
 use fasti_core::proof::Evidence;
-use fasti_store::{Store, write_bundle};
+use fasti_store::{Store, stream_bundle};
 use tokio::sync::Mutex;
 
 use super::streams;
 
 pub(super) struct ReportService {
     store: Arc<Store>,
-    /// Locked while a report is built, which needs as much memory as the core.
+    /// Locked while a bundle is built, which reads the whole log.
     running: Arc<Mutex<()>>,
+    /// Locked while a report is built, so that concurrent requests do not multiply its memory.
+    reporting: Mutex<()>,
 }
 
 impl ReportService {
     pub(super) fn new(store: Arc<Store>) -> Self {
-        Self { store, running: Arc::default() }
+        Self { store, running: Arc::default(), reporting: Mutex::default() }
     }
 }
 
 impl Reports for ReportService {
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {
-        let _guard = self.running.blocking_lock();
-        let bundle = write_bundle(&*self.store, evidence, io::sink()).map_err(io::Error::other)?;
-        Ok(bundle.report)
+        let _guard = self.reporting.blocking_lock();
+        let snapshot = self.store.snapshot().map_err(io::Error::other)?;
+        evidence.report(Arc::new(snapshot)).map_err(io::Error::other)
     }
 
     fn bundle(&self, evidence: Box<Evidence>) -> Result<ByteStream, ServiceError> {
@@ -36,8 +38,8 @@ impl Reports for ReportService {
         };
         let store = Arc::clone(&self.store);
         Ok(streams::begin("a bundle", guard, move |sink| {
-            let bundle = write_bundle(&*store, &evidence, sink)?;
-            tracing::info!(entries = bundle.entries, "gave a bundle");
+            stream_bundle(&*store, &evidence, sink)?;
+            tracing::info!("exported a report bundle");
             Ok(())
         }))
     }

@@ -1,0 +1,149 @@
+//! Sign-offs over HTTP, and the report's text, HTML and CSV.
+
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use crate::common::{self, Got};
+
+const NOTE: &str = "=cmd() <b>posted</b>";
+
+#[track_caller]
+fn send(node: &TestNode, request: &str, body: &Value) -> Got {
+    let body = if body.is_null() { String::new() } else { body.to_string() };
+    let got = common::json(node, request, &body);
+    assert!((200..300).contains(&got.status), "{request}: {}", got.text);
+    got
+}
+
+fn report(node: &TestNode, format: &str) -> String {
+    send(node, &format!("GET /v1/report?format={format}"), &Value::Null).text
+}
+
+/// Without the line breaks that wrapping adds.
+fn flat_text(node: &TestNode) -> String {
+    report(node, "text").split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn at_level_two() -> TestNode {
+    let node = TestNode::start();
+    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
+    send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    node
+}
+
+/// Approves a policy that was due in 2020, and has a meeting and a deadline.
+fn approve_policy(node: &TestNode) {
+    let payload =
+        json!({ "policy_id": "YSP", "start_date": "2020-04-01", "title": "Youth sports" });
+    send(node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    let terms = json!({
+        "implementBy": "2020-05-01",
+        "deadlines": { "Budget <draft>": "2020-06-30" },
+        "meetings": [{
+            "title": "Check-in", "time": "09:00", "timeZone": "America/Denver", "duration": "PT1H",
+            "rule": "FREQ=WEEKLY;BYDAY=MO", "except": ["2020-05-25"],
+        }],
+    });
+    send(node, "PATCH /v1/events/policy-YSP", &json!({ "fasti:policy": terms }));
+    send(node, "POST /v1/policies/YSP/approve", &Value::Null);
+}
+
+#[test]
+fn sign_off_refuses_bad_requests_by_name() {
+    let node = TestNode::start();
+    let sign_off = |policy: &str, body: &str| {
+        common::json(&node, &format!("POST /v1/policies/{policy}/sign-off"), body)
+    };
+    sign_off("YSP", "").assert_problem(409, "feature-inactive", "signing off");
+    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
+    send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    assert_eq!(sign_off("YSP", "").status, 404);
+    approve_policy(&node);
+    sign_off("YSP", r#"{"version":"0000"}"#).assert_problem(422, "invalid", "is in force");
+    sign_off("YSP", r#"{"notes":"typo"}"#).assert_problem(422, "invalid", "\"note\"");
+    assert_eq!(common::json(&node, "GET /v1/report?format=receipts", "").status, 400);
+    assert_eq!(sign_off("YSP", "").json()["repeated"], false);
+    assert_eq!(sign_off("YSP", "{}").json()["repeated"], true);
+}
+
+#[test]
+fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
+    let node = at_level_two();
+    approve_policy(&node);
+    send(&node, "POST /v1/policies/YSP/sign-off", &json!({ "note": NOTE }));
+
+    let text = flat_text(&node);
+    for part in [
+        "1 of 2 received, 0 confirmed by systems, 1 signed off; due 2020-05-01, 1 overdue",
+        "Boston: NOT KNOWN TO HOLD IT SIGN-OFF OVERDUE",
+        NOTE,
+        "meeting Check-in: 09:00 America/Denver for 1h repeating FREQ=WEEKLY;BYDAY=MO except 2020-05-25",
+        "deadline 2020-06-30 Budget <draft>",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    let html = report(&node, "html");
+    for part in ["&lt;b&gt;posted", "Budget &lt;draft&gt;", ">overdue<", "Meeting: Check-in"] {
+        assert!(html.contains(part), "{part}: {html}");
+    }
+    assert!(!html.contains("<b>") && !html.contains("<draft>"));
+
+    let csv = report(&node, "csv");
+    let rows: Vec<Vec<&str>> = csv.lines().map(|line| line.split(',').collect()).collect();
+    assert!(rows.iter().all(|row| row.len() == rows[0].len()), "{csv}");
+    assert_eq!(rows[0][13..18], ["office", "office_key", "holds", "holds_since", "proof_entry"]);
+    let column = |name: &str| {
+        let at = rows[0].iter().position(|header| *header == name).unwrap();
+        let mut cells: Vec<_> =
+            rows[1..].iter().map(|row| (row[13] == "Boston", row[at])).collect();
+        cells.sort_by_key(|(is_boston, _)| *is_boston);
+        Vec::from_iter(cells.into_iter().map(|(_, cell)| cell))
+    };
+    assert_eq!(column("evidence_current"), ["true", "false", "true", "false"]);
+    assert_eq!(column("holds"), ["true", "", "false", ""]);
+    assert_eq!(column("overdue"), ["false", "false", "true", "false"]);
+    assert_eq!(column("signed_off_note")[0], format!("'{NOTE}"));
+}
+
+#[test]
+fn the_report_names_pending_changes_and_rejections() {
+    let node = at_level_two();
+    approve_policy(&node);
+    send(&node, "PATCH /v1/events/policy-YSP", &json!({ "title": "Sports" }));
+    assert!(flat_text(&node).contains("pending change by "));
+    assert!(report(&node, "html").contains("Pending change by "));
+    send(&node, "POST /v1/policies/YSP/reject", &json!({ "reason": "Too <i>vague</i>" }));
+    let text = flat_text(&node);
+    assert!(text.contains("\"Too <i>vague</i>\"") && !text.contains("pending change"), "{text}");
+    assert!(report(&node, "html").contains("Too &lt;i&gt;vague"));
+    assert!(report(&node, "csv").contains("Too <i>vague</i>"));
+
+    let payload = json!({ "policy_id": "NEW", "start_date": "2020-04-01", "title": "Chess" });
+    send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    send(&node, "POST /v1/policies/NEW/propose", &Value::Null);
+    send(&node, "POST /v1/policies/NEW/reject", &json!({ "reason": "No budget" }));
+    assert!(flat_text(&node).contains("NEW Chess (rejected)"));
+}
+
+#[test]
+fn the_text_report_shows_an_approved_events_time_and_recurrence() {
+    let node = at_level_two();
+    let event = json!({
+        "title": "Board", "start": "2024-04-01T09:00:00", "timeZone": "America/Denver", "duration": "PT1H30M",
+        "recurrenceRules": [{
+            "@type": "RecurrenceRule", "frequency": "weekly", "count": 10,
+            "byDay": [{ "@type": "NDay", "day": "mo" }],
+        }],
+        "recurrenceOverrides": { "2024-05-27T09:00:00": { "excluded": true } },
+    });
+    send(&node, "PUT /v1/events/board", &event);
+    send(&node, "POST /v1/policies/board/approve", &Value::Null);
+    let text = flat_text(&node);
+    for part in [
+        "time 2024-04-01 09:00 America/Denver for 1h 30m",
+        "repeats weekly, on MO, 10 times",
+        "except 2024-05-27",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}

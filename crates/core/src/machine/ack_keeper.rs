@@ -1,0 +1,121 @@
+//! Keeps each office's first acknowledgment of a policy version, where no receipt can be expected.
+//!
+//! That applies to versions written before level 2, and to offices that have not upgraded.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::disk::{Pages, Table};
+use crate::gossip::latest::LatestNotices;
+use crate::ids::OfficeId;
+use crate::log::graph::{Clock, Graph, Index};
+use crate::notice::{SignedNotice, Topic};
+use crate::receipts::RECEIPTS;
+use crate::replica::Replica;
+use crate::state::acknowledgments::{Acknowledgments, stored_heads};
+
+const KEY: &[u8] = b"evidence/versions";
+
+pub(super) struct AckKeeper {
+    versions: LastVersions,
+    is_unsaved: bool,
+    /// The version of the latest notices, and the length of the log, at the last step.
+    seen: (u64, Index),
+    /// Offices whose latest acknowledgment names entries that have not arrived.
+    unresolved: BTreeSet<OfficeId>,
+    /// Offices whose kept acknowledgment covers every version from before level 2.
+    up_to_date: BTreeSet<OfficeId>,
+}
+
+/// For each branch of the log, its length up to the last policy version.
+#[derive(Serialize, Deserialize)]
+struct LastVersions {
+    before_receipts: Clock,
+    all: Clock,
+}
+
+impl AckKeeper {
+    pub(super) fn open(graph: &Graph, pages: &Pages) -> Self {
+        let stored = pages.read_as(Table::Meta, KEY);
+        Self {
+            is_unsaved: stored.is_none(),
+            // Any entry that Fasti 0.1 stored may be a policy version.
+            versions: stored
+                .unwrap_or_else(|| LastVersions { before_receipts: graph.now(), all: graph.now() }),
+            seen: (0, graph.len()),
+            unresolved: BTreeSet::new(),
+            up_to_date: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn note_version(&mut self, log: &Replica, at: Index) {
+        let node = log.graph().node(at);
+        let raise = |clock: &mut Clock| {
+            let length = clock.entry(node.branch).or_default();
+            *length = (node.nth + 1).max(*length);
+        };
+        raise(&mut self.versions.all);
+        if log.levels().at(log.graph(), &[at]) < RECEIPTS.level {
+            raise(&mut self.versions.before_receipts);
+            self.up_to_date.clear();
+        }
+        self.is_unsaved = true;
+    }
+
+    /// Examines the acknowledgments that arrived, or whose entries arrived, in this step.
+    pub(super) fn update(
+        &mut self,
+        graph: &Graph,
+        latest: &LatestNotices,
+        kept: &mut Acknowledgments,
+        pages: &mut Pages,
+    ) {
+        if std::mem::take(&mut self.is_unsaved) {
+            pages.put_as(Table::Meta, KEY, &self.versions);
+        }
+        let (version, length) = std::mem::replace(&mut self.seen, (latest.version(), graph.len()));
+        let new = latest.since(version).map(|posted| &posted.notice);
+        let new = new.filter(|notice| notice.topic == Topic::Acknowledgement);
+        let mut offices: BTreeSet<OfficeId> = new.map(|notice| notice.office).collect();
+        if length < graph.len() {
+            offices.append(&mut self.unresolved);
+        }
+        for notice in offices.iter().filter_map(|id| latest.about(id, Topic::Acknowledgement)) {
+            self.examine(graph, notice, kept);
+        }
+    }
+
+    fn examine(&mut self, graph: &Graph, notice: &SignedNotice, kept: &mut Acknowledgments) {
+        let (office, Some(ack)) = (notice.office, notice.acknowledgement()) else { return };
+        let heads = stored_heads(graph, notice);
+        if heads.len() < ack.heads.len() {
+            self.unresolved.insert(office);
+        }
+        if ack.understands && self.up_to_date.contains(&office) {
+            return;
+        }
+        let LastVersions { before_receipts, all } = &self.versions;
+        let versions = if ack.understands { before_receipts } else { all };
+        let covered = |heads: Vec<Index>| -> Vec<u32> {
+            let clock = graph.clock(heads);
+            let up_to_version = |(branch, end): (&u32, &u32)| {
+                clock.get(branch).map_or(0, |length| *length.min(end))
+            };
+            versions.iter().map(up_to_version).collect()
+        };
+        let last = kept.last(&office);
+        let old = covered(last.map(|last| stored_heads(graph, &last)).unwrap_or_default());
+        let new = covered(heads);
+        // A restored office acknowledges less for a while.
+        if new.iter().zip(&old).any(|(new, old)| new < old) {
+            return;
+        }
+        if new != old {
+            kept.push(notice);
+        }
+        if new.iter().eq(versions.values()) {
+            self.up_to_date.insert(office);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Builds a report about a time before a removal, in time that does not depend on unrelated entries.
+
+use std::sync::Arc;
+
+use super::proof::ProofError;
+use super::{Cut, uid_candidates, view};
+use crate::disk::Disk;
+use crate::evidence::Evidence;
+use crate::log::entry::{Ed25519, Signer};
+use crate::model::ReportView;
+use crate::replica::{Limits, Replica};
+use crate::rules::{history, policies};
+use crate::state::CalendarState;
+
+impl Evidence {
+    /// Builds the report from a snapshot of the exporting node's disk. Later removals do not affect it.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, or the report is too large.
+    pub fn report(&self, disk: Arc<dyn Disk>) -> Result<ReportView, ProofError> {
+        let (question, selection) = (&self.question, &self.selection);
+        let mut calendars = CalendarState::open(question.network, &disk);
+        // The replica writes nothing, so its key is irrelevant.
+        let (signer, limits) = (Signer::from_seed(&[0; 32]), Limits::default());
+        let mut log =
+            Replica::new(question.network, signer, Arc::new(Ed25519), disk, [0; 32], limits);
+        log.load_as_of(&mut calendars, &selection.inside, &selection.statements)
+            .map_err(ProofError::Storage)?;
+        if log.graph().len() < selection.length {
+            return Err(ProofError::Storage("the snapshot is older than the request".into()));
+        }
+        let cut = Cut::of(log.graph(), selection.inside.clone(), &question.as_of);
+        let uids = match &question.policy {
+            Some(id) => uid_candidates(id).into(),
+            None => policies::uids(&log, &calendars, &|_| true),
+        };
+        for at in uids.iter().flat_map(|uid| history::entries(&calendars, uid)) {
+            if cut.has(log.graph(), at) {
+                log.refresh_verdict(&calendars, at);
+            }
+        }
+        let report = view(&log, &calendars, &cut, question, None, None);
+        // A failed read looks like missing data until the write buffers are taken.
+        log.take_writes()?;
+        calendars.take_writes()?;
+        report.map_err(ProofError::NoReport)
+    }
+}

@@ -1,0 +1,25 @@
+//! `fasti policy sign-off`
+
+use fasti_api::path_segment;
+use fasti_core::command::SignOffView;
+use serde_json::json;
+
+use crate::args::SignOffArgs;
+use crate::cli::client::{Client, read};
+use crate::cli::print::{card, cell, pretty, signer, time};
+
+pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyhow::Result<String> {
+    let path = format!("/v1/policies/{}/sign-off", path_segment(&args.policy));
+    let body = json!({ "version": args.version, "note": args.note });
+    let (answer, _) = client.ask("POST", &path, None, Some(&body))?;
+    if json {
+        return Ok(pretty(&answer));
+    }
+    let SignOffView { policy, version, by, note, repeated, .. } = read(&answer)?;
+    let signed = format!("by {} at {}", signer(&by.name, by.person.as_deref()), time(by.time));
+    let mut facts = vec![("version", cell(version)), ("signed", cell(signed))];
+    facts.extend(note.map(|note| ("note", cell(note))));
+    let outcome =
+        if repeated { "was already signed off; nothing changed" } else { "is signed off" };
+    Ok(card(&format!("{policy} {outcome}"), facts))
+}
