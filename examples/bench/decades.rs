@@ -9,9 +9,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use fasti_core::command::{Approve, Condition};
 use fasti_core::entry::{About, Body, Link, RULES, Run, Signature, Signer, Verifier};
 use fasti_core::event::{self, Leaf};
 use fasti_core::message::Message;
+use fasti_core::policy::PolicyEvent;
+use fasti_core::receipts::Receipt;
 use fasti_core::statement::{Admit, EventEdit, Invite, Role, Statement};
 use fasti_core::{
     Command, Config, Core, Effect, EntryHash, Incarnation, Input, LogId, NetworkId, Now, OfficeId,
@@ -25,7 +28,7 @@ use crate::large::memory;
 use crate::network::{percentiles, round, wait_for_entries};
 
 const EVENTS: u64 = 50_000;
-const OFFICES: u8 = 10;
+pub(crate) const OFFICES: u8 = 10;
 /// Entries that are taken together.
 const BATCH: usize = 500;
 const YEARS: i64 = 10;
@@ -47,10 +50,7 @@ fn of_age(fasti: &Fasti, edits: u64) -> anyhow::Result<Value> {
     cluster.nodes[0].stop()?;
     let began = Instant::now();
     let mut past = Past::of(cluster.nodes[0].dir())?;
-    (0..EVENTS).try_for_each(|at| past.create(at, edits))?;
-    (0..edits).try_for_each(|_| past.edit(edits))?;
-    past.pass()?;
-    past.merge()?;
+    past.grow(edits)?;
     // As a node does now and then.
     past.store.renew()?;
     drop(past);
@@ -166,7 +166,7 @@ struct Author {
 }
 
 /// A calendar while it is written.
-struct Past {
+pub(crate) struct Past {
     network: NetworkId,
     core: Core,
     store: Arc<Store>,
@@ -182,7 +182,7 @@ struct Past {
 
 impl Past {
     /// Of a folder in which an office was founded: it admits ten others.
-    fn of(folder: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn of(folder: &Path) -> anyhow::Result<Self> {
         let seed = std::fs::read_to_string(folder.join("office.key"))?;
         let seed: Vec<u8> = (0..64)
             .step_by(2)
@@ -228,6 +228,37 @@ impl Past {
         past.core.handle(past.now, Input::Connected(past.authors[0].log.author));
         past.step()?;
         Ok(past)
+    }
+
+    /// Creates all events, and edits them.
+    pub(crate) fn grow(&mut self, edits: u64) -> anyhow::Result<()> {
+        (0..EVENTS).try_for_each(|at| self.create(at, edits))?;
+        (0..edits).try_for_each(|_| self.edit(edits))?;
+        self.pass()?;
+        self.merge()
+    }
+
+    /// The founder publishes and approves a policy, and every other office writes a receipt.
+    pub(crate) fn approve(&mut self, policy: &str) -> anyhow::Result<()> {
+        let payload = json!({ "policy_id": policy, "start_date": "2030-01-01" });
+        let publish =
+            PolicyEvent::from_json(json!({ "type": "policy_start", "payload": payload }))?;
+        let approve =
+            Approve { policy: policy.into(), supersedes: Vec::new(), condition: Condition::Always };
+        self.core.handle(self.now, Input::Command(0, publish.into()));
+        self.core.handle(self.now, Input::Command(0, approve.into()));
+        self.step()?;
+        let approval = fasti_core::log::row(&*self.store, self.core.entries() as u32 - 1)?.hash;
+        self.heads = vec![approval];
+        let receipt = Statement::Receipt(Receipt { stored: vec![approval], confirmed: Vec::new() });
+        for who in 0..self.authors.len() {
+            self.append(who, &receipt, About::NOTHING, 0)?;
+        }
+        self.pass()
+    }
+
+    pub(crate) fn first_office(&self) -> OfficeId {
+        self.authors[0].log.author
     }
 
     fn step(&mut self) -> anyhow::Result<()> {
@@ -313,12 +344,22 @@ impl Past {
         let counter = self.counters[number as usize] + fields.len() as u32;
         self.counters[number as usize] = counter;
         let about = About::event(&self.network, &uid);
-        let (kind, statement) = Statement::Edit(EventEdit { uid, fields }).encode();
+        let who = self.below(u64::from(OFFICES)) as usize;
+        self.now.wall += YEARS * 365 * 86_400_000 / (EVENTS + edits + 1) as i64;
+        self.append(who, &Statement::Edit(EventEdit { uid, fields }), about, counter)
+    }
+
+    fn append(
+        &mut self,
+        who: usize,
+        statement: &Statement,
+        about: About,
+        counter: u32,
+    ) -> anyhow::Result<()> {
+        let (kind, statement) = statement.encode();
         let mut salt = [0; 16];
         salt[..8].copy_from_slice(&self.below(u64::MAX).to_be_bytes());
         salt[8..].copy_from_slice(&self.below(u64::MAX).to_be_bytes());
-        let who = self.below(u64::from(OFFICES)) as usize;
-        self.now.wall += YEARS * 365 * 86_400_000 / (EVENTS + edits + 1) as i64;
         let author = &mut self.authors[who];
         let mut parents = self.heads.clone();
         parents.retain(|head| *head != author.last);

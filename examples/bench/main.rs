@@ -16,6 +16,7 @@ mod in_process;
 mod large;
 mod machine;
 mod network;
+mod proofs;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -77,6 +78,8 @@ enum What {
     Edits,
     /// Ten offices that edited 50,000 events for ten years: disk, memory, start, and a newcomer
     Decades,
+    /// One policy's report, short proof and bundle among the edits of ten years, also after a removal
+    Proofs,
     /// One core by itself: applying and opening
     InProcess,
 }
@@ -158,6 +161,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Decades) {
         note("decades", decades::measure(fasti, args.edits).context("decades")?);
+    }
+    if wants(What::Proofs) {
+        note("proofs", proofs::measure(fasti, args.edits).context("proofs")?);
     }
     if wants(What::InProcess) {
         note("in_process", json!(in_process::run(&[1_000, 10_000, 100_000])?));

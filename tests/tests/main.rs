@@ -18,6 +18,7 @@ mod deliveries;
 mod elsewhere;
 mod embed;
 mod erasing;
+mod evidence;
 mod faults;
 mod flood;
 mod https;

@@ -112,8 +112,8 @@ fn receipts(world: &World, at: OfficeId) -> BTreeMap<OfficeId, usize> {
     counts
 }
 
-fn subscribe(world: &mut World, at: OfficeId, name: &str, query: &str, filter: Filter) {
-    let target = Target { url: format!("https://{name}.example/hook"), options: query.into() };
+fn subscribe(world: &mut World, at: OfficeId, name: &str, options: &str, filter: Filter) {
+    let target = Target { url: format!("https://{name}.example/hook"), options: options.into() };
     let (name, secret) = (name.into(), Secret(vec![7; 32]));
     world.ask(at, NewSubscription { name, target, filter, secret, start: Start::Now }).unwrap();
 }
@@ -451,8 +451,8 @@ fn acknowledgments_stand_in_for_receipts_until_an_office_upgrades() {
 #[test]
 fn a_version_is_confirmed_when_every_system_that_was_sent_it_has_confirmed() {
     let (mut world, [core, second, third]) = network();
-    subscribe(&mut world, second, "payroll", "", Filter::default());
-    subscribe(&mut world, second, "intranet", "", Filter { approved: true, ..Filter::default() });
+    subscribe(&mut world, second, "payroll", "{}", Filter::default());
+    subscribe(&mut world, second, "intranet", "{}", Filter { approved: true, ..Filter::default() });
     world.publish(core, "A", "2024-04-01");
     world.settle();
     assert_eq!(current(&mut world, core).totals.confirmed, 0);
@@ -493,7 +493,7 @@ fn a_version_is_confirmed_when_every_system_that_was_sent_it_has_confirmed() {
 #[test]
 fn confirming_other_content_does_not_confirm_the_approved_version() {
     let (mut world, [core, second, _]) = network();
-    subscribe(&mut world, second, "payroll", "", Filter::default());
+    subscribe(&mut world, second, "payroll", "{}", Filter::default());
     isolate(&mut world, second);
     publish_and_approve(&mut world, core);
     world.patch(core, UID, json!({ "title": "Pending" }));
@@ -507,7 +507,7 @@ fn confirming_other_content_does_not_confirm_the_approved_version() {
 #[test]
 fn a_receiver_that_reports_an_older_version_has_not_confirmed() {
     let (mut world, [core, second, _]) = network();
-    subscribe(&mut world, second, "payroll", "", Filter::default());
+    subscribe(&mut world, second, "payroll", "{}", Filter::default());
     world.publish(core, "A", "2024-04-01");
     world.deliver();
     let behind = Outcome::Confirmed { applied: Some("1".into()), receipt: Vec::new() };
@@ -664,7 +664,7 @@ fn short_proof(world: &mut World, at: OfficeId) -> Vec<u8> {
 #[test]
 fn a_short_proof_names_each_office_and_does_not_grow_with_the_log() {
     let (mut world, [core, second, third]) = network();
-    subscribe(&mut world, second, "payroll", "", Filter::default());
+    subscribe(&mut world, second, "payroll", "{}", Filter::default());
     let version = publish_and_approve(&mut world, core);
     confirm_all(&mut world, second);
     world.settle();

@@ -3,6 +3,7 @@
 
 pub(crate) mod bookers;
 pub(crate) mod clients;
+mod compliance;
 pub(crate) mod connections;
 mod erasers;
 pub(crate) mod faults;
@@ -68,6 +69,7 @@ impl Life {
             Happening::Edit => self.edit(),
             Happening::Book => self.book(),
             Happening::Decide => self.decide(),
+            Happening::SignOff => self.sign_off(),
             Happening::Erase => self.erase(),
             Happening::Operate => self.operate(),
             Happening::Arrives(reach) => {
@@ -173,6 +175,7 @@ impl Life {
                 | Asked::Decision),
                 reply,
             ) => self.told_of_bookings(at, asked, reply)?,
+            (Asked::SignOff | Asked::Report, reply) => self.told_compliance(at, reply)?,
             (Asked::Reach, Ok(Answer::Reach(reach))) => {
                 self.oracles.told_reach(&self.world, at, reach);
             }

@@ -11,6 +11,7 @@ pub(crate) mod promises;
 pub(crate) mod published;
 pub(crate) mod quiet;
 pub(crate) mod readers;
+pub(crate) mod receipts;
 pub(crate) mod views;
 pub(crate) mod witness;
 
@@ -51,6 +52,8 @@ pub enum Invariant {
     ReadersMissNothing,
     /// 10: what was erased and is called destroyed is on the disk no more.
     ErasedIsGone,
+    /// 11: reports show the receipts, confirmations and sign-offs that happened, and never lose them.
+    EvidenceIsTrueAndLasts,
     /// Honest offices never see an alarm, a rejected entry or a fork.
     HonestRunsAreQuiet,
 }
@@ -68,6 +71,7 @@ impl std::fmt::Display for Invariant {
             Self::AnyOrderShowsTheSame => "invariant 8 (any order shows the same)",
             Self::ReadersMissNothing => "invariant 9 (readers miss nothing)",
             Self::ErasedIsGone => "invariant 10 (what is erased is gone)",
+            Self::EvidenceIsTrueAndLasts => "invariant 11 (evidence is true and lasts)",
             Self::HonestRunsAreQuiet => "honest runs raise no alarm",
         })
     }
@@ -114,6 +118,7 @@ pub(crate) struct Oracles {
     pub(crate) promises: Promises,
     pub(crate) deliveries: Deliveries,
     pub(crate) publications: published::Publications,
+    pub(crate) receipts: receipts::Receipts,
     /// What offices showed of their calendars in the end.
     pub(crate) calendars: BTreeMap<usize, Calendar>,
     /// Offices that don't know yet that the systems of all confirmed an event.

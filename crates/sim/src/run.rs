@@ -112,6 +112,7 @@ impl Life {
         self.check_views()?;
         self.ask_erasures()?;
         self.deliver_all()?;
+        self.check_reports()?;
         self.check_quiet()
     }
 

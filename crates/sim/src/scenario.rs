@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use fasti_core::level::Level;
 use serde::Deserialize;
 
 /// What a run is like.
@@ -19,6 +20,9 @@ pub struct Scenario {
     /// How many of them approve policies: the last ones.
     #[serde(default)]
     pub approvers: usize,
+    /// The feature level at which the network is founded.
+    #[serde(default)]
+    pub level: Level,
     /// For how long there are edits and faults, in simulated seconds.
     pub seconds: u64,
     /// Within how many simulated seconds after that all must agree and know it. Three minutes: a
@@ -132,6 +136,8 @@ pub struct Clients {
     pub hours: u64,
     /// Mean interval of proposals, approvals and withdrawals of policies, over all offices, in milliseconds.
     pub decide_every_ms: u64,
+    /// Mean interval of sign-offs and saved reports, over all offices, in milliseconds. Needs level 2 and correct clocks.
+    pub sign_off_every_ms: u64,
     /// Mean interval in which an admin erases an event, or its past, in seconds.
     pub erase_every_seconds: u64,
 }
@@ -148,6 +154,7 @@ impl Default for Clients {
             resources: 3,
             hours: 4,
             decide_every_ms: 0,
+            sign_off_every_ms: 0,
             erase_every_seconds: 0,
         }
     }

@@ -60,6 +60,8 @@ pub(crate) enum Happening {
     Book,
     /// Somebody decides about a policy.
     Decide,
+    /// A user signs off a policy or saves a report.
+    SignOff,
     /// Somebody erases an event.
     Erase,
     /// Somebody does something about external systems.
@@ -185,6 +187,10 @@ pub struct Stats {
     pub rotated: u64,
     /// Successful requests to activate a feature level.
     pub activations: u64,
+    /// New sign-offs.
+    pub signed_off: u64,
+    /// Receipts in reports that were compared with what happened.
+    pub receipts_checked: u64,
     /// Lies told.
     pub lies: u64,
     /// Entries that a removal cuts off at the end.

@@ -75,6 +75,7 @@ scenarios! {
     lossy: 6,
     members: 40,
     partitions: 8,
+    receipts: 10,
     rings: 10,
     rooms: 6,
     slow_disks: 6,

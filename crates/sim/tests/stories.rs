@@ -198,3 +198,9 @@ fn in_the_scenario_of_deliveries_all_of_it_happens() {
 fn the_levels_scenario_activates_a_level() {
     assert!(live(include_str!("../scenarios/levels.toml"), 1).stats.activations > 0);
 }
+
+#[test]
+fn the_receipts_scenario_signs_off_and_checks_reports() {
+    let stats = live(include_str!("../scenarios/receipts.toml"), 2).stats;
+    assert!(stats.signed_off > 0 && stats.receipts_checked > 100, "{stats:?}");
+}

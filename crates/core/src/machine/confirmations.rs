@@ -43,11 +43,15 @@ impl Confirmations {
             }
             let mut entries: Vec<Index> =
                 heads.iter().filter_map(|hash| log.graph().index(hash)).collect();
-            // An attempt without heads carries the approved version instead of the working copy.
-            if let Some(policy) = approved(log, calendars, &delivery.uid)
-                && (!policy.changed || heads.is_empty())
-            {
-                entries.extend(approvals(log, &policy));
+            if let Some(policy) = approved(log, calendars, &delivery.uid) {
+                let gets_approved =
+                    subscription.filter.approved || subscription.target.shows_effective();
+                if policy.changed && gets_approved {
+                    entries.clear();
+                }
+                if !policy.changed || gets_approved {
+                    entries.extend(approvals(log, &policy));
+                }
             }
             let flight = Flight { number: *number, version: delivery.version, entries };
             self.flights.insert((subscription.id, delivery.uid.clone()), flight);

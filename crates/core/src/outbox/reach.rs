@@ -75,7 +75,7 @@ pub(crate) fn reach(
         let mut systems = Vec::new();
         for system in status.iter().flat_map(|it| &it.systems) {
             let heard = status.as_ref().is_some_and(|it| covers(&it.heads));
-            if concern.is_of(system) {
+            if concern.applies_to(office) && concern.is_of(system) {
                 systems.push(system_reach(system, heard, uid));
             }
         }

@@ -23,6 +23,7 @@ impl Life {
         }
         self.world.some_time(scenario.clients.book_every_ms * MILLISECOND, Happening::Book);
         self.world.some_time(scenario.clients.decide_every_ms * MILLISECOND, Happening::Decide);
+        self.world.some_time(scenario.clients.sign_off_every_ms * MILLISECOND, Happening::SignOff);
         self.world.some_time(scenario.clients.erase_every_seconds * SECOND, Happening::Erase);
         self.world.some_time(scenario.systems.operate_every_ms * MILLISECOND, Happening::Operate);
         self.world.some_time(faults.crash_every_seconds * SECOND, Happening::Crash);

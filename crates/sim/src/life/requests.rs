@@ -58,6 +58,10 @@ pub(crate) enum Asked {
     Bookings { resource: ResourceId, known: Entries },
     /// A policy to be proposed, approved or withdrawn.
     Decision,
+    /// A policy to be signed off.
+    SignOff,
+    /// A report on all policies.
+    Report,
     /// All bookings, for an oracle, when the office held these entries.
     AllBookings { known: Entries },
     /// For an oracle.
@@ -138,6 +142,7 @@ pub(crate) fn brief(reply: &Reply) -> String {
             format!("{states:?}")
         }
         Ok(Answer::Policies(all)) => format!("{} policies", all.len()),
+        Ok(Answer::Report(_)) => "a report".into(),
         other => format!("{other:?}"),
     }
 }

@@ -3,7 +3,7 @@
 
 use fasti_core::entry::Signer;
 use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{Command, Config, Core, DiskError, Input, Now, TicketId, found};
+use fasti_core::{Command, Config, Core, DiskError, Input, Now, TicketId, found_at_level};
 
 use crate::life::Life;
 use crate::life::members::ticket_key;
@@ -57,7 +57,8 @@ impl Life {
         let broken = |detail: String| Broken::new(Invariant::HonestRunsAreQuiet, detail);
         let Some((founder, others)) = signers.split_first() else { return Ok(Vec::new()) };
         let now = Now { wall: 1_600_000_000_000, ..Now::default() };
-        let (network, writes) = found(founder, "Office 0", [7; 16], now.wall)
+        let level = self.world.scenario.level;
+        let (network, writes) = found_at_level(founder, "Office 0", [7; 16], now.wall, level)
             .map_err(|error| broken(error.to_string()))?;
         self.world.network = network;
         let mut disk = Disk::default();

@@ -75,6 +75,7 @@ impl Life {
             self.commit(at, &commit)?;
         }
         self.world.stats.crashes += 1;
+        self.oracles.receipts.crashed(&self.world, at);
         self.world.note(at, "crashes", &[], String::new);
         self.world.drop_links(at);
         self.requests.forget(at);
@@ -194,6 +195,7 @@ impl Life {
         let before = disk.outbox.clone();
         disk.commit(&mut self.world.shelf, &commit.writes, self.world.mutation)
             .map_err(|detail| Broken::new(Invariant::AnsweredIsKept, detail))?;
+        self.oracles.receipts.committed(&self.world, at, &commit.appended);
         self.oracles.check_transaction(
             &mut self.world,
             at,

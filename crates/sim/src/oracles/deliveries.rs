@@ -377,7 +377,7 @@ impl Oracles {
 fn may_open(row: &Kept, uid: &str) -> bool {
     match &*row.said {
         Some(Statement::Edit(_) | Statement::Approval(_)) => is_about(row, uid),
-        Some(Statement::Reservation(_)) => false,
+        Some(Statement::Reservation(_) | Statement::Receipt(_) | Statement::SignOff(_)) => false,
         _ => true,
     }
 }

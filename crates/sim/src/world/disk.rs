@@ -12,7 +12,7 @@ use fasti_core::ids::EntryHash;
 use fasti_core::log::{self, Entries as LocalLog};
 use fasti_core::outbox::{self, Owed, Subscription, SubscriptionId};
 use fasti_core::row::{Row, Verdict};
-use fasti_core::statement::{EDIT, Statement};
+use fasti_core::statement::{EDIT, SIGN_OFF, Statement};
 use fasti_core::{Disk as _, DiskError, Memory, Table, Write};
 
 use crate::entries::Entries;
@@ -31,7 +31,7 @@ pub(crate) struct Kept {
 impl Kept {
     /// Whether it is an edit or an approval: what can be erased.
     pub(crate) fn is_of_event(&self) -> bool {
-        matches!(self.row.entry.link.kind, EDIT | 11..=13)
+        matches!(self.row.entry.link.kind, EDIT | 11..=13 | SIGN_OFF)
     }
 }
 

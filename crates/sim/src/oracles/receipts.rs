@@ -1,0 +1,291 @@
+//! Reports agree with what happened, and never lose evidence (invariant 11).
+//!
+//! The expectations come from the simulated disks, systems and users. The oracle reads no receipt and no ancestry. It assumes
+//! correct clocks, and no restored backups or rotated keys.
+
+use std::collections::BTreeMap;
+
+use fasti_core::approval::Approval;
+use fasti_core::command::{
+    AsOf, OfficeEvidence, PolicyReport, ReportView, SignOffView, VersionReport,
+};
+use fasti_core::outbox::Attempt;
+use fasti_core::row::Verdict;
+use fasti_core::statement::Statement;
+use fasti_core::step::Appended;
+use fasti_core::{EntryHash, OfficeId};
+use serde_json::{Value, json};
+
+use crate::world::World;
+use crate::world::disk::Kept;
+
+/// The design's limit on batching, in milliseconds.
+const RECEIPT_DELAY_MAX: i64 = 5_000;
+
+/// Covers the commit between a step and its durability, in milliseconds.
+const COMMIT_MAX: i64 = 100;
+
+/// For each approved version of a policy and each office, the times of its receipt, confirmation and sign-off.
+type Times = BTreeMap<(String, String, OfficeId), (EntryHash, [Option<i64>; 3])>;
+
+#[derive(Default)]
+pub(crate) struct Receipts {
+    /// When each entry became durable at each office, by the office's clock.
+    stored: BTreeMap<(usize, EntryHash), i64>,
+    /// When each office crashed.
+    crashes: BTreeMap<usize, Vec<i64>>,
+    /// The office and policy of each sign-off that a user requested, by its unique note.
+    requested: BTreeMap<String, (OfficeId, String)>,
+    acknowledged: Vec<SignOffView>,
+    /// The first report that an office gave for a past time.
+    saved: BTreeMap<(usize, i64), Times>,
+    /// The first current report for each set of heads.
+    by_heads: BTreeMap<Vec<EntryHash>, (usize, Value)>,
+}
+
+impl Receipts {
+    pub(crate) fn committed(&mut self, world: &World, at: usize, appended: &[Appended]) {
+        if world.scenario.clients.sign_off_every_ms > 0 {
+            for change in appended {
+                self.stored.entry((at, change.hash)).or_insert(world.clocks(at).wall);
+            }
+        }
+    }
+
+    pub(crate) fn crashed(&mut self, world: &World, at: usize) {
+        self.crashes.entry(at).or_default().push(world.clocks(at).wall);
+    }
+
+    pub(crate) fn new_note(&mut self, office: OfficeId, policy: &str) -> String {
+        let note = format!("note {}", self.requested.len());
+        self.requested.insert(note.clone(), (office, policy.to_owned()));
+        note
+    }
+
+    pub(crate) fn signed_off(&mut self, view: SignOffView) {
+        self.acknowledged.push(view);
+    }
+
+    pub(crate) fn saved_reports(&self) -> Vec<(usize, AsOf)> {
+        self.saved.keys().map(|(at, time)| (*at, AsOf::Time(*time))).collect()
+    }
+
+    /// Returns the number of receipts that were checked. A report as of now must come after healing.
+    pub(crate) fn check(
+        &mut self,
+        world: &World,
+        at: usize,
+        report: &ReportView,
+    ) -> Result<u64, String> {
+        let mut checked = 0;
+        for policy in &report.policies {
+            for version in &policy.versions {
+                for evidence in &version.offices {
+                    checked += u64::from(evidence.received.is_some());
+                    let row = Row {
+                        world,
+                        policy,
+                        version,
+                        evidence,
+                        at: world.places[&evidence.office],
+                    };
+                    let is_final = report.as_of == AsOf::Now && !evidence.removed;
+                    self.check_true(&row)
+                        .and_then(|()| if is_final { self.check_complete(&row) } else { Ok(()) })
+                        .map_err(|problem| {
+                            let (uid, version) = (&policy.policy.uid, &version.version);
+                            format!(
+                                "office {at} reports {problem} for {uid} {version}: {evidence:?}"
+                            )
+                        })?;
+                }
+            }
+        }
+        if let AsOf::Time(time) = report.as_of {
+            self.check_lasting(world, at, time, report)?;
+        } else {
+            self.check_sign_offs(world, at, report)?;
+            let versions =
+                json!(Vec::from_iter(report.policies.iter().map(|policy| &policy.versions)));
+            let (other, expected) =
+                self.by_heads.entry(report.heads.clone()).or_insert((at, versions.clone()));
+            if *expected != versions {
+                return Err(format!(
+                    "offices {other} and {at} have the same entries and other evidence"
+                ));
+            }
+        }
+        Ok(checked)
+    }
+
+    fn check_true(&self, row: &Row<'_>) -> Result<(), &'static str> {
+        let OfficeEvidence { office, received, confirmed, signed_off, .. } = row.evidence;
+        if let Some(received) = received
+            && row.version.approved
+            && self.first_stored(row).is_none_or(|stored| received.time < stored - COMMIT_MAX)
+        {
+            return Err("a receipt from before the office had the approval");
+        }
+        if confirmed.is_some() && row.version.approved && !row.was_delivered() {
+            return Err("a confirmation that no system gave");
+        }
+        let request = |note: &String| self.requested.get(note);
+        if let Some(signed_off) = signed_off
+            && signed_off.note.as_ref().and_then(request)
+                != Some(&(*office, row.policy.policy.policy.clone()))
+        {
+            return Err("a sign-off that no user requested");
+        }
+        Ok(())
+    }
+
+    fn check_complete(&self, row: &Row<'_>) -> Result<(), &'static str> {
+        let Some(received) = &row.evidence.received else { return Err("no receipt") };
+        let is_original = row.at < row.world.scenario.offices;
+        let stored = self.stored.get(&(row.at, row.version.by.entry));
+        if let Some(stored) = stored.filter(|_| row.version.approved && is_original) {
+            // A restart adds the downtime, and up to a second of waiting for peers.
+            let deadline = stored + RECEIPT_DELAY_MAX + COMMIT_MAX;
+            let mut crashes = self.crashes.get(&row.at).into_iter().flatten();
+            if received.time > deadline
+                && !crashes.any(|crash| (*stored..=deadline).contains(crash))
+            {
+                return Err("a late receipt");
+            }
+        }
+        let has_system = is_original && row.world.scenario.systems.from_start;
+        let is_delivered = row.version.current && !row.policy.policy.changed;
+        if has_system && is_delivered && row.evidence.confirmed.is_none() {
+            return Err("no confirmation");
+        }
+        Ok(())
+    }
+
+    fn check_lasting(
+        &mut self,
+        world: &World,
+        at: usize,
+        time: i64,
+        report: &ReportView,
+    ) -> Result<(), String> {
+        let now = times(report);
+        let first = self.saved.entry((at, time)).or_insert_with(|| now.clone());
+        for (key, (approval, before)) in &*first {
+            let after = now.get(key).map_or([None; 3], |(_, times)| *times);
+            let is_worse = |(before, after): (&Option<i64>, Option<i64>)| {
+                before.is_some_and(|before| after.is_none_or(|after| after > before))
+            };
+            // A removal that this office had not heard of may have voided the approval itself.
+            if before.iter().zip(after).any(is_worse) && is_accepted(world, at, approval) {
+                return Err(format!(
+                    "office {at}'s report as of {time} had {before:?} for {key:?}, and now has {after:?}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_sign_offs(&self, world: &World, at: usize, report: &ReportView) -> Result<(), String> {
+        // A removal can void the edits or the approval that was signed off.
+        if world.stats.removals > 0 {
+            return Ok(());
+        }
+        for expected in &self.acknowledged {
+            let policy = report.policies.iter().find(|policy| policy.policy.uid == expected.uid);
+            let versions = policy.into_iter().flat_map(|policy| &policy.versions);
+            let mut rows = versions
+                .filter(|version| version.version == expected.version)
+                .flat_map(|version| &version.offices);
+            let shows_it = |row: &OfficeEvidence| {
+                row.office == expected.by.office
+                    && row.signed_off.as_ref().is_some_and(|found| found.time <= expected.by.time)
+            };
+            if !rows.any(shows_it) {
+                return Err(format!("office {at} does not report {expected:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// When the office first stored an approval of this content.
+    fn first_stored(&self, row: &Row<'_>) -> Option<i64> {
+        let content = row.approved_content()?;
+        let entries = row.world.offices[row.at].disk.rows.iter();
+        let same = entries.filter(|entry| approval(entry, &row.policy.policy.uid) == Some(content));
+        same.filter_map(|entry| self.stored.get(&(row.at, entry.hash)).copied()).min()
+    }
+}
+
+/// One office's line in a report.
+struct Row<'a> {
+    world: &'a World,
+    policy: &'a PolicyReport,
+    version: &'a VersionReport,
+    evidence: &'a OfficeEvidence,
+    /// The office that the line is about.
+    at: usize,
+}
+
+impl Row<'_> {
+    fn approved_content(&self) -> Option<&[u8]> {
+        let mut entries = self.world.offices.iter().flat_map(|office| &office.disk.rows);
+        approval(
+            entries.find(|entry| entry.hash == self.version.by.entry)?,
+            &self.policy.policy.uid,
+        )
+    }
+
+    /// Whether one of the office's systems confirmed a delivery with the approved terms.
+    fn was_delivered(&self) -> bool {
+        let content: Value = self
+            .approved_content()
+            .and_then(|bytes| serde_json::from_slice(bytes).ok())
+            .unwrap_or_default();
+        let matches = |attempt: &Attempt| {
+            attempt.delivery.source.1 == self.evidence.office
+                && attempt.delivery.event.get("fasti:policy") == content.get("fasti:policy")
+        };
+        let systems = self.world.systems.all.values();
+        let confirmed = systems.filter_map(|system| system.confirmed.get(&self.policy.policy.uid));
+        confirmed.flat_map(BTreeMap::values).any(|attempt| matches(attempt))
+    }
+}
+
+fn approval<'a>(entry: &'a Kept, uid: &str) -> Option<&'a [u8]> {
+    match &*entry.said {
+        Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid => {
+            Some(&approval.content)
+        }
+        _ => None,
+    }
+}
+
+fn is_accepted(world: &World, at: usize, entry: &EntryHash) -> bool {
+    world.offices[at]
+        .disk
+        .rows
+        .iter()
+        .any(|row| row.hash == *entry && row.verdict == Verdict::Accepted)
+}
+
+fn times(report: &ReportView) -> Times {
+    let mut times = Times::new();
+    for policy in &report.policies {
+        for version in policy.versions.iter().filter(|version| version.approved) {
+            for row in &version.offices {
+                let key = (policy.policy.uid.clone(), version.version.clone(), row.office);
+                let (_, earliest) = times.entry(key).or_insert((version.by.entry, [None; 3]));
+                for (earliest, found) in
+                    earliest.iter_mut().zip([&row.received, &row.confirmed, &row.signed_off])
+                {
+                    *earliest = earliest
+                        .iter()
+                        .copied()
+                        .chain(found.as_ref().map(|found| found.time))
+                        .min();
+                }
+            }
+        }
+    }
+    times
+}
