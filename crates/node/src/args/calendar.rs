@@ -55,6 +55,8 @@ pub enum PolicyCall {
         /// The policy ID, such as YSP-2024
         policy: String,
     },
+    /// Record that this office has implemented a policy
+    SignOff(SignOffArgs),
     /// Turn the four-eyes rule on or off for the network; requires an admin office
     ///
     /// The rule is on by default: users cannot approve content that they wrote or proposed.
@@ -380,7 +382,7 @@ pub struct ApprovalArgs {
 /// `fasti report` about a report that is there.
 #[derive(Debug, Subcommand)]
 pub enum ReportCall {
-    /// Verify a report bundle offline, without a node or data directory
+    /// Verify a report bundle or proof of receipt offline, without a node or data directory
     ///
     /// Checks every signature, revalidates the entries, and compares the recomputed report with the one in the file.
     /// Only the network ID is trusted: compare it with the ID that you know, or pass --network.
@@ -460,12 +462,14 @@ pub enum ReportFormat {
     Html,
     /// The report with the signed entries that `fasti report verify` needs
     Bundle,
+    /// A short proof that offices signed for one policy's current version; requires --policy
+    Receipts,
 }
 
 /// `fasti report verify`
 #[derive(Debug, Args)]
 pub struct VerifyArgs {
-    /// A file written by `fasti report --format bundle`, or - for standard input
+    /// A file written by `fasti report --format bundle` or `--format receipts`, or - for standard input
     pub file: PathBuf,
     /// Fail unless the bundle is from this network
     #[arg(long, value_name = "ID")]

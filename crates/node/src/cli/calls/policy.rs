@@ -38,6 +38,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             say("reject", &args.policy, args.if_match.as_deref(), json!({ "reason": reason }))
         }
         PolicyCall::Withdraw { policy } => say("withdraw", &policy, None, json!({})),
+        PolicyCall::SignOff(args) => super::sign_off::sign_off(client, &args, json),
         PolicyCall::FourEyes { on } => {
             let on = on == Switch::On;
             client.ask("PUT", "/v1/four-eyes", None, Some(&json!({ "on": on })))?;
