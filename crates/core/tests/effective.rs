@@ -235,6 +235,27 @@ fn concurrent_approval_and_rejection_is_a_labeled_dispute() {
 }
 
 #[test]
+fn a_disputed_policy_that_is_superseded_ends_as_it_was_approved() {
+    for decision in [offices::reject("No"), offices::withdraw()] {
+        let mut offices = Offices::new();
+        let [core, denver, boston] = offices.all;
+        offices.by(denver, "bob", PersonRole::Editor, offices::propose()).unwrap();
+        offices.world.cut(boston, core);
+        offices.world.cut(boston, denver);
+        offices.approve("YSP", &[]);
+        offices.by(boston, "cy", PersonRole::Approver, decision).unwrap();
+        offices.world.link(boston, core);
+        offices.publish("policy_update", json!({"title": "Unapproved"})).unwrap();
+        let successor = json!({"policy_id": "NEW", "start_date": "2030-05-01"});
+        offices.publish("policy_start", successor).unwrap();
+        offices.approve("NEW", &["YSP"]);
+        let shown = offices.shown();
+        let found = [&shown["title"], &shown["status"], &shown["duration"]];
+        assert_eq!(found, ["Youth sports", "confirmed", "P30D"]);
+    }
+}
+
+#[test]
 fn a_superseded_policy_ends_when_its_successor_starts() {
     let mut offices = Offices::approved();
     let successor = |day: &str| json!({"policy_id": "NEW", "title": "Sports 2", "start_date": day});

@@ -201,14 +201,17 @@ fn user(signature: &SignatureView) -> String {
     }
 }
 
-/// Whether an approver withdrew or rejected the policy, and none has approved it since.
+/// Whether approvers withdrew every approval or, if there never was one, refused a proposal.
 fn is_revoked(log: &Replica, policy: &approvals::Policy) -> bool {
     let graph = log.graph();
     let matching = |test: fn(&What) -> bool| {
         policy.said.iter().filter(move |(_, said)| test(&said.what)).map(|(at, _)| *at)
     };
     let approvals: Vec<Index> = matching(|what| matches!(what, What::Approved(_))).collect();
-    let follows_approval = |at: Index| approvals.iter().any(|old| graph.is_ancestor(*old, &[at]));
+    let withdrawals: Vec<Index> = matching(|what| matches!(what, What::Withdrawn)).collect();
+    if !approvals.is_empty() {
+        return approvals.iter().all(|at| graph.is_ancestor(*at, &withdrawals));
+    }
     // Below level 2, a proposer at an approving office can only write a plain withdrawal.
     let is_by_proposer = |at: Index| {
         let author = |at: Index| (graph.author(at), log.person_of(at));
@@ -217,14 +220,8 @@ fn is_revoked(log: &Replica, policy: &approvals::Policy) -> bool {
             .peekable();
         proposals.peek().is_some() && proposals.all(|proposal| author(proposal) == author(at))
     };
-    policy.said.iter().any(|(&at, said)| {
-        let revokes = match said.what {
-            What::Withdrawn => follows_approval(at) || !is_by_proposer(at),
-            What::Rejected { .. } => !follows_approval(at),
-            _ => false,
-        };
-        revokes && !graph.is_ancestor(at, &approvals)
-    })
+    matching(|what| matches!(what, What::Rejected { .. })).next().is_some()
+        || withdrawals.into_iter().any(|at| !is_by_proposer(at))
 }
 
 /// The content of the latest approval, even if it has ended. Every node picks the same one.
