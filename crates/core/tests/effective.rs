@@ -125,7 +125,12 @@ fn labels_notes_and_links_never_become_content() {
     let patch = json!({"title": "[Proposed] Games"}).as_object().unwrap().clone();
     let request = Patch { uid: UID.into(), patch, condition: Condition::Matches(vec![seen.etag]) };
     offices.world.ask(offices.all[1], request).unwrap();
-    assert_eq!(offices.working_copy()["title"], "Games");
+    let copy = offices.working_copy();
+    assert_eq!(copy["title"], "Games");
+
+    let exported = offices.reader(1).event_in(UID, Version::Effective).unwrap().unwrap().event;
+    offices.world.put(offices.all[1], UID, exported.into());
+    assert_eq!(offices.working_copy(), copy);
 }
 
 #[test]
@@ -227,6 +232,27 @@ fn concurrent_approval_and_rejection_is_a_labeled_dispute() {
     offices.world.ask(boston, reject).unwrap();
     offices.world.link(boston, core);
     assert_eq!(offices.shown()["title"], "[Disputed] Other");
+}
+
+#[test]
+fn a_disputed_policy_that_is_superseded_ends_as_it_was_approved() {
+    for decision in [offices::reject("No"), offices::withdraw()] {
+        let mut offices = Offices::new();
+        let [core, denver, boston] = offices.all;
+        offices.by(denver, "bob", PersonRole::Editor, offices::propose()).unwrap();
+        offices.world.cut(boston, core);
+        offices.world.cut(boston, denver);
+        offices.approve("YSP", &[]);
+        offices.by(boston, "cy", PersonRole::Approver, decision).unwrap();
+        offices.world.link(boston, core);
+        offices.publish("policy_update", json!({"title": "Unapproved"})).unwrap();
+        let successor = json!({"policy_id": "NEW", "start_date": "2030-05-01"});
+        offices.publish("policy_start", successor).unwrap();
+        offices.approve("NEW", &["YSP"]);
+        let shown = offices.shown();
+        let found = [&shown["title"], &shown["status"], &shown["duration"]];
+        assert_eq!(found, ["Youth sports", "confirmed", "P30D"]);
+    }
 }
 
 #[test]

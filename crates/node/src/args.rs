@@ -8,6 +8,7 @@ pub(crate) mod config;
 mod help;
 mod policy_terms;
 mod run;
+mod sign_off;
 mod systems;
 mod times;
 
@@ -26,6 +27,7 @@ pub use self::calendar::*;
 pub use self::help::{command, parse};
 pub use self::policy_terms::PolicyTermsArgs;
 pub use self::run::*;
+pub use self::sign_off::*;
 pub use self::systems::*;
 pub use self::times::*;
 
