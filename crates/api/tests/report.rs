@@ -74,7 +74,7 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
 
     let text = flat_text(&node);
     for part in [
-        "1 of 2 received, 0 confirmed by systems, 1 signed off; due 2020-05-01, 1 overdue",
+        "1 of 3 received, 0 confirmed by systems, 1 signed off; due 2020-05-01, 2 overdue",
         "Boston: NOT KNOWN TO HOLD IT SIGN-OFF OVERDUE",
         NOTE,
         "meeting Check-in: 09:00 America/Denver for 1h repeating FREQ=WEEKLY;BYDAY=MO except 2020-05-25",
@@ -92,12 +92,11 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
     let rows: Vec<Vec<&str>> = csv.lines().map(|line| line.split(',').collect()).collect();
     assert!(rows.iter().all(|row| row.len() == rows[0].len()), "{csv}");
     assert_eq!(rows[0][13..18], ["office", "office_key", "holds", "holds_since", "proof_entry"]);
+    // Denver's two versions, then Boston's.
     let column = |name: &str| {
         let at = rows[0].iter().position(|header| *header == name).unwrap();
-        let mut cells: Vec<_> =
-            rows[1..].iter().map(|row| (row[13] == "Boston", row[at])).collect();
-        cells.sort_by_key(|(is_boston, _)| *is_boston);
-        Vec::from_iter(cells.into_iter().map(|(_, cell)| cell))
+        let of = |office| rows.iter().filter(move |row| row[13] == office).map(move |row| row[at]);
+        Vec::from_iter(of("Denver").chain(of("Boston")))
     };
     assert_eq!(column("evidence_current"), ["true", "false", "true", "false"]);
     assert_eq!(column("holds"), ["true", "", "false", ""]);

@@ -45,6 +45,8 @@ struct Cut {
     heads: Vec<Index>,
     /// Milliseconds since 1970: what offices said of themselves until then counts as well.
     until: Option<i64>,
+    /// Policies that existed then, but whose every edit a later removal may have cut off.
+    vanished: BTreeSet<String>,
 }
 
 impl Cut {
@@ -72,7 +74,7 @@ impl Cut {
             AsOf::Time(until) => Some(*until),
             AsOf::Entries(_) => None,
         };
-        Self { heads: graph.heads_of(&inside), inside, until }
+        Self { heads: graph.heads_of(&inside), inside, until, vanished: BTreeSet::new() }
     }
 
     /// The same as when its heads were found.
@@ -295,7 +297,7 @@ fn uids(
                 .into_iter()
                 .collect()
         }
-        None => policies::uids(log, calendars, &has),
+        None => &policies::uids(log, calendars, &has) | &cut.vanished,
     }
 }
 

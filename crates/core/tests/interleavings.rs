@@ -124,9 +124,13 @@ fn shown(world: &mut World, at: OfficeId) -> Vec<String> {
     {
         (report.office, report.made) = (OfficeId([0; 32]), 0);
         report.name.clear();
-        // By which entry is known of all; when else it was said is a matter of each node's notices.
-        for holder in report.policies.iter_mut().flat_map(|it| &mut it.holders) {
-            holder.since = holder.entry.and(holder.since);
+        // At level 1, times can come from acknowledgments, which differ between nodes. The entries must not differ.
+        for policy in &mut report.policies {
+            policy.holders.iter_mut().for_each(|holder| holder.since = None);
+            for version in &mut policy.versions {
+                version.totals.received = 0;
+                version.offices.iter_mut().for_each(|office| office.received = None);
+            }
         }
         shown.push(format!("{report:#?}"));
     }

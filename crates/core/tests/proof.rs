@@ -86,6 +86,37 @@ fn said(report: &ReportView) -> serde_json::Value {
     json!({"policies": report.policies, "heads": report.heads})
 }
 
+/// A bundle's report equals the node's. At level 1 it is the report of Fasti 0.1, which has no versions and may date a
+/// holder by later evidence.
+#[track_caller]
+fn assert_same(verified: &Verified, live: &ReportView) {
+    let mut expected = live.clone();
+    if verified.question.has_legacy_report() {
+        for (policy, bundled) in expected.policies.iter_mut().zip(&verified.report.policies) {
+            policy.versions.clear();
+            for (holder, bundled) in policy.holders.iter_mut().zip(&bundled.holders) {
+                assert!(
+                    holder.since.is_some() == bundled.since.is_some()
+                        && holder.since <= bundled.since
+                );
+                holder.since = bundled.since;
+            }
+        }
+    }
+    assert_eq!(said(&verified.report), said(&expected));
+}
+
+#[test]
+fn a_level_1_bundle_has_only_the_fields_of_release_0_1() {
+    let (mut world, founder, ..) = approved();
+    let verified = verify(&bundle(&mut world, founder, query(None, AsOf::Now))).unwrap();
+    assert!(verified.report.policies[0].policy.changed);
+    let json: serde_json::Value = serde_json::from_slice(&verified.json).unwrap();
+    let fields = Vec::from_iter(json["policies"][0].as_object().unwrap().keys().cloned());
+    let expected = "approved changed content disputed etag holders policy proposed state superseded_by title uid version written";
+    assert_eq!(fields.join(" "), expected);
+}
+
 #[test]
 fn the_proof_of_one_policy_hands_over_nobody_elses_calendar() {
     let (mut world, founder, second, _) = approved();
@@ -129,7 +160,7 @@ fn whoever_is_no_member_finds_the_same_report_as_a_node() {
             let records = bundle(&mut world, at, asked.clone());
             let verified = verify(&records).unwrap();
             let shown = report(&mut world, at, asked).unwrap();
-            assert_eq!(said(&verified.report), said(&shown), "{as_of:?}");
+            assert_same(&verified, &shown);
             assert_eq!((verified.question.office, verified.report.office), (at, at));
             for record in records {
                 assert_eq!(Record::decode(&record.encode()).unwrap(), record);
@@ -359,15 +390,14 @@ fn a_fork_that_came_later_changes_nothing_as_of_before() {
     let again = report(&mut world, founder, asked.clone()).unwrap();
     assert_eq!(again.policies[0].policy, shown.policies[0].policy);
     let after = verify(&bundle(&mut world, founder, asked)).unwrap();
-    // Of what offices said that they hold, the latest is all that is kept.
     let [after, before] = [&after, &before].map(|it| &it.report.policies[0]);
-    assert_eq!((&after.policy, &after.written), (&before.policy, &before.written));
+    assert_eq!(after, before);
     // And as of now it is the same for whoever holds it.
     let now = verify(&bundle(&mut world, founder, query(None, AsOf::Now))).unwrap();
     let elsewhere = verify(&bundle(&mut world, second, query(None, AsOf::Now))).unwrap();
     assert_eq!(said(&now.report), said(&elsewhere.report));
     let shown = report(&mut world, founder, query(None, AsOf::Now)).unwrap();
-    assert_eq!(said(&now.report), said(&shown));
+    assert_same(&now, &shown);
 }
 
 /// Who was admitted meanwhile, and wrote without having heard of it.
@@ -397,10 +427,12 @@ fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
     approve(&mut world, founder, "A");
     world.settle();
     for policy in [None, Some("A")] {
-        for (office, deferred) in [(founder, 0), (outdated, 2)] {
+        // The activation, the approval, and the founder's receipt for the other office's edits.
+        for (office, deferred) in [(founder, 0), (outdated, 3)] {
             let verified = verify(&bundle(&mut world, office, query(policy, AsOf::Now))).unwrap();
             let live = report(&mut world, office, query(policy, AsOf::Now)).unwrap();
-            assert_eq!((said(&verified.report), verified.deferred), (said(&live), deferred));
+            assert_same(&verified, &live);
+            assert_eq!(verified.deferred, deferred);
         }
     }
 

@@ -15,7 +15,7 @@ use crate::receipts::RECEIPTS;
 use crate::replica::Replica;
 use crate::state::acknowledgments::{Acknowledgments, stored_heads};
 
-const KEY: &[u8] = b"evidence/versions";
+const KEY: &[u8] = b"receipts/versions";
 
 pub(super) struct AckKeeper {
     versions: LastVersions,

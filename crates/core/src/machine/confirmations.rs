@@ -15,7 +15,7 @@ use crate::state::CalendarState;
 use crate::systems::{Attempt, Outcome, SubscriptionId, Tried};
 
 /// Followed by the hash of a policy's UID. The value is a [`LastConfirmed`].
-const PREFIX: &[u8] = b"evidence/confirmed/";
+const PREFIX: &[u8] = b"receipts/confirmed/";
 
 /// For each system, the entries behind the last delivery of a policy that it confirmed.
 type LastConfirmed = BTreeMap<SubscriptionId, Vec<Index>>;

@@ -15,7 +15,7 @@ use crate::statement::Statement;
 use crate::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 
 /// Followed by the hash of a policy's UID, which an erasure need not destroy.
-const PREFIX: &[u8] = b"evidence/due/";
+const PREFIX: &[u8] = b"receipts/due/";
 
 const DELAY_MIN: u64 = 500 * MILLISECOND;
 /// Offices write at different times, because concurrent receipts all become parents of the next entry.

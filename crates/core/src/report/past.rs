@@ -1,16 +1,19 @@
 //! Builds a report about a time before a removal, in time that does not depend on unrelated entries.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::proof::ProofError;
 use super::{Cut, uid_candidates, view};
 use crate::disk::Disk;
+use crate::events::{event, policy};
 use crate::evidence::Evidence;
 use crate::log::entry::{Ed25519, Signer};
 use crate::model::ReportView;
 use crate::replica::{Limits, Replica};
 use crate::rules::{history, policies};
 use crate::state::CalendarState;
+use crate::statement::{EDIT, RECEIPT, Statement};
 
 impl Evidence {
     /// Builds the report from a snapshot of the exporting node's disk. Later removals do not affect it.
@@ -29,10 +32,13 @@ impl Evidence {
         if log.graph().len() < selection.length {
             return Err(ProofError::Storage("the snapshot is older than the request".into()));
         }
-        let cut = Cut::of(log.graph(), selection.inside.clone(), &question.as_of);
+        let mut cut = Cut::of(log.graph(), selection.inside.clone(), &question.as_of);
         let uids = match &question.policy {
             Some(id) => uid_candidates(id).into(),
-            None => policies::uids(&log, &calendars, &|_| true),
+            None => {
+                cut.vanished = cut_off_policies(&log, &cut);
+                &policies::uids(&log, &calendars, &|_| true) | &cut.vanished
+            }
         };
         for at in uids.iter().flat_map(|uid| history::entries(&calendars, uid)) {
             if cut.has(log.graph(), at) {
@@ -45,4 +51,23 @@ impl Evidence {
         calendars.take_writes()?;
         report.map_err(ProofError::NoReport)
     }
+}
+
+/// The policies with a rejected edit at the end of a branch inside the cut, which is where removals cut entries off.
+fn cut_off_policies(log: &Replica, cut: &Cut) -> BTreeSet<String> {
+    let graph = log.graph();
+    let ends = cut.inside.iter().flat_map(|(branch, length)| {
+        let entries = (0..*length).rev().filter_map(|nth| graph.nth(*branch, nth));
+        // Some other kinds survive their author's removal.
+        let plain = entries.filter(|at| matches!(graph.node(*at).kind, EDIT | RECEIPT));
+        plain.take_while(|at| !log.is_accepted(*at))
+    });
+    let published = |at| {
+        let Statement::Edit(edit) = log.statement(at).filter(Statement::is_well_formed)? else {
+            return None;
+        };
+        let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
+        policy::id_in(&edit.uid, &event::unflatten(set)).map(|_| edit.uid.clone())
+    };
+    ends.filter_map(published).collect()
 }

@@ -4,8 +4,8 @@
 //! the first one for a version.
 //!
 //! ```text
-//! "evidence/acks/" | office                   the number of kept acknowledgments
-//! "evidence/acks/" | office | position u32    a signed notice
+//! "receipts/acks/" | office                   the number of kept acknowledgments
+//! "receipts/acks/" | office | position u32    a signed notice
 //! ```
 
 use crate::disk::{Pages, Table};
@@ -13,7 +13,7 @@ use crate::ids::OfficeId;
 use crate::log::graph::{Graph, Index};
 use crate::notice::SignedNotice;
 
-const PREFIX: &[u8] = b"evidence/acks/";
+const PREFIX: &[u8] = b"receipts/acks/";
 
 pub(crate) struct Acknowledgments {
     pages: Pages,

@@ -1,14 +1,14 @@
 //! Finds the receipts that name an entry. The index is stored, so receipts cost no memory or startup time.
 //!
 //! ```text
-//! "evidence/receipt/" | named entry u32 | claim u8 | receipt u32      no value
+//! "receipts/index/" | named entry u32 | claim u8 | receipt u32      no value
 //! ```
 
 use crate::disk::{Pages, Table};
 use crate::log::graph::{Graph, Index};
 use crate::receipts::{Claim, Receipt};
 
-const PREFIX: &[u8] = b"evidence/receipt/";
+const PREFIX: &[u8] = b"receipts/index/";
 
 pub(crate) struct ReceiptIndex {
     pages: Pages,

@@ -6,7 +6,7 @@ use fasti_core::entry::{About, Body, Entry, Link, Run, Signer};
 use fasti_core::log;
 use fasti_core::message::Message;
 use fasti_core::row::{Rejection, Row, Verdict};
-use fasti_core::statement::{EDIT, EventEdit, Statement};
+use fasti_core::statement::{EDIT, EventEdit, RECEIPT, Statement};
 use fasti_core::{EntryHash, Input, LogId, NetworkId};
 use serde_json::{Value, json};
 
@@ -101,7 +101,11 @@ impl Mallory {
         self.push(world, to, run);
         // What could have its number has it for itself, whether it counts or not.
         let disk = &world.offices[&to].disk.0;
-        let last = log::row(&**disk, log::count(&**disk).unwrap() - 1).unwrap();
+        let mut rows =
+            (0..log::count(&**disk).unwrap()).rev().map(|at| log::row(&**disk, at).unwrap());
+        // The receiver may have written a receipt in the same step.
+        let last =
+            rows.find(|row| row.entry.log.author != to || row.entry.link.kind != RECEIPT).unwrap();
         assert_eq!(last.hash, self.prev);
         let is_numbered = last.verdict != Verdict::Rejected(Rejection::Misnumbered);
         if is_of_it && last.entry.link.kind == EDIT && is_numbered {
