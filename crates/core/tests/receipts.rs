@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use fasti_core::command::{
-    Act, Approve, AsOf, Condition, Erase, EvidenceQuery, OfficeEvidence, Person, PersonRole,
-    Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, SignOff,
-    SignOffView, VersionReport, Withdraw,
+    Act, Approve, AsOf, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
+    PersonRole, Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView,
+    Reported, SignOff, SignOffView, VersionReport, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::message::Message;
@@ -15,11 +15,13 @@ use fasti_core::proof::{Check, ClaimKind, ReceiptProof, ReceiptProofError, Recor
 use fasti_core::receipts::{self, Receipt};
 use fasti_core::row::{Rejection, Verdict};
 use fasti_core::statement::{RECEIPT, Remove, Role, Statement, Succeed};
-use fasti_core::{Answer, Command, CommandError, Disk as _, DiskError, Input, OfficeId, Table};
+use fasti_core::{
+    Answer, Command, CommandError, Disk as _, DiskError, Input, OfficeId, Reader, Table,
+};
 use serde_json::json;
 
 use crate::common::history::History;
-use crate::common::records::{activate, heal, isolate};
+use crate::common::records::{activate, heal, isolate, stores};
 use crate::common::systems::{answer, confirm_all, sent, taken};
 use crate::common::{World, signer};
 
@@ -70,7 +72,10 @@ fn from_bundle(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: AsO
     let evidence = world.ask(at, EvidenceQuery { policy: policy.map(Into::into), as_of }).unwrap();
     let mut check = Check::default();
     check.take(Record::Question(evidence.question.clone(), evidence.signature)).unwrap();
-    let take = |record| Ok::<_, DiskError>(check.take(record).unwrap());
+    let take = |record| {
+        check.take(record).unwrap();
+        Ok::<_, DiskError>(())
+    };
     evidence.entries(&*world.offices[&at].disk.0, take).unwrap();
     for notice in &evidence.notices {
         check.take(Record::Notice(notice.clone())).unwrap();
@@ -655,6 +660,26 @@ fn erasing_a_policy_destroys_the_notes_and_refuses_bundles_from_before() {
     let refused = world.ask(core, EvidenceQuery { policy: None, as_of: then }).unwrap_err();
     assert!(refused.to_string().contains("erased after that point"), "{refused}");
     assert_eq!(from_bundle(&mut world, core, None, AsOf::Now).policies, []);
+}
+
+#[test]
+fn erasing_a_person_reaches_sign_off_notes() {
+    let (mut world, [core, second, _]) = network();
+    world.publish(core, "A", "2024-04-01");
+    world.settle();
+    sign_off(&mut world, second, None, "Ask Kim Lee").unwrap();
+    world.settle();
+    let found = Reader(&*world.offices[&core].disk.0).find_person("Kim Lee").unwrap();
+    let request = ErasePerson {
+        names: found.names,
+        uids: found.uids,
+        void_approvals: Default::default(),
+        dry_run: false,
+    };
+    world.ask(core, request).unwrap();
+    world.settle();
+    assert!(!stores(&world, second, "Kim Lee"));
+    assert!(world.event(second, UID).is_some());
 }
 
 fn short_proof(world: &mut World, at: OfficeId) -> Vec<u8> {

@@ -10,8 +10,9 @@ use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject,
     Discard, EditCalendar, EditResource, Erase, ErasePerson, FourEyes, ImportEdit, KeepEdit,
-    MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS, RequestPersonErasure,
-    Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext, Undo, Withdraw,
+    MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS, Reject,
+    RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext, SignOff,
+    Undo, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -98,6 +99,8 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Propose { policy: policy.clone(), condition: condition.clone() }.into(),
         Approve { policy, supersedes: Vec::new(), condition }.into(),
         Withdraw { policy: none() }.into(),
+        Reject { policy: none(), reason: none(), condition: Condition::Always }.into(),
+        SignOff { policy: none(), version: None, note: none() }.into(),
         NewResource { description, owner: None }.into(),
         EditResource { resource: none(), edit: ResourceEdit::default() }.into(),
         BookRequest { resource: none(), uid: uid.clone(), event: None, slots: vec![], zone: None }

@@ -239,6 +239,14 @@ fn is_in_log(tx: &Transaction<'_>, uid: &str, names: &Names, current: &Search<'_
             ),
             Some(Statement::Approval(Approval::Propose(proposal))) => object(&proposal.content),
             Some(Statement::Approval(Approval::Approve(approval))) => object(&approval.content),
+            Some(Statement::Approval(Approval::Reject(rejection))) => {
+                let mut content = object(&rejection.content);
+                content.insert("fasti:reason".into(), rejection.reason.into());
+                content
+            }
+            Some(Statement::SignOff(sign_off)) => {
+                [("description".to_owned(), sign_off.note.into())].into_iter().collect()
+            }
             _ => Default::default(),
         });
         log.person_of(at).is_some_and(|author| names.contains(&author))

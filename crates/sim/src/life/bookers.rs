@@ -7,9 +7,10 @@ use fasti_calendar::ical;
 use fasti_core::collection::Place;
 use fasti_core::command::{
     ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
-    PolicyView, Propose, ResourceEdit, ResourceView, Save, Withdraw,
+    PolicyView, Propose, Reject, ResourceEdit, ResourceView, Save, Withdraw,
 };
 use fasti_core::ids::ResourceId;
+use fasti_core::level::Level;
 use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
 use fasti_core::{Answer, Command, CommandError, EntryHash, OfficeId, Reply};
 use serde_json::json;
@@ -223,6 +224,9 @@ impl Life {
                     false => Vec::new(),
                 };
                 Command::Approve(Approve { policy, supersedes, condition })
+            }
+            9 if self.world.scenario.level > Level::BASE => {
+                Command::Reject(Reject { policy, reason: "Not yet".into(), condition })
             }
             _ => Command::Withdraw(Withdraw { policy }),
         };
