@@ -108,6 +108,40 @@ fn saving_the_approved_version_keeps_the_pending_change() {
 }
 
 #[test]
+fn changing_one_day_in_an_app_keeps_a_pending_change_of_the_other() {
+    let mut offices = Offices::approved();
+    offices.publish("policy_update", json!({"start_date": "2030-03-14"})).unwrap();
+    offices.upload(&[("20300701", "20300721")]).unwrap();
+    let terms = &offices.working_copy()["fasti:policy"];
+    assert_eq!([&terms["start"], &terms["end"]], ["2030-03-14", "2030-07-20"]);
+}
+
+#[test]
+fn newly_published_text_replaces_text_that_was_edited_in_an_app() {
+    let mut offices = Offices::new();
+    offices.publish("policy_update", json!({"description": "First"})).unwrap();
+    offices.upload(&[("DESCRIPTION:First", "DESCRIPTION:Second")]).unwrap();
+    offices.publish("policy_update", json!({"description": "First"})).unwrap();
+    assert_eq!(offices.shown()["description"], "Second");
+    offices.publish("policy_update", json!({"description": "Third"})).unwrap();
+    assert_eq!(offices.shown()["description"], "Third");
+}
+
+#[test]
+fn a_withdrawal_stays_one_beside_the_rejection_of_a_change() {
+    let mut offices = Offices::approved();
+    offices.publish("policy_update", json!({"title": "Other"})).unwrap();
+    let [core, denver, boston] = offices.all;
+    offices.world.cut(boston, core);
+    offices.world.cut(boston, denver);
+    offices.by(core, "ann", PersonRole::Approver, offices::withdraw()).unwrap();
+    offices.by(boston, "cy", PersonRole::Approver, offices::reject("No")).unwrap();
+    offices.world.link(boston, core);
+    assert_eq!(offices.shown()["description"], "[Fasti] Withdrawn by an approver.");
+    assert_eq!(offices.policy().state, PolicyState::Withdrawn);
+}
+
+#[test]
 fn labels_notes_and_links_never_become_content() {
     let mut offices = Offices::new();
     offices

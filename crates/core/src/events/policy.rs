@@ -216,6 +216,17 @@ impl PolicyEvent {
                 }
             }
         }
+        // The event's own description would hide the new text in calendars.
+        let published =
+            present.and_then(|event| event.get(Policy::FIELD)?.get("payload")?.get("description"));
+        if self
+            .data
+            .get("description")
+            .is_some_and(|text| text.is_string() && Some(text) != published)
+            && present.is_some_and(|event| event.contains_key("description"))
+        {
+            patch.insert("description".into(), Value::Null);
+        }
         let known = present.and_then(Policy::of);
         let start = self.start.or_else(|| known.as_ref()?.start());
         let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));

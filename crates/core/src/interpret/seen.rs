@@ -3,12 +3,15 @@
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
 
+use jiff::civil::DateTime;
 use serde_json::Value;
 
 use super::target::Target;
 use crate::error::{CommandError, Object};
 use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::policy::readable;
+use crate::events::policy_terms::Policy;
+use crate::events::schedule::Schedule;
 
 /// Members that mean something only in combination.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
@@ -48,6 +51,24 @@ pub(super) fn rebase(
         let differs = |name: &&str| before.get(*name) != working_copy.get(*name);
         let names = SCHEDULE.into_iter().filter(differs).collect();
         edits.extend(event::replace_members(&names, working_copy, after)?);
+        if let Some((start, days)) = combine_days(before, after, working_copy) {
+            edits.insert("start".into(), Some(Leaf::Text(start.to_string())));
+            edits.insert("duration".into(), Some(Leaf::Text(format!("P{days}D"))));
+        }
     }
     Ok(edits)
+}
+
+/// An all-day policy's start and length in days. The day that the editor left alone keeps its pending value.
+fn combine_days(before: &Object, after: &Object, working_copy: &Object) -> Option<(DateTime, i32)> {
+    let span = |event: &Object| {
+        let schedule = Schedule::of(event);
+        schedule.local_span().filter(|_| schedule.is_all_day() && !schedule.has_rules())
+    };
+    let (shown, edited, pending) = (span(before)?, span(after)?, span(working_copy)?);
+    let has_end = Policy::of(working_copy)?.end().is_some();
+    let start = if edited.0 == shown.0 { pending.0 } else { edited.0 };
+    let end = if edited.1 == shown.1 && has_end { pending.1 } else { edited.1 };
+    let days = start.date().until(end.date()).ok()?.get_days();
+    (days > 0).then_some((start, days))
 }

@@ -164,7 +164,8 @@ fn choose(
         }
         _ if is_revoked(log, statements) => {
             Status::cancel(choice.event.insert(working_copy()));
-            choice.notes.push(match view.rejected.pop() {
+            let rejection = view.rejected.pop().filter(|_| view.state == PolicyState::Rejected);
+            choice.notes.push(match rejection {
                 Some(last) => format!("Rejected by {}: {}", user(&last.by), last.reason),
                 None => "Withdrawn by an approver.".into(),
             });

@@ -161,13 +161,16 @@ fn describe(
     let is_withdrawn = decisions().any(|(_, what)| matches!(what, What::Withdrawn));
     let is_taken_back = policy.decisions.is_empty()
         && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
+    let follows_decisions = |rejection: &Index| {
+        policy.decisions.iter().all(|at| log.graph().is_ancestor(*at, &[*rejection]))
+    };
     let state = if !approved.is_empty() {
         PolicyState::Approved
     } else if superseded_by.is_some() {
         PolicyState::Superseded
     } else if !proposed.is_empty() {
         PolicyState::Proposed
-    } else if !policy.rejections.is_empty() {
+    } else if policy.rejections.iter().any(follows_decisions) {
         PolicyState::Rejected
     } else if is_withdrawn || is_taken_back {
         PolicyState::Withdrawn

@@ -161,7 +161,9 @@ impl Life {
                     let choices = conflict.choices.iter().map(|it| it.keep.clone());
                     let keeps: Vec<Value> = match conflict.kind {
                         ConflictKind::Field => values,
-                        ConflictKind::Cancelled | ConflictKind::Occurrence => choices.collect(),
+                        ConflictKind::Cancelled | ConflictKind::Occurrence | ConflictKind::Time => {
+                            choices.collect()
+                        }
                         // Not everybody may decide those.
                         _ => return (None, Command::Conflicts(ConflictsQuery::default())),
                     };
