@@ -1,6 +1,8 @@
 //! The statement kinds of feature level 2: in stored data, and beside the binary of Fasti 0.1.
 #![allow(clippy::unwrap_used)]
 
+mod policies;
+
 use std::fs;
 
 use fasti_tests::{Cluster, Node, fasti, has, says, wait_for};
