@@ -8,17 +8,37 @@ from .errors import (
     RequestError,
     SyncEngineError,
 )
+from .policies import (
+    Evidence,
+    Meeting,
+    OfficeEvidence,
+    Policy,
+    PolicyReport,
+    Rejection,
+    Signature,
+    SignOff,
+    VersionReport,
+)
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
 
 __all__ = [
     "DeliveryStatus",
     "DeliveryTimeoutError",
+    "Evidence",
+    "Meeting",
     "NodeUnavailableError",
+    "OfficeEvidence",
+    "Policy",
+    "PolicyReport",
     "Publication",
     "PublishWarning",
+    "Rejection",
     "RequestError",
+    "SignOff",
+    "Signature",
     "Subscription",
     "SyncEngine",
     "SyncEngineError",
     "SystemStatus",
+    "VersionReport",
 ]

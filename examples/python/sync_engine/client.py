@@ -1,15 +1,17 @@
-"""Publishing, subscribing and delivery status."""
+"""Publishing, subscribing, approvals, sign-offs and delivery status."""
 
 import time
 import uuid
 import warnings
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from datetime import date
 from pathlib import Path
 from typing import Any, Literal
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from .discovery import Locator
 from .errors import DeliveryTimeoutError, PublishWarning, RequestError
+from .policies import Meeting, Policy, PolicyReport, Signature, SignOff
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
 from .transport import Transport
 
@@ -86,20 +88,34 @@ class SyncEngine:
         event_type: str,
         payload: Mapping[str, Any],
         *,
+        offices: Sequence[str] | None = None,
+        meeting: Meeting | None = None,
+        deadlines: Mapping[str, date | None] | None = None,
+        implement_by: date | None = None,
         idempotency_key: str | None = None,
         if_match: str | None = None,
     ) -> Publication:
         """Publishes a policy event, and returns once the node has stored it.
+
+        `offices` names the audience (empty means all), and `implement_by` is the due
+        date for sign-offs. `deadlines` are merged by name, and a day of None removes
+        one. Omitted terms stay as they are. To remove the meeting or the due date, set
+        "fasti:meeting" or "fasti:implement_by" to None in the payload.
 
         Retries within the call are applied once. To retry across calls or processes,
         pass your own `idempotency_key`. With `if_match`, the call fails with status 412
         unless the policy still has that ETag.
         """
         headers = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())}
-        if if_match is not None:
-            etag = if_match.strip('"')
-            headers["If-Match"] = f'"{etag}"'
-        body = {"type": event_type, "payload": dict(payload)}
+        headers |= _precondition(if_match)
+        terms = {
+            "fasti:offices": offices,
+            "fasti:meeting": meeting and meeting.to_json(),
+            "fasti:deadlines": None if deadlines is None else dict(deadlines),
+            "fasti:implement_by": implement_by,
+        }
+        given = {name: value for name, value in terms.items() if value is not None}
+        body = {"type": event_type, "payload": {**payload, **given}}
         written = self._transport.request("POST", "/v1/publish", body, headers)
         messages = tuple(written.get("warnings", ()))
         for message in messages:
@@ -110,7 +126,80 @@ class SyncEngine:
             written["etag"],
             messages,
             written.get("replayed", False),
+            written.get("pending", False),
         )
+
+    def policy(self, policy_id: str) -> Policy:
+        """Returns a policy's working copy and approval state."""
+        return Policy.from_json(self._transport.request("GET", _path(policy_id)))
+
+    def effective_version(self, policy_id: str) -> dict[str, Any] | None:
+        """Returns the JSCalendar event that this office's calendars show.
+
+        It has the approved content while a change is pending, and includes labels and
+        notes for readers. Returns None if the policy applies only to other offices.
+        """
+        uid = quote(self.policy(policy_id).uid, safe="")
+        try:
+            return self._transport.request("GET", f"/v1/events/{uid}?version=effective")
+        except RequestError as error:
+            if error.status == 404:
+                return None
+            raise
+
+    def propose(self, policy_id: str, *, if_match: str | None = None) -> Policy:
+        """Requests approval of the working copy."""
+        return self._decide(policy_id, "propose", {}, if_match)
+
+    def approve(
+        self,
+        policy_id: str,
+        *,
+        supersedes: Sequence[str] = (),
+        if_match: str | None = None,
+    ) -> Policy:
+        """Approves the working copy. Pass the ETag that was reviewed as `if_match`."""
+        return self._decide(policy_id, "approve", {"supersedes": supersedes}, if_match)
+
+    def reject(
+        self, policy_id: str, reason: str, *, if_match: str | None = None
+    ) -> Policy:
+        """Discards a pending change, or cancels a policy that was never approved."""
+        return self._decide(policy_id, "reject", {"reason": reason}, if_match)
+
+    def withdraw(self, policy_id: str) -> Policy:
+        """Withdraws the caller's open proposal, if there is one.
+
+        Otherwise it ends the approval, and calendars show the policy as canceled.
+        """
+        return self._decide(policy_id, "withdraw", {}, None)
+
+    def sign_off(
+        self, policy_id: str, *, version: str | None = None, note: str = ""
+    ) -> SignOff:
+        """Records that this office has implemented a version, by default the current one."""
+        if version is None:
+            # A retry must not sign off a version that was approved in between.
+            policy = self.policy(policy_id)
+            version = policy.approved_version or policy.version
+        body = {"version": version, "note": note}
+        signed = self._transport.request("POST", f"{_path(policy_id)}/sign-off", body)
+        by = Signature.from_json(signed["by"])
+        return SignOff(signed["version"], by, signed["note"], signed["repeated"])
+
+    def report(
+        self, policy_id: str | None = None, *, as_of: date | None = None
+    ) -> tuple[PolicyReport, ...]:
+        """Returns the evidence for one policy or for all, by version and office.
+
+        `as_of` is a datetime with a time zone, or a date, which ends in UTC.
+        """
+        given = {"policy": policy_id, "as_of": as_of and as_of.isoformat()}
+        query = urlencode(
+            {name: value for name, value in given.items() if value is not None}
+        )
+        report = self._transport.request("GET", f"/v1/report?{query}")
+        return tuple(map(PolicyReport.from_json, report["policies"]))
 
     def delivery_status(self, policy_id: str) -> DeliveryStatus:
         """Returns the status, at all offices, of the newest version that this node has."""
@@ -151,3 +240,23 @@ class SyncEngine:
                 )
                 raise DeliveryTimeoutError(f"{policy_id}: {status}{missing}", status)
             time.sleep(POLL_SECONDS)
+
+    def _decide(
+        self, policy_id: str, action: str, body: Mapping[str, Any], if_match: str | None
+    ) -> Policy:
+        # Decisions have no idempotency key. Withdrawing twice would end the approval.
+        path, headers = f"{_path(policy_id)}/{action}", _precondition(if_match)
+        return Policy.from_json(
+            self._transport.request("POST", path, body, headers, repeatable=False)
+        )
+
+
+def _path(policy_id: str) -> str:
+    return f"/v1/policies/{quote(policy_id, safe='')}"
+
+
+def _precondition(if_match: str | None) -> dict[str, str]:
+    if if_match is None:
+        return {}
+    etag = if_match.strip('"')
+    return {"If-Match": f'"{etag}"'}

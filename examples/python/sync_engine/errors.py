@@ -11,7 +11,10 @@ class SyncEngineError(Exception):
 
 
 class NodeUnavailableError(SyncEngineError):
-    """Retries ran out. A write may have been applied: retry with `idempotency_key`."""
+    """The node did not answer. A write may have been applied.
+
+    Retry a publication with `idempotency_key`. After a decision, read the policy first.
+    """
 
     def __init__(self, message: str, idempotency_key: str | None) -> None:
         super().__init__(message)
@@ -37,4 +40,4 @@ class DeliveryTimeoutError(SyncEngineError, TimeoutError):
 
 
 class PublishWarning(UserWarning):
-    """The publication was applied, but probably contains a mistake."""
+    """The publication was applied, but is pending approval or probably has a mistake."""

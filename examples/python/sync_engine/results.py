@@ -24,6 +24,8 @@ class Publication:
     warnings: tuple[str, ...]
     replayed: bool
     """Whether the node had already applied this request."""
+    pending: bool = False
+    """Whether calendars keep showing the approved version until this is approved."""
 
 
 @dataclass(frozen=True)

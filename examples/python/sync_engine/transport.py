@@ -7,11 +7,11 @@ import time
 from collections.abc import Mapping
 from contextlib import closing
 from datetime import date
-from http.client import HTTPException
+from http.client import HTTPConnection, HTTPException
 from typing import Any
 from urllib.parse import urlsplit
 
-from .discovery import Locator
+from .discovery import Endpoint, Locator
 from .errors import NodeUnavailableError, RequestError, SyncEngineError
 
 RETRY_STATUSES = frozenset({408, 429, 500, 502, 503, 504, 507})
@@ -21,7 +21,7 @@ ATTEMPT_TIMEOUT_SECONDS = 10.0
 
 
 class Transport:
-    """Sends requests that are safe to repeat, until one is answered or time runs out."""
+    """Sends requests until one is answered or time runs out."""
 
     def __init__(self, locator: Locator, retry_seconds: float) -> None:
         self._locator = locator
@@ -33,8 +33,13 @@ class Transport:
         path: str,
         body: Mapping[str, Any] | None = None,
         headers: Mapping[str, str] | None = None,
+        *,
+        repeatable: bool = True,
     ) -> dict[str, Any]:
-        """Returns the response's JSON object."""
+        """Returns the response's JSON object.
+
+        A request that is not `repeatable` is retried only if it cannot have been applied.
+        """
         headers = headers or {}
         text = (
             None if body is None else json.dumps(body, default=_encode, allow_nan=False)
@@ -42,8 +47,14 @@ class Transport:
         deadline = time.monotonic() + self._retry_seconds
         backoff = FIRST_BACKOFF_SECONDS
         while True:
+            connected = False
             try:
-                return self._attempt(method, path, text, headers)
+                endpoint = self._locator.locate()
+                with closing(endpoint.connect(ATTEMPT_TIMEOUT_SECONDS)) as connection:
+                    if connection.sock is None:
+                        connection.connect()
+                    connected = True
+                    return _exchange(endpoint, connection, method, path, text, headers)
             except ssl.SSLCertVerificationError as error:
                 raise SyncEngineError(
                     f"the node's certificate is not trusted; set SSL_CERT_FILE ({error})"
@@ -54,6 +65,12 @@ class Transport:
                     and error.status not in RETRY_STATUSES
                 ):
                     raise
+                throttled = isinstance(error, RequestError) and error.status == 429
+                if connected and not (repeatable or throttled):
+                    message = (
+                        f"{method} {path} may or may not have been applied: {error}"
+                    )
+                    raise NodeUnavailableError(message, None) from error
                 if time.monotonic() >= deadline:
                     message = f"{method} {path} failed after {self._retry_seconds:g} s: {error}"
                     raise NodeUnavailableError(
@@ -62,31 +79,35 @@ class Transport:
             time.sleep(random.uniform(backoff / 2, backoff))
             backoff = min(backoff * 2, MAX_BACKOFF_SECONDS)
 
-    def _attempt(
-        self, method: str, path: str, body: str | None, headers: Mapping[str, str]
-    ) -> dict[str, Any]:
-        endpoint = self._locator.locate()
-        prefix = urlsplit(endpoint.url).path.rstrip("/")
-        common = {
-            "Authorization": f"Bearer {endpoint.token}",
-            "Content-Type": "application/json",
-        }
-        with closing(endpoint.connect(ATTEMPT_TIMEOUT_SECONDS)) as connection:
-            connection.request(method, prefix + path, body, {**common, **headers})
-            response = connection.getresponse()
-            content = response.read()
-        try:
-            document = json.loads(content)
-        except ValueError:
-            document = None
-        if not isinstance(document, dict):
-            raise RequestError(
-                response.status,
-                {"detail": f"expected a JSON object, got {content[:80]!r}"},
-            )
-        if response.status >= 300:
-            raise RequestError(response.status, document)
-        return document
+
+def _exchange(
+    endpoint: Endpoint,
+    connection: HTTPConnection,
+    method: str,
+    path: str,
+    body: str | None,
+    headers: Mapping[str, str],
+) -> dict[str, Any]:
+    prefix = urlsplit(endpoint.url).path.rstrip("/")
+    common = {
+        "Authorization": f"Bearer {endpoint.token}",
+        "Content-Type": "application/json",
+    }
+    connection.request(method, prefix + path, body, {**common, **headers})
+    response = connection.getresponse()
+    content = response.read()
+    try:
+        document = json.loads(content)
+    except ValueError:
+        document = None
+    if not isinstance(document, dict):
+        raise RequestError(
+            response.status,
+            {"detail": f"expected a JSON object, got {content[:80]!r}"},
+        )
+    if response.status >= 300:
+        raise RequestError(response.status, document)
+    return document
 
 
 def _encode(value: object) -> str:

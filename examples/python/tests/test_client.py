@@ -9,7 +9,7 @@ import queue
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from datetime import date
+from datetime import UTC, date, datetime, time, timedelta
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from unittest import mock
@@ -18,6 +18,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 from flask import Flask, request
 from sync_engine import (
     DeliveryTimeoutError,
+    Meeting,
     NodeUnavailableError,
     PublishWarning,
     RequestError,
@@ -34,7 +35,10 @@ discovery.SYSTEM_CONFIG = DATA_HOME / "fasti.toml"
 
 
 def call(method, path, body=None, headers=None):
-    headers = headers or {"Authorization": f"Bearer {NODE['token']}"}
+    headers = headers or {
+        "Authorization": f"Bearer {NODE['token']}",
+        "Content-Type": "application/json",
+    }
     with build_opener(ProxyHandler({})).open(
         Request(NODE["http"] + path, body, headers, method=method)
     ) as response:
@@ -45,13 +49,15 @@ def start(policy_id, day="2024-04-01"):
     return {"policy_id": policy_id, "start_date": day}
 
 
-class ClientTest(unittest.TestCase):
+class NodeTest(unittest.TestCase):
     def serve(self, server):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}"
 
+
+class ClientTest(NodeTest):
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()
 
@@ -146,6 +152,156 @@ class ClientTest(unittest.TestCase):
         with self.assertRaisesRegex(NodeUnavailableError, "fasti run") as raised:
             stopped.publish_event("policy_start", start("M"), idempotency_key="k")
         self.assertEqual(raised.exception.idempotency_key, "k")
+
+
+class PolicyTest(NodeTest):
+    def setUp(self):
+        # One token both writes and approves here.
+        call("PUT", "/v1/four-eyes", b'{"on": false}')
+        self.addCleanup(call, "PUT", "/v1/four-eyes", b'{"on": true}')
+        self.engine = SyncEngine()
+
+    def change(self, policy_id, title):
+        with self.assertWarnsRegex(PublishWarning, "pending"):
+            return self.engine.publish_event(
+                "policy_update", {"policy_id": policy_id, "title": title}
+            )
+
+    def test_meetings_and_deadlines_reach_the_calendar(self):
+        def agenda():
+            query = "expand=true&version=effective&from=2031-03-01&to=2031-03-31"
+            found = json.loads(call("GET", f"/v1/events?{query}"))
+            titles = {view["uid"]: view["event"]["title"] for view in found["events"]}
+            return [
+                (titles[item["uid"]], item["start"], item["end"])
+                for item in found["occurrences"]
+                if item["uid"].startswith("fasti-part-")
+            ]
+
+        self.engine.publish_event(
+            "policy_start",
+            start("T/1", "2031-03-01") | {"end_date": "2031-03-20", "title": "Camps"},
+            offices=["Core"],
+            meeting=Meeting(
+                time(9),
+                "America/Denver",
+                timedelta(minutes=90),
+                "FREQ=WEEKLY;BYDAY=MO",
+                title="Check-in",
+                skipped_days=[date(2031, 3, 17)],
+            ),
+            deadlines={"Forms due": date(2031, 3, 5)},
+            implement_by=date(2031, 3, 15),
+        )
+        # In UTC. Daylight saving time starts on March 9.
+        self.assertEqual(
+            agenda(),
+            [
+                ("Check-in", "2031-03-03T16:00:00", "2031-03-03T17:30:00"),
+                ("Forms due: Camps", "2031-03-05T00:00:00", "2031-03-06T00:00:00"),
+                ("Check-in", "2031-03-10T15:00:00", "2031-03-10T16:30:00"),
+            ],
+        )
+        self.engine.publish_event(
+            "policy_update",
+            {"policy_id": "T/1", "fasti:meeting": None},
+            deadlines={"Forms due": None},
+        )
+        self.assertEqual(agenda(), [])
+        terms = self.engine.effective_version("T/1")["fasti:policy"]
+        self.assertEqual([office["name"] for office in terms["offices"]], ["Core"])
+        self.assertEqual(terms["implementBy"], "2031-03-15")
+
+    def test_invalid_terms_are_refused(self):
+        with self.assertRaisesRegex(RequestError, "no member office.*Atlantis"):
+            self.engine.publish_event("policy_start", start("X"), offices=["Atlantis"])
+        for begins, length in [
+            (time(9, 0, 30), 60),
+            (time(9, tzinfo=UTC), 60),
+            (time(9), 90),
+        ]:
+            meeting = Meeting(begins, "UTC", timedelta(seconds=length), "FREQ=DAILY")
+            with self.assertRaises(ValueError):
+                self.engine.publish_event("policy_start", start("X"), meeting=meeting)
+        with self.assertRaisesRegex(RequestError, "HTTP 404"):
+            self.engine.effective_version("X")
+
+    def test_a_change_is_pending_until_it_is_decided(self):
+        engine = self.engine
+        first = engine.publish_event("policy_start", start("D/1") | {"title": "Old"})
+        self.assertFalse(first.pending)
+        self.assertEqual(engine.propose("D/1").state, "proposed")
+        self.assertEqual(engine.effective_version("D/1")["status"], "tentative")
+        self.assertEqual(engine.approve("D/1", if_match=first.etag).state, "approved")
+
+        self.assertTrue(self.change("D/1", "New").pending)
+        changed = engine.policy("D/1")
+        self.assertEqual((changed.pending, changed.content["title"]), (True, "New"))
+        self.assertEqual([author.office for author in changed.changed_by], ["Core"])
+        self.assertEqual(engine.effective_version("D/1")["title"], "Old")
+        with self.assertRaisesRegex(RequestError, "HTTP 412"):
+            engine.approve("D/1", if_match=first.etag)
+        with self.assertRaisesRegex(RequestError, "reason"):
+            engine.reject("D/1", " ")
+
+        rejected = engine.reject("D/1", "No budget", if_match=changed.etag)
+        self.assertEqual((rejected.pending, rejected.content["title"]), (False, "Old"))
+        self.assertEqual([item.reason for item in rejected.rejections], ["No budget"])
+        self.assertEqual(engine.withdraw("D/1").state, "withdrawn")
+        self.assertEqual(engine.effective_version("D/1")["status"], "cancelled")
+
+    def test_an_approval_can_supersede_another_policy(self):
+        for policy_id in ["S1", "S2"]:
+            self.engine.publish_event("policy_start", start(policy_id))
+        self.engine.approve("S1")
+        self.engine.approve("S2", supersedes=["S1"])
+        self.assertEqual(self.engine.policy("S1").state, "superseded")
+
+    def test_a_lost_response_does_not_repeat_a_withdrawal(self):
+        self.engine.publish_event("policy_start", start("W"))
+        self.engine.approve("W")
+        self.change("W", "New")
+        self.engine.propose("W")
+
+        class Proxy(BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                call("POST", self.path, body, dict(self.headers))
+                self.send_error(502)
+
+        url = self.serve(HTTPServer(("127.0.0.1", 0), Proxy))
+        with self.assertRaisesRegex(NodeUnavailableError, "may or may not"):
+            SyncEngine(url=url, token=NODE["token"]).withdraw("W")
+        self.assertEqual(self.engine.policy("W").state, "approved")
+        self.assertEqual(json.loads(call("GET", "/v1/policies/W"))["proposed"], [])
+
+    def test_the_report_lists_sign_offs_by_version(self):
+        engine, due = self.engine, date(2024, 5, 1)
+        engine.publish_event("policy_start", start("R 1"), implement_by=due)
+        first = engine.approve("R 1").approved_version
+        [report] = engine.report("R 1")
+        self.assertEqual(report.current.implement_by, due)
+        self.assertTrue(report.current.offices[0].overdue)
+
+        signed = engine.sign_off("R 1", note="Staff trained")
+        self.assertEqual((signed.version, signed.repeated), (first, False))
+        again = engine.sign_off("R 1", version=first, note="Again")
+        self.assertEqual((again.note, again.repeated), ("Staff trained", True))
+        self.change("R 1", "Second")
+        second = engine.approve("R 1").approved_version
+
+        [report] = engine.report("R 1")
+        old, new = report.versions[-2:]
+        self.assertEqual((old.version, new.version), (first, second))
+        self.assertEqual(report.current, new)
+        [before], [after] = old.offices, new.offices
+        self.assertEqual((before.office, before.overdue), ("Core", False))
+        self.assertEqual(before.signed_off.note, "Staff trained")
+        self.assertEqual(before.signed_off.time, signed.by.time)
+        self.assertEqual((after.signed_off, after.overdue), (None, True))
+        self.assertIn("R 1", [item.policy.policy_id for item in engine.report()])
+        for as_of in [date(2020, 1, 1), datetime(2020, 1, 1, tzinfo=UTC)]:
+            self.assertEqual(engine.report(as_of=as_of), ())
 
 
 if __name__ == "__main__":

@@ -1,0 +1,216 @@
+"""A policy's meeting, approval state and evidence."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, time, timedelta
+from typing import Any, Literal, Self
+
+Json = Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Meeting:
+    """A meeting that recurs between a policy's first and last day."""
+
+    start: time
+    time_zone: str
+    """An IANA time zone, such as "America/Denver"."""
+    length: timedelta
+    rule: str
+    """An RRULE (RFC 5545), such as "FREQ=WEEKLY;BYDAY=MO"."""
+    title: str | None = None
+    room: str | None = None
+    """The name or ID of a resource to book."""
+    skipped_days: Sequence[date] = ()
+
+    def to_json(self) -> dict[str, Any]:
+        """Returns the value of "fasti:meeting" in a payload."""
+        minutes, seconds = divmod(self.length, timedelta(minutes=1))
+        if seconds or self.start.second or self.start.microsecond:
+            raise ValueError("a meeting's start and length must be whole minutes")
+        if self.start.tzinfo is not None:
+            raise ValueError("a meeting's start must be a local time; use time_zone")
+        hours, minutes = divmod(minutes, 60)
+        length = (f"{hours}H" if hours else "") + (f"{minutes}M" if minutes else "")
+        fields = {
+            "time": self.start.strftime("%H:%M"),
+            "timeZone": self.time_zone,
+            "duration": f"PT{length or '0M'}",
+            "rule": self.rule,
+            "title": self.title,
+            "room": self.room,
+            "except": [day.isoformat() for day in self.skipped_days],
+        }
+        return {name: value for name, value in fields.items() if value}
+
+
+@dataclass(frozen=True)
+class Signature:
+    """The office, and the user if one was recorded, that signed a log entry."""
+
+    office: str
+    user: str | None
+    time: datetime
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        return cls(json["name"], json.get("person"), _moment(json["time"]))
+
+
+@dataclass(frozen=True)
+class Rejection:
+    """An approver's refusal of a proposal or a pending change."""
+
+    version: str
+    reason: str
+    by: Signature
+
+
+@dataclass(frozen=True)
+class Policy:
+    """A policy's working copy and its approval state."""
+
+    policy_id: str
+    uid: str
+    state: Literal[
+        "draft", "proposed", "approved", "rejected", "superseded", "withdrawn"
+    ]
+    etag: str
+    version: str
+    """A digest of `content`."""
+    content: Json = field(repr=False)
+    """The working copy in JSCalendar format, including any pending change."""
+    approved_version: str | None
+    pending: bool
+    """Whether the working copy differs from the approved version."""
+    changed_by: tuple[Signature, ...]
+    disputed: bool
+    rejections: tuple[Rejection, ...]
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        return cls(
+            policy_id=json["policy"],
+            uid=json["uid"],
+            state=json["state"],
+            etag=json["etag"],
+            version=json["version"],
+            content=json["content"],
+            approved_version=next((item["version"] for item in json["approved"]), None),
+            pending=json["changed"],
+            changed_by=tuple(map(Signature.from_json, json.get("changed_by", ()))),
+            disputed=json["disputed"],
+            rejections=tuple(
+                Rejection(
+                    item["version"], item["reason"], Signature.from_json(item["by"])
+                )
+                for item in json.get("rejected", ())
+            ),
+        )
+
+
+@dataclass(frozen=True)
+class SignOff:
+    """An office's record that it has implemented a policy version."""
+
+    version: str
+    by: Signature
+    note: str | None
+    repeated: bool
+    """Whether the office had already signed off. The first sign-off is returned."""
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """A receipt, confirmation or sign-off, dated by its office's clock."""
+
+    time: datetime
+    cut_off: bool
+    """Whether the office's removal voided it."""
+    user: str | None
+    note: str | None
+
+
+@dataclass(frozen=True)
+class OfficeEvidence:
+    """One office's evidence for a policy version."""
+
+    office: str
+    received: Evidence | None
+    confirmed: Evidence | None
+    """The confirmation by all of its systems. None for an office without systems."""
+    signed_off: Evidence | None
+    overdue: bool
+    auditor: bool
+    removed: bool
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        return cls(
+            office=json["name"],
+            received=_evidence(json["received"]),
+            confirmed=_evidence(json["confirmed"]),
+            signed_off=_evidence(json["signed_off"]),
+            overdue=json["overdue"],
+            auditor=json["auditor"],
+            removed=json["removed"],
+        )
+
+
+@dataclass(frozen=True)
+class VersionReport:
+    """A policy version, and the evidence from each office in its audience."""
+
+    version: str
+    title: str
+    approved: bool
+    current: bool
+    by: Signature
+    """The approval, or else the last edit."""
+    implement_by: date | None
+    offices: tuple[OfficeEvidence, ...]
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        due = json["implement_by"]
+        return cls(
+            version=json["version"],
+            title=json["title"],
+            approved=json["approved"],
+            current=json["current"],
+            by=Signature.from_json(json["by"]),
+            implement_by=date.fromisoformat(due) if due else None,
+            offices=tuple(map(OfficeEvidence.from_json, json["offices"])),
+        )
+
+
+@dataclass(frozen=True)
+class PolicyReport:
+    """A policy's versions, oldest first."""
+
+    policy: Policy
+    versions: tuple[VersionReport, ...]
+    omitted_versions: int
+    """The number of older unapproved versions, which an earlier report lists."""
+
+    @property
+    def current(self) -> VersionReport | None:
+        """The version in effect at the time of the report."""
+        return next((version for version in self.versions if version.current), None)
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        versions = tuple(map(VersionReport.from_json, json["versions"]))
+        return cls(Policy.from_json(json), versions, json["omitted_versions"])
+
+
+def _evidence(json: Json | None) -> Evidence | None:
+    if json is None:
+        return None
+    return Evidence(
+        _moment(json["time"]), json["cut_off"], json.get("person"), json.get("note")
+    )
+
+
+def _moment(milliseconds: int) -> datetime:
+    return datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=milliseconds)
