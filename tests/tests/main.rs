@@ -15,6 +15,7 @@ mod crash;
 mod damage;
 mod dav;
 mod deliveries;
+mod demo;
 #[path = "elsewhere/main.rs"]
 mod elsewhere;
 mod embed;

@@ -1,9 +1,10 @@
 //! `fasti demo`: a core platform and its offices as real nodes on this machine, processes with folders of their own, linked
 //! over loopback. Publishes a policy, cuts two offices off, lets both sides edit, heals, kills an office in the middle of a
 //! burst, and shows that all end with the same. Each office's node delivers to a scheduling system, of which one stops
-//! answering for a while.
+//! answering for a while. A policy with a weekly meeting is approved, changed during a partition, approved again and reported.
 
 mod acts;
+mod meeting;
 mod menu;
 mod show;
 mod systems;
@@ -34,6 +35,7 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     acts::heal(&mut show, &cluster)?;
     systems.stop_one(&mut show, &cluster)?;
     acts::kill_in_a_burst(&mut show, &mut cluster)?;
+    meeting::play(&mut show, &cluster)?;
     let equal = acts::compare(&mut show, &cluster)?;
     let complete = systems.compare(&mut show, &cluster)?;
     if args.keep {

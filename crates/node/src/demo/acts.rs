@@ -247,15 +247,18 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
 pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {
     show.act("What every node holds in the end");
     // Acknowledgements follow the entries by a tenth of a second.
+    // The table shows the statuses that passed this check, because a receipt can arrive at any time.
+    let mut statuses: Vec<Value> = Vec::new();
     let known = wait_for("everyone to know that everyone has everything", || {
-        for node in &cluster.nodes {
-            let status = node.api().get("/v1/status")?;
+        let all = cluster.nodes.iter().map(|node| node.api().get("/v1/status"));
+        statuses = all.collect::<anyhow::Result<_>>()?;
+        for status in &statuses {
             let members = status["members"].as_array().context("a status without members")?;
             if !members.iter().all(|member| member["acknowledged"] == true) {
                 return Ok(false);
             }
         }
-        Ok(true)
+        Ok(statuses.iter().all(|status| status["frontier"] == statuses[0]["frontier"]))
     });
     let mut rows = vec![
         ["office", "frontier", "entries", "events", "conflicts", "acknowledged by"]
@@ -263,11 +266,10 @@ pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool
             .to_vec(),
     ];
     let mut frontiers = Vec::new();
-    for node in &cluster.nodes {
-        let status = node.api().get("/v1/status")?;
+    for (node, status) in cluster.nodes.iter().zip(&statuses) {
         let members = status["members"].as_array().context("a status without members")?;
         let acknowledged = members.iter().filter(|member| member["acknowledged"] == true).count();
-        let frontier = text(&status, "frontier");
+        let frontier = text(status, "frontier");
         rows.push(vec![
             node.name.clone(),
             frontier.chars().take(16).collect(),
