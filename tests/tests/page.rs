@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fasti_tests::{Cluster, fasti, fasti_with_faults};
+use fasti_tests::{Cluster, Node, fasti, fasti_with_faults};
 use serde_json::{Value, json};
 
 fn page() -> PathBuf {
@@ -51,8 +51,11 @@ fn tell(browser: &str, stories: &str, offices: &[&str]) {
 fn run_with_nodes(playwright: &mut Command, offices: &[&str]) {
     let fasti = fasti_with_faults();
     let cluster = Cluster::of(&fasti, offices).unwrap();
-    let nodes: Vec<Value> = cluster
-        .nodes
+    run_against(playwright, &cluster.nodes);
+}
+
+fn run_against(playwright: &mut Command, nodes: &[Node]) {
+    let nodes: Vec<Value> = nodes
         .iter()
         .map(|node| {
             let (http, token) = node.api().address();
@@ -76,6 +79,23 @@ fn tests(stories: &str) -> Command {
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn people_use_the_page_at_two_offices() {
     tell("chromium", "stories", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn policies_are_scheduled_decided_and_signed_off() {
+    tell("chromium", "policies", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn policies_work_before_level_2_is_active() {
+    let (fasti, home) = (fasti(), tempfile::tempdir().unwrap());
+    let dir = home.path().join("core");
+    fasti.call(&dir, &["init", "--office", "Core", "--level", "1"]).unwrap();
+    let mut node = Node::new(&fasti, "Core", &dir);
+    node.start().unwrap();
+    run_against(&mut tests("level-1"), &[node]);
 }
 
 #[test]

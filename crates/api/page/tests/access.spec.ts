@@ -56,7 +56,7 @@ async function look(page: Page, name: string, asksRules = false) {
       await page.emulateMedia({ colorScheme });
       // Let the new size and scheme render before anything is checked.
       await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
-      if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png` });
+      if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png`, fullPage: true });
       // Colours don't depend on the width, and what is there at all differs between the narrowest and the widest.
       if (!asksRules || !(width === 1280 || (width === 320 && colorScheme === 'light'))) continue;
       const { violations } = await new AxeBuilder({ page }).setLegacyMode().options({ rules: { 'target-size': { enabled: true } } }).analyze();
@@ -103,6 +103,13 @@ test('every view says so when its node fails, and not that there is nothing', as
   await core.close();
 });
 
+const TERMS = {
+  'fasti:offices': ['Core'],
+  'fasti:meeting': { title: 'Camp briefing', time: '09:30', timeZone: 'America/Denver', duration: 'PT1H', rule: 'FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR,SA,SU' },
+  'fasti:deadlines': { 'Applications due': dayFromToday(2) },
+  'fasti:implement_by': dayFromToday(-2),
+};
+
 async function fill(core: Office) {
   await core.post('/v1/publish', {
     type: 'policy_start',
@@ -116,10 +123,13 @@ async function fill(core: Office) {
   // Something for each view to show: what needs a person, and a system that is down.
   await core.post('/v1/publish', {
     type: 'policy_start',
-    payload: { policy_id: 'YSP-2029', title: 'Summer camps', start_date: dayFromToday(0), end_date: dayFromToday(2) },
+    payload: { policy_id: 'YSP-2029', title: 'Summer camps', start_date: dayFromToday(0), end_date: dayFromToday(2), ...TERMS },
   });
   await core.approve('YSP-2029');
-  await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'YSP-2029', title: 'Summer camps for all' } });
+  await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'YSP-2029', title: 'Winter camps' } });
+  await core.post('/v1/policies/YSP-2029/reject', { reason: 'The budget covers only the summer.' });
+  await core.post('/v1/policies/YSP-2028/sign-off', { note: 'Lifeguards are trained.' });
+  await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'YSP-2029', title: 'Summer camps for all', 'fasti:meeting': { ...TERMS['fasti:meeting'], rule: 'FREQ=WEEKLY;BYDAY=MO' } } });
   await core.api.post('/v1/resources', { data: { name: 'Hall', capacity: 1 } });
   for (const title of ['Choir', 'Chess']) {
     const event = { '@type': 'Event', title, start: `${DAY}T13:00:00`, timeZone: 'America/Denver', duration: 'PT1H', 'fasti:calendar': 'hall' };
@@ -148,8 +158,17 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   for (const view of VIEWS) {
     await core.go(view);
     await expect(page.locator('main')).toContainText(SHOWS[view] ?? '');
+    if (view === 'policies/YSP-2029') await expect(page.getByRole('button', { name: 'Sign off' })).toBeVisible();
     await check(view);
   }
+  await core.go('policies/YSP-2029');
+  await page.getByRole('button', { name: 'Reject…' }).click();
+  await check('reject');
+  await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await expect(page.getByLabel('Name of deadline 1')).toHaveValue('Applications due');
+  await check('policy-form');
+  await page.getByRole('button', { name: 'Cancel' }).click();
   for (const view of CALENDARS) {
     await core.calendar(view, DAY);
     await expect(core.event('Gym opens')).toBeAttached();

@@ -494,7 +494,8 @@ test('a policy is published with its text, read by its approver, signed, changed
 
   // A change that isn't wanted goes, and the policy stays.
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
-  await kim.page.getByRole('button', { name: 'Drop the change' }).click();
+  await expect(changes).toContainText('Nothing');
+  await page.getByRole('button', { name: 'Drop the change' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText('approved', { exact: true })).toBeVisible();
   await kim.close();

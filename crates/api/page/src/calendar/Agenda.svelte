@@ -20,7 +20,7 @@
   const dayName = format({ weekday: 'long', day: 'numeric', month: 'long' });
   const ends = $derived(new Map(entries.map((it) => [it, dayAfterLast(it)])));
   const about = (it: Entry) =>
-    [whereOf(it), it.mark === 'tentative' && t.event.tentative, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
+    [whereOf(it), it.mark === 'tentative' && t.event.tentative, it.occurrence?.approval?.changed && t.policies.changed, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
       .filter(Boolean).join(' · ');
   const filled = $derived(
     days

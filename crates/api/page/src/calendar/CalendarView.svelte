@@ -10,6 +10,7 @@
   import { isDay, localNow } from '../lib/time';
   import { drafts, nextHour } from './drafts.svelte';
   import { edits } from './edits.svelte';
+  import { hasVersions, isPart, parentOf } from './effective';
   import { addressOf, idOf, isSaved, type Actions } from './entries';
   import EventPanel from './EventPanel.svelte';
   import type { Scope } from './moving';
@@ -20,6 +21,7 @@
   import ScopeDialog from './ScopeDialog.svelte';
   import Sidebar from './Sidebar.svelte';
   import { whereIs } from './where';
+  import { look } from './writes';
 
   const STORED = 'fasti-view';
   /** So long after a period is shown there is time for all else. */
@@ -65,6 +67,7 @@
   const openId = $derived(route.parts[3] === undefined ? null : idOf({ uid: route.parts[3], recurrence_id: route.parts[4] ?? null }));
   $effect(() => {
     const id = openId;
+    if (id !== null && isPart(id)) return void untrack(() => openPolicy(id));
     const [entry, askedAt] = id === null ? [] : [schedule?.entries.find((it) => it.id === id), schedule?.askedAt];
     untrack(() => {
       edits.show(id, entry, askedAt ?? 0);
@@ -73,6 +76,16 @@
     });
   });
   $effect(() => () => edits.show(null));
+
+  /** Room bookings and conflicts link to a policy's meeting by its UID. */
+  async function openPolicy(id: string) {
+    try {
+      const { event } = await look(route.parts[3]!);
+      if (id === openId) route.replace('policies', parentOf(event) ?? '');
+    } catch (error) {
+      notices.fail(error);
+    }
+  }
 
   async function seek(id: string) {
     try {
@@ -104,9 +117,13 @@
     (entries.find((it) => it.dataset.entry === id) ?? stage).focus({ preventScroll: true });
   }
 
-  let asked = $state.raw<{ title: string; choose: (scope: Scope | null) => void } | null>(null);
+  let asked = $state.raw<{ title: string; canSplit: boolean; choose: (scope: Scope | null) => void } | null>(null);
   const actions: Actions = {
-    open: ({ occurrence }) => occurrence && go(date, ...addressOf(occurrence)),
+    open({ occurrence }) {
+      const policy = occurrence && parentOf(occurrence.master);
+      if (policy) route.go('policies', policy);
+      else if (occurrence) go(date, ...addressOf(occurrence));
+    },
     showDay: (day) => route.go('calendar', 'day', day),
     add(span) {
       if (!login.mayEdit) return;
@@ -116,7 +133,7 @@
     async move(entry, span) {
       if (!isSaved(entry)) return actions.add(span);
       const isOne = entry.occurrence.recurrence_id === null;
-      const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, choose }));
+      const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), choose }));
       asked = null;
       if (scope) void edits.of(entry, schedule?.askedAt ?? 0).move(span, scope);
     },

@@ -6,34 +6,41 @@ meanwhile shows in the others. -->
   import { directory } from '../lib/directory.svelte';
   import { notices, type Undo } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
+  import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atDay, atMoment, readersZone } from '../lib/time';
   import type { Edit as Written } from '../lib/types';
   import { signer } from '../views/said';
   import type { Edit } from './edits.svelte';
+  import { hasVersions, isApproved } from './effective';
   import { told } from './entries';
   import Fields from './Fields.svelte';
   import { entryOf } from './form';
   import { isWholeDays } from './moving';
-  import { bookAgain, change, restore, seenOf } from './writes';
+  import { bookAgain, changeShown, restore } from './writes';
 
   let props: { edit: Edit; close: () => void } = $props();
   // A field that is left as this closes still has to reach its own event.
   const { edit, close } = untrack(() => ({ ...props }));
 
-  const { uid, recurrence_id, event, master, office } = $derived(edit.occurrence);
+  const { uid, recurrence_id, event, master, office, approval } = $derived(edit.occurrence);
   const history = reading(() => `/v1/events/${segment(uid)}/history?limit=1`, (it: { edits: Written[] }) => it.edits.at(-1));
   const madeIn = $derived(event.timeZone && event.timeZone !== readersZone && !isWholeDays(event) ? { zone: event.timeZone, start: event.start ?? '' } : null);
   const entry = $derived(entryOf(edit.before, edit.id));
   const waiting = $derived(edit.bookings.find((it) => it.waits_for && it.state === 'tentative'));
+  /** An approver's decision canceled or ended it, which no edit reverses. */
+  const isRevoked = $derived(approval !== undefined && ['rejected', 'withdrawn', 'superseded'].includes(approval.state));
   const skipped = $derived(Object.entries(master.recurrenceOverrides ?? {}).filter(([, it]) => it.excluded).map(([id]) => id).sort());
 
-  const bringBack = (act: () => Promise<{ undo: Undo }>) =>
-    inTurn(async () => notices.tell(t.event.isBack(edit.before.title), (await act()).undo)).catch(notices.fail);
+  const bringBack = (act: () => Promise<{ undo: Undo; isPending: boolean }>) =>
+    inTurn(async () => {
+      const { undo, isPending } = await act();
+      notices.tell((isPending ? t.event.pending : t.event.isBack)(edit.before.title), undo);
+    }).catch(notices.fail);
   async function unskip(id: string) {
     const it = edit.occurrence;
-    const done = await change(it.uid, seenOf(it), { recurrenceOverrides: { [id]: null } });
+    const done = await changeShown(it, { recurrenceOverrides: { [id]: null } });
     await bookAgain(it.uid);
     return done;
   }
@@ -48,10 +55,16 @@ meanwhile shows in the others. -->
     {#if edit.mayChange}<button type="button" class="plain danger" onclick={() => edit.remove(close)}>{t.event.delete}</button>{/if}
     <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>
   </header>
+  {#if hasVersions(edit.occurrence)}
+    <p class="note">
+      {approval?.changed ? t.event.hasPendingChange : isApproved(edit.occurrence) ? t.event.isApproved : t.event.approvalState(t.policies.states[approval?.state ?? 'draft']!)}
+      <a href={href('policies', event['fasti:policy']?.id ?? uid)}>{t.event.openPolicy}</a>
+    </p>
+  {/if}
   {#if edit.isDeleted}
     <p class="note">
       {t.event.isDeleted}
-      {#if login.mayEdit}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
+      {#if login.mayEdit && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
     </p>
   {/if}
   {#if login.isKnown && !login.mayEdit}<p class="note">{t.problems['editor-only']}</p>{/if}
@@ -70,7 +83,7 @@ meanwhile shows in the others. -->
       <fieldset class="scope" disabled={edit.isWaiting}>
         <legend>{t.event.change}</legend>
         <label><input type="radio" name="scope" bind:group={edit.scope} value="one" /> {t.event.one}</label>
-        <label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>
+        {#if !hasVersions(edit.occurrence)}<label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>{/if}
         <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
       </fieldset>
       {#if edit.alone && edit.scope !== 'one'}

@@ -26,7 +26,7 @@
   const weekdays = [...DAYS.slice(firstDayOfWeek), ...DAYS.slice(0, firstDayOfWeek)];
   const { calendars } = $derived(directory);
   const onDays = $derived(form.repeat.days.length > 0 ? form.repeat.days : [DAYS[new Date(wall(madeIn?.start ?? form.startDay)).getUTCDay()]!]);
-  const known = $derived(calendars.some((it) => it.id === form.calendar) || form.calendar === '' ? calendars : [...calendars, { id: form.calendar, title: form.calendar }]);
+  const known = $derived(calendars.some((it) => it.id === form.calendar) || form.calendar === '' ? calendars : [...calendars, { id: form.calendar, title: directory.calendarName(form.calendar) }]);
 
   const start = (day: string, time: string) => {
     if (!isDay(day) || time === '') return;

@@ -2,7 +2,6 @@
 events takes a phone a quarter of a second, to bring them to the front a fraction of that. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -35,7 +34,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
     ...(expected ?? []).flatMap((it) => it.entry ?? []),
   ]);
   const today = localNow().slice(0, 10);
-  const running = $derived(inForce(directory.approved, days.includes(today) ? today : first, range.to));
+  const running = $derived(inForce(schedule.policies, days.includes(today) ? today : first, range.to));
 
   let sheet: HTMLElement;
   // Browsers lay out what is out of sight only if somebody asks for its size.

@@ -31,7 +31,7 @@
   const rooms = reading(() => withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
   const bookings = reading(() => withQuery('/v1/bookings', range), (it: { bookings: Booking[] }) => it.bookings);
   const agenda = reading(
-    () => (withOffices ? withQuery('/v1/events', { expand: 'true', from, to, zone: readersZone, limit: 1000 }) : null),
+    () => (withOffices ? withQuery('/v1/events', { expand: 'true', version: 'effective', from, to, zone: readersZone, limit: 1000 }) : null),
     (it: Agenda) => it,
   );
   const problem = $derived(rooms.problem ?? bookings.problem ?? agenda.problem);

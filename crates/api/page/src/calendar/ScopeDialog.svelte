@@ -4,14 +4,14 @@
   import { t } from '../lib/texts';
   import type { Scope } from './moving';
 
-  let { title, choose }: { title: string; choose: (scope: Scope | null) => void } = $props();
+  let { title, canSplit, choose }: { title: string; canSplit: boolean; choose: (scope: Scope | null) => void } = $props();
 </script>
 
 <Dialog title={t.event.which} close={() => choose(null)}>
   <p>{t.event.isSeries(title)}</p>
   <div class="buttons">
     <button type="button" class="primary" onclick={() => choose('one')}>{t.event.one}</button>
-    <button type="button" onclick={() => choose('following')}>{t.event.following}</button>
+    {#if canSplit}<button type="button" onclick={() => choose('following')}>{t.event.following}</button>{/if}
     <button type="button" onclick={() => choose('all')}>{t.event.series}</button>
     <button type="button" onclick={() => choose(null)}>{t.event.leave}</button>
   </div>

@@ -10,13 +10,14 @@ import { t } from '../lib/texts';
 import { recall, store } from '../lib/typed.svelte';
 import type { Booking, JsonObject, Occurrence } from '../lib/types';
 import { said } from '../views/said';
+import { hasVersions, isApproved } from './effective';
 import { idOf, type Expected, type SavedEntry } from './entries';
 import { changes, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
 import type { Scope, Span } from './moving';
 import { occurrenceIn } from './recurrence';
 import { detach, endBefore, leaveOut, split } from './split';
 import { sameNow } from './where';
-import { Contested, SeriesChanged, bookAgain, change, changeRoom, newUid, remove, seenOf, type Seen } from './writes';
+import { Contested, SeriesChanged, bookAgain, changeRoom, changeShown, newUid, remove, type Seen } from './writes';
 
 /** By then every view has read what was saved. */
 const REMEMBERED_MS = 60_000;
@@ -48,6 +49,8 @@ export class Edit {
   /** What was changed of this one alone since it was opened: many say only afterwards that they meant all. */
   alone = $state.raw<{ before: Form; undos: Undo[] } | null>(null);
   #isRemoved = $state(false);
+  /** Whether the last write awaits approval, so that calendars still show the approved version. */
+  #isPending = false;
   /** What calendars call it that were read before it was saved. */
   #formerIds: string[] = [];
   /** The newest that the node has said. */
@@ -132,6 +135,9 @@ export class Edit {
     const isMoved = spanOf(wanted).start !== spanOf(before).start;
     let text = (isMoved ? t.event.moved : t.event.saved)(wanted.title);
     const undos: Undo[] = [];
+    this.#isPending = false;
+    // Another room would copy the occurrence to an event that has no approval.
+    if (wanted.room !== before.room && this.#meant(scope) === 'one' && hasVersions(this.occurrence)) throw new Error(t.event.wrong.wholeSeries);
     try {
       const patchOf = (it: Occurrence) => changes(fields, before, it, this.#meant(scope));
       this.#formerIds.push(this.id);
@@ -154,6 +160,12 @@ export class Edit {
         this.before = wanted;
       }
     } finally {
+      if (this.#isPending) {
+        text = t.event.pending(before.title);
+        const approved = { ...before, room: this.before.room };
+        this.form = rebased($state.snapshot(this.form), this.before, approved).form;
+        [this.before, this.alone] = [approved, null];
+      }
       if (undos.length > 0) {
         this.savedAt = performance.now();
         notices.tell(text, async () => {
@@ -167,7 +179,8 @@ export class Edit {
   async #change(patchOf: (it: Occurrence) => JsonObject, over?: Seen): Promise<Undo> {
     const it = this.occurrence;
     try {
-      const { seen, undo } = await change(it.uid, over ?? seenOf(it), patchOf(it));
+      const { seen, undo, isPending } = await changeShown(it, patchOf(it), over);
+      this.#isPending = isPending;
       this.occurrence = occurrenceIn(seen, it);
       return undo;
     } catch (error) {
@@ -222,10 +235,12 @@ export class Edit {
     close();
     return inTurn(async () => {
       const [{ uid }, scope] = [this.occurrence, this.#meant(this.scope)];
-      this.isBusy = this.#isRemoved = true;
+      const needsApproval = isApproved(this.occurrence);
+      this.isBusy = true;
+      this.#isRemoved = !needsApproval;
       try {
-        const undo = scope === 'all' ? (await remove(uid)).undo : await this.#change(scope === 'one' ? leaveOut : endBefore);
-        notices.tell(t.event.deleted(this.before.title), scope === 'all' ? undo : async () => (await undo()) && bookAgain(uid));
+        const undo = scope === 'all' ? (await remove(uid, needsApproval)).undo : await this.#change(scope === 'one' ? leaveOut : endBefore);
+        notices.tell((needsApproval ? t.event.cancellationPending : t.event.deleted)(this.before.title), scope === 'all' ? undo : async () => (await undo()) && bookAgain(uid));
         this.savedAt = performance.now();
         this.discard();
       } catch (error) {

@@ -1,12 +1,14 @@
-// What calendars show: occurrences, with what is known of their rooms. Policies are no entries: they run for months, and
-// would push all else away.
+// What calendars show: occurrences, with what is known of their rooms. A policy's meetings and deadlines are entries. Its
+// span of days is not: it runs for months, and would push all else away.
 
 import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
 import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
+import { contentOf, isPart, isPolicy, labelOf } from './effective';
 import { isWholeDays, type Span } from './moving';
+import { isSeries } from './recurrence';
 
 export interface Entry extends Span {
   id: string;
@@ -41,7 +43,7 @@ export interface Actions {
 
 /** A new event is while it is a draft, and again once the node has it. */
 export const isDraggable = (it: Entry) =>
-  login.mayEdit && !it.isCancelled && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' : it.id.startsWith('draft '));
+  login.mayEdit && !it.isCancelled && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
 
 /** Its rooms, and whether it has them. */
 export const whereOf = ({ bookings }: Entry): string =>
@@ -51,20 +53,21 @@ export const whereOf = ({ bookings }: Entry): string =>
 export function told(it: Entry): string {
   const hours = it.isWholeDays ? '' : `${atHour(it.start)} – ${atHour(it.end)}`;
   const state = it.isCancelled ? t.event.isDeleted : it.mark === 'tentative' ? t.event.tentative : '';
-  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarName(it.calendar), state].filter(Boolean).join(', ');
+  const pending = it.occurrence?.approval?.changed ? t.policies.changed : '';
+  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarName(it.calendar), state, pending].filter(Boolean).join(', ');
 }
 
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
 export function occurrencesOf({ events, occurrences }: Agenda): Occurrence[] {
-  const series = new Map(events.map((it) => [it.uid, it]));
+  const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view), label: labelOf(view) }]));
   return occurrences.map((it) => {
-    const { etag, office, event: master } = series.get(it.uid)!;
-    const own = it.event ?? (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
-    return { ...it, etag, office, master, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
+    const { etag, office, approval, label, event: master } = series.get(it.uid)!;
+    const own = it.event ? contentOf({ event: it.event, approval }) : (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
+    return { ...it, etag, office, approval, label, master, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
   });
 }
 
-export const isPolicy = (event: CalendarEvent): boolean => event['fasti:policy'] !== undefined;
+const isPolicySpan = (event: CalendarEvent): boolean => isPolicy(event) && isWholeDays(event) && !isSeries(event);
 
 type Named = Pick<Occurrence, 'uid' | 'recurrence_id'>;
 
@@ -82,14 +85,14 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry
     if (others) others.push(booking);
     else bookings.set(key, [booking]);
   }
-  return occurrences.filter((it) => !isPolicy(it.event)).map((occurrence) => {
+  return occurrences.filter((it) => !isPolicySpan(it.master)).map((occurrence) => {
     const { event } = occurrence;
     const id = idOf(occurrence);
     const booked = bookings.get(id) ?? [];
     const has = (state: Booking['state']) => booked.some((it) => it.state === state);
     return {
       id,
-      title: event.title ?? '',
+      title: (occurrence.label ?? '') + (event.title ?? ''),
       start: occurrence.start,
       end: occurrence.end,
       isWholeDays: isWholeDays(event),

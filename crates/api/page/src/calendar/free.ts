@@ -1,9 +1,11 @@
 // When rooms are free, in the reader's words and clock.
 
+import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { DAY, atDay, atHour, dayAfter, localAt, localNow, momentIn, readersZone, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, Occurrence, Resource } from '../lib/types';
-import { isPolicy, occurrencesOf } from './entries';
+import { isPart, isPolicy } from './effective';
+import { occurrencesOf } from './entries';
 import { isWholeDays, type Span } from './moving';
 
 const QUARTER = 900_000;
@@ -35,8 +37,10 @@ export interface Taken {
 /** When an office has something: what it made that takes hours, and its people's time. By their starts. */
 export const takenBy = (office: string, agenda: Agenda): Taken[] => {
   const takesTime = ({ event, start, end }: Occurrence) =>
-    !isPolicy(event) && !isWholeDays(event) && event.status !== 'cancelled' && event.freeBusyStatus !== 'free' && end > start;
-  const taken = occurrencesOf(agenda).filter((it) => it.office === office && takesTime(it));
+    !isWholeDays(event) && event.status !== 'cancelled' && event.freeBusyStatus !== 'free' && end > start;
+  // The agenda lists a policy's meetings because they apply to the reader's office, whichever office published them.
+  const attendee = (it: Occurrence) => (isPart(it.uid) || isPolicy(it.event) ? login.now?.office : it.office);
+  const taken = occurrencesOf(agenda).filter((it) => attendee(it) === office && takesTime(it));
   return taken.map(({ event, start, end }) => ({ title: event.title ?? '', start, end })).sort((a, b) => a.start.localeCompare(b.start));
 };
 

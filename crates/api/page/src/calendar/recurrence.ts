@@ -89,7 +89,8 @@ export function shifted(event: CalendarEvent, by: number, held: string | null): 
 
 function shiftedRule(rule: JsonObject, by: number, days: number): JsonObject {
   const changed = { ...rule };
-  if (typeof rule.until === 'string' && rule.until.includes('T')) changed.until = moved(rule.until, by);
+  // An end at midnight names the last day. A later hour must not extend the series, or its policy, by a day.
+  if (typeof rule.until === 'string' && rule.until.includes('T')) changed.until = moved(rule.until, rule.until.endsWith('T23:59:59') ? days * DAY : by);
   if (days === 0) return changed;
   const fixed = Object.keys(rule).filter((name) => name.startsWith('by') && name !== 'byDay');
   if (fixed.length > 0) throw new UnmovableSeries();

@@ -1,13 +1,12 @@
 // All that takes place on some days: events with their rooms, and policies.
 
 import { withQuery } from '../lib/api';
-import { directory } from '../lib/directory.svelte';
 import type { Change } from '../lib/live.svelte';
 import { reading } from '../lib/read.svelte';
 import { readersZone } from '../lib/time';
-import type { Agenda, Booking, Policy } from '../lib/types';
+import type { Agenda, Booking } from '../lib/types';
 import { entriesOf, occurrencesOf } from './entries';
-import { flagsOf } from './flags';
+import { flagsOf, policySpans } from './flags';
 import { rangeOf } from './free';
 
 const OCCURRENCES_MAX = 10_000;
@@ -17,23 +16,23 @@ const NONE: never[] = [];
 export function readSchedule(days: () => { from: string; to: string }, isShown = () => true) {
   const local = () => ({ from: `${days().from}T00:00:00`, to: `${days().to}T00:00:00`, zone: readersZone });
   const matters = ({ entries }: Change) => entries > 0 && isShown();
-  const agenda = reading(() => withQuery('/v1/events', { expand: 'true', ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
+  const agenda = reading(() => withQuery('/v1/events', { expand: 'true', version: 'effective', ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
   const bookings = reading(() => withQuery('/v1/bookings', rangeOf(local().from, local().to)), (it: { bookings: Booking[] }) => it.bookings, matters);
-  const policies = reading(() => withQuery('/v1/policies', local()), (it: { policies: Policy[] }) => it.policies, matters);
   // To learn that there are none draws nothing anew.
   const booked = $derived(bookings.value?.length ? bookings.value : NONE);
   const entries = $derived(agenda.value ? entriesOf(occurrencesOf(agenda.value), booked) : NONE);
-  // What was approved counts on the days that were approved, wherever a proposal has moved it since.
-  const flags = $derived(flagsOf([...directory.approved, ...(policies.value ?? []).filter((it) => it.approved.length === 0)]));
+  const policies = $derived(policySpans(agenda.value?.events ?? NONE));
+  const flags = $derived(flagsOf(policies));
   return {
     get entries() { return entries; },
+    get policies() { return policies; },
     get flags() { return flags; },
     get isKnown() { return agenda.value !== undefined; },
     get isCut() { return agenda.value?.more === true; },
-    get problem() { return agenda.problem ?? bookings.problem ?? policies.problem; },
+    get problem() { return agenda.problem ?? bookings.problem; },
     /** What was written before this moment (`performance.now()`) is in it. */
     get askedAt() { return Math.min(agenda.askedAt, bookings.askedAt); },
-    again: () => [agenda, bookings, policies].forEach((it) => it.soon()),
+    again: () => [agenda, bookings].forEach((it) => it.soon()),
   };
 }
 

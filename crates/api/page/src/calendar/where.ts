@@ -3,21 +3,22 @@
 import { get, withQuery } from '../lib/api';
 import { dayAfter, localNow, readersZone, rezoned } from '../lib/time';
 import type { Agenda, Occurrence } from '../lib/types';
+import { hasVersions } from './effective';
 import { isSeries, occurrenceIn } from './recurrence';
-import { SeriesChanged, look } from './writes';
+import { SeriesChanged, look, lookEffective } from './writes';
 
 /** So far ahead the next one of a series is looked for. */
 const AHEAD_DAYS = 32;
 
 /** Those of an event from a day on. */
 async function occurrencesFrom(uid: string, from: string, days: number) {
-  const query = { expand: 'true', from, to: dayAfter(from, days), zone: readersZone, limit: 10_000 };
+  const query = { expand: 'true', version: 'effective', from, to: dayAfter(from, days), zone: readersZone, limit: 10_000 };
   return (await get<Agenda>(withQuery('/v1/events', query))).occurrences.filter((it) => it.uid === uid);
 }
 
 /** The same one of a series that others may have changed. Throws `SeriesChanged` if it takes place no more. */
 export async function sameNow(it: Occurrence): Promise<Occurrence> {
-  const now = occurrenceIn(await look(it.uid), it);
+  const now = occurrenceIn(await (hasVersions(it) ? lookEffective(it.uid, it.approval) : look(it.uid)), it);
   if (now.etag === it.etag) return it;
   const around = await occurrencesFrom(it.uid, dayAfter(now.event.start!, -1), 3);
   if (now.recurrence_id === null || !around.some((other) => other.recurrence_id === now.recurrence_id)) throw new SeriesChanged();
@@ -26,7 +27,7 @@ export async function sameNow(it: Occurrence): Promise<Occurrence> {
 
 /** Of a series: this one if it was moved; else the next from its day on, or from `day`; else the first. */
 export async function whereIs(uid: string, id: string | null, day: string): Promise<{ uid: string; recurrence_id: string | null; day: string }> {
-  const { event } = await look(uid);
+  const { event } = await lookEffective(uid);
   const dayOf = (local: string) => rezoned(local, event.timeZone ?? readersZone, readersZone).slice(0, 10);
   const start = event.start ?? event.due ?? localNow();
   const moved = event.recurrenceOverrides?.[id ?? '']?.start;

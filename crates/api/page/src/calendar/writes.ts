@@ -1,12 +1,13 @@
 // Changing events. Each change says only what it changes, goes over what others changed meanwhile as long as that is
 // something else, and can be taken back as long as nobody has written the same since.
 
-import { Problem, ask, get, isPassing, post, segment, withQuery } from '../lib/api';
+import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
 import { notices, type Undo } from '../lib/notices.svelte';
-import { agrees, contested, inverse, isSame, patched } from '../lib/patch';
+import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
 import { t } from '../lib/texts';
 import { readersZone } from '../lib/time';
-import type { Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import { contentOf, hasVersions } from './effective';
 
 /** Somebody else changed the very same thing. */
 export class Contested extends Error {
@@ -44,17 +45,23 @@ export async function look(uid: string): Promise<Seen> {
   return { event: body, etag };
 }
 
+/** The version that calendars show, without labels and notes. */
+export async function lookEffective(uid: string, approval?: ApprovalStatus): Promise<Seen> {
+  const { body, etag } = await ask<CalendarEvent>('GET', withQuery(path(uid), { version: 'effective' }));
+  return { event: contentOf({ event: body, approval }), etag };
+}
+
 /** Changes an event that looked so when its reader decided on it. Gives how it looks then, and what takes it back. */
 export async function change(uid: string, seen: Seen, patch: JsonObject) {
   let now = seen;
-  let etag: string;
+  let written: Answer<{ pending?: boolean }>;
   for (;;) {
     const theirs = contested(seen.event, now.event, patch);
     if (theirs.length > 0) throw new Contested(theirs, now);
     const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
     if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
     try {
-      ({ etag } = await ask('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` }));
+      written = await ask('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` });
       break;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;
@@ -63,8 +70,22 @@ export async function change(uid: string, seen: Seen, patch: JsonObject) {
   }
   // It is there already if an answer was lost.
   const before = agrees(now.event, patch) ? seen.event : now.event;
-  const after: Seen = { etag, event: patched(now.event, patch) as CalendarEvent };
-  return { seen: after, undo: () => takeBack(uid, patch, before) };
+  const after: Seen = { etag: written.etag, event: patched(now.event, patch) as CalendarEvent };
+  return { seen: after, isPending: written.body.pending === true, undo: () => takeBack(uid, patch, before) };
+}
+
+/** Changes an event from the calendar. The patch applies to the effective version, but undo restores the working copy. */
+export async function changeShown(occurrence: Occurrence, patch: JsonObject, over?: Seen): ReturnType<typeof change> {
+  const { uid, approval } = occurrence;
+  if (!hasVersions(occurrence)) return change(uid, over ?? seenOf(occurrence), patch);
+  const before = await look(uid);
+  const done = await change(uid, over ?? seenOf(occurrence), patch);
+  const [after, seen] = await Promise.all([look(uid), lookEffective(uid, approval && { ...approval, changed: done.isPending })]);
+  announceWrite();
+  // The node can write more than the patch, such as a policy's days. If nothing changed, an earlier response was lost.
+  const written = difference(before.event, after.event, ['updated']);
+  const isExact = after.etag === done.seen.etag && after.etag !== before.etag;
+  return { ...done, seen, undo: isExact ? () => takeBack(uid, written, before.event) : done.undo };
 }
 
 async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Promise<boolean> {
@@ -127,8 +148,8 @@ export async function create(uid: string, event: JsonObject, room: string) {
 }
 
 /** Cancels an event, and gives up its rooms. What takes that back books them anew. */
-export async function remove(uid: string): Promise<{ undo: Undo }> {
-  const [before, rooms] = await Promise.all([look(uid), roomsOf(uid)]);
+export async function remove(uid: string, keepsRooms = false): Promise<{ undo: Undo }> {
+  const [before, rooms] = await Promise.all([look(uid), keepsRooms ? [] : roomsOf(uid)]);
   await ask('DELETE', rooms.length > 0 ? `/v1/bookings/${segment(uid)}` : path(uid));
   const undo = async () => {
     if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;
@@ -139,10 +160,10 @@ export async function remove(uid: string): Promise<{ undo: Undo }> {
 }
 
 /** Lets a cancelled event take place after all, in the room that it had at that time if that is free. */
-export async function restore(it: Occurrence): Promise<{ undo: Undo }> {
+export async function restore(it: Occurrence): ReturnType<typeof change> {
   const confirmed = { status: 'confirmed' };
   const patch = it.master.status === 'cancelled' ? confirmed : { recurrenceOverrides: { [it.recurrence_id!]: confirmed } };
-  const done = await change(it.uid, seenOf(it), patch);
+  const done = await changeShown(it, patch);
   const had = (await bookingsOf(it.uid)).filter(({ start }) => Date.parse(start) === Date.parse(it.starts_at)).at(-1);
   if (had?.state === 'cancelled') await book(had.resource, it.uid);
   return done;

@@ -1,14 +1,15 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
+  import { contentOf, labelOf, parentOf } from '../calendar/effective';
   import { explain, get, withQuery } from './api';
   import Dialog from './Dialog.svelte';
   import { eventHref, href } from './route.svelte';
   import { t } from './texts';
   import { atWall } from './time';
-  import type { CalendarEvent } from './types';
+  import type { ApprovalStatus, CalendarEvent } from './types';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent; id?: string };
+  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string };
   const PAUSE_MS = 150;
 
   let words = $state('');
@@ -20,8 +21,8 @@
     if (asked === '') return void (found = null);
     const stop = new AbortController();
     const timer = setTimeout(() => {
-      get<{ events: Found[] }>(withQuery('/v1/search', { words: asked }), stop.signal)
-        .then((it) => (found = it.events.map((one) => meant(one, asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)))))
+      get<{ events: Found[] }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
+        .then((it) => (found = it.events.map((one) => meant(labeled(one), asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)))))
         .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
     }, PAUSE_MS);
     return () => {
@@ -32,6 +33,9 @@
 
   const isDeleted = (it: Found) => it.event.status === 'cancelled';
 
+  const labeled = (view: Found): Found => ({ uid: view.uid, event: { ...view.event, title: labelOf(view) + (contentOf(view).title ?? view.uid) } });
+  const policyOf = (event: CalendarEvent) => event['fasti:policy']?.id ?? parentOf(event);
+
   /** Of a series the one that says the words, if the others don't. */
   function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string): Found {
     const says = (it: CalendarEvent) => asked.toLowerCase().split(/\s+/).every((word) => `${it.title} ${it.description}`.toLowerCase().includes(word));
@@ -40,7 +44,7 @@
   }
 
   const to = ({ uid, event, id }: Found) => {
-    const policy = event['fasti:policy']?.id;
+    const policy = policyOf(event);
     if (policy !== undefined) return href('policies', policy);
     return id ? href('calendar', 'day', event.start!.slice(0, 10), uid, id) : eventHref(uid, event);
   };
@@ -63,7 +67,7 @@
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each found ?? [] as it (it.uid)}
-      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{it.event['fasti:policy'] ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
     {/each}
   </ul>
 </Dialog>

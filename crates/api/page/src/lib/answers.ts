@@ -10,6 +10,8 @@ export interface components {
          *     - `propose`: Request approval.
          *     - `approve`: Approve the current version.
          *     - `withdraw`: Withdraw a proposal or an approval.
+         *     - `reject`: Reject a proposal or a pending change.
+         *     - `sign-off`: Record that this office has implemented the policy.
          *     - `edit`: Change its properties.
          *     - `assign`: Change its owner.
          *     - `book`: Book it.
@@ -17,7 +19,7 @@ export interface components {
          *     - `remove`: Remove it from the network.
          * @enum {string}
          */
-        Action: "propose" | "approve" | "withdraw" | "edit" | "assign" | "book" | "cancel" | "remove";
+        Action: "propose" | "approve" | "withdraw" | "reject" | "sign-off" | "edit" | "assign" | "book" | "cancel" | "remove";
         ActivateLevelBody: {
             level: components["schemas"]["Level"];
             /**
@@ -96,6 +98,15 @@ export interface components {
             /** @description The signatures, oldest first. */
             by: components["schemas"]["Signature"][];
         };
+        /** @description A summary of an event's approval. */
+        ApprovalStatus: {
+            /** @description The approval state. */
+            state: components["schemas"]["PolicyState"];
+            /** @description Whether a change awaits approval. */
+            changed: boolean;
+            /** @description Whether approvers made conflicting concurrent decisions. */
+            disputed: boolean;
+        };
         ApprovePolicyBody: {
             /** @description The policies that this one replaces. */
             supersedes?: string[] | null;
@@ -139,6 +150,8 @@ export interface components {
             etag: string;
             /** @description Probable mistakes in the request, which was applied regardless. */
             warnings?: string[];
+            /** @description Whether the event is approved and now differs from that version. Calendars show the change once it is approved. */
+            pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
             replayed?: boolean;
             /**
@@ -420,9 +433,10 @@ export interface components {
          *     - `approved`: The version at that time was approved.
          *     - `withdrawn`: The proposal or approval was withdrawn.
          *     - `replaced`: Another policy superseded it.
+         *     - `rejected`: The proposal or pending change was rejected.
          * @enum {string}
          */
-        Decision: "proposed" | "approved" | "withdrawn" | "replaced";
+        Decision: "proposed" | "approved" | "withdrawn" | "replaced" | "rejected";
         /** @description The delivery of an event to an external system. */
         Delivery: {
             /** @description The subscription's ID. */
@@ -824,6 +838,13 @@ export interface components {
             };
             /** @description The calendar's ID, or `default` if absent. */
             "fasti:calendar"?: string;
+            /** @description The policy that sets this meeting or deadline. Such events are read-only. */
+            "fasti:partOf"?: {
+                uid?: string;
+                policy?: string;
+            } & {
+                [key: string]: unknown;
+            };
             /** @description The published fields of a policy. */
             "fasti:policy"?: {
                 id?: string;
@@ -835,6 +856,13 @@ export interface components {
                 payload?: {
                     [key: string]: unknown;
                 };
+                offices?: components["schemas"]["PolicyOffice"][];
+                meetings?: components["schemas"]["PolicyMeeting"][];
+                deadlines?: {
+                    [key: string]: string;
+                };
+                /** Format: date */
+                implementBy?: string;
             } & {
                 [key: string]: unknown;
             };
@@ -877,6 +905,14 @@ export interface components {
                 [key: string]: string;
             };
         };
+        /**
+         * @description A version of a policy. Other events are the same in both.
+         *
+         *     - `working`: The working copy, which includes unapproved edits.
+         *     - `effective`: The version that this office's calendars show.
+         * @enum {string}
+         */
+        EventVersion: "working" | "effective";
         /** @description The current state of an event at this node. */
         EventView: {
             /** @description The event's UID. */
@@ -885,8 +921,26 @@ export interface components {
             etag: string;
             /** @description The office that created the event. Absent until a new node has verified the event. */
             office?: components["schemas"]["Id"];
+            /** @description The approval state. Absent unless the event was proposed or decided on. */
+            approval?: components["schemas"]["ApprovalStatus"];
             /** @description The event in JSCalendar format. */
             event: components["schemas"]["Event"];
+        };
+        /** @description A signed statement in a report. */
+        Evidence: {
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. Null for an acknowledgment from an office that could not write receipts. */
+            entry: components["schemas"]["Id"] | null;
+            /** @description Whether the office's removal voided the entry. */
+            cut_off: boolean;
+            /** @description Sign-offs only: the user, if the office recorded one. */
+            person?: string;
+            /** @description Sign-offs only: the note, if there is one. */
+            note?: string;
         };
         /** @description The upgrade state of a network, as one node knows it. */
         FeatureLevel: {
@@ -981,7 +1035,7 @@ export interface components {
              *     evidence.
              */
             since: number | null;
-            /** @description The office's first descendant entry, which is the proof. Null if the proof is a signed acknowledgment. */
+            /** @description The office's first descendant entry. Null if the only proof is a signed acknowledgment. */
             entry: components["schemas"]["Id"] | null;
         };
         Id: string;
@@ -1199,6 +1253,25 @@ export interface components {
             /** @description The event with this occurrence's overrides applied. Absent if there are none. */
             event?: components["schemas"]["Event"];
         };
+        /** @description One office's evidence for a policy version. */
+        OfficeEvidence: {
+            /** @description The office's newest public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description Whether it is an auditor, which cannot sign off and is never overdue. */
+            auditor: boolean;
+            /** @description Whether it is a former member. Those are listed only if they received the version. */
+            removed: boolean;
+            /** @description When its node had stored the version. */
+            received: components["schemas"]["Evidence"] | null;
+            /** @description When every system that was sent the version had confirmed it. Null for an office without such systems. */
+            confirmed: components["schemas"]["Evidence"] | null;
+            /** @description Its first sign-off. */
+            signed_off: components["schemas"]["Evidence"] | null;
+            /** @description Whether the version is in force and past its due date without a sign-off. */
+            overdue: boolean;
+        };
         /** @description The level that a member is known to support. */
         OfficeLevel: {
             /** @description The member's key. */
@@ -1360,6 +1433,10 @@ export interface components {
             approved: components["schemas"]["Approval"][];
             /** @description The versions that await a decision. */
             proposed: components["schemas"]["Approval"][];
+            /** @description The authors of the pending change, each with their last edit, oldest first. Absent if there is none. */
+            changed_by?: components["schemas"]["Signature"][];
+            /** @description The rejections since the last other decision, oldest first. Absent if there are none. */
+            rejected?: components["schemas"]["Rejection"][];
             /** @description The policy that replaced this one. */
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
@@ -1371,6 +1448,33 @@ export interface components {
             policies: components["schemas"]["Policy"][];
             /** @description Only with a range: whether policies may have been omitted because the range has too many occurrences. */
             more?: boolean;
+        };
+        PolicyMeeting: {
+            /** @description The default is the policy's title. */
+            title?: string;
+            /** @example 09:00 */
+            time: string;
+            /** @example America/Denver */
+            timeZone: string;
+            /** @example PT1H */
+            duration: string;
+            /**
+             * @description An RRULE (RFC 5545).
+             * @example FREQ=WEEKLY;BYDAY=MO
+             */
+            rule: string;
+            /** @description Days without a meeting. */
+            except?: string[];
+            /** @description The name or ID of a resource to book. Fasti stores the object form. */
+            room?: string | {
+                id: string;
+                name?: string;
+            };
+        };
+        /** @description An office's name or key. Fasti stores the object form. */
+        PolicyOffice: string | {
+            office: string;
+            name?: string;
         };
         /** @description A policy's fields. Additional fields are stored unchanged. */
         PolicyPayload: {
@@ -1388,6 +1492,19 @@ export interface components {
             /** @description The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end. */
             end_date?: string | null;
             title?: string | null;
+            /** @description The offices that the policy applies to. Null or empty means all. */
+            "fasti:offices"?: components["schemas"]["PolicyOffice"][] | null;
+            /** @description A recurring meeting between the first and last day. Null removes it. */
+            "fasti:meeting"?: components["schemas"]["PolicyMeeting"] | null;
+            /** @description Days by name. Names that are not listed stay, and null removes one or all. */
+            "fasti:deadlines"?: {
+                [key: string]: string | null;
+            } | null;
+            /**
+             * Format: date
+             * @description The day by which offices must sign off.
+             */
+            "fasti:implement_by"?: string | null;
         };
         /** @description A policy as of a report. */
         PolicyReport: {
@@ -1413,14 +1530,25 @@ export interface components {
             approved: components["schemas"]["Approval"][];
             /** @description The versions that await a decision. */
             proposed: components["schemas"]["Approval"][];
+            /** @description The authors of the pending change, each with their last edit, oldest first. Absent if there is none. */
+            changed_by?: components["schemas"]["Signature"][];
+            /** @description The rejections since the last other decision, oldest first. Absent if there are none. */
+            rejected?: components["schemas"]["Rejection"][];
             /** @description The policy that replaced this one. */
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
             /** @description The edits that produced the approved version, or the latest version if none is approved. */
             written: components["schemas"]["Edit"][];
-            /** @description The member offices, and since when each has held that version. */
+            /** @description The member offices in that version's audience, and since when each has held it. */
             holders: components["schemas"]["Holder"][];
+            /** @description The approved versions, and the published ones before the first approval, oldest first. */
+            versions: components["schemas"]["VersionReport"][];
+            /**
+             * Format: int64
+             * @description The number of older unapproved versions that are not listed. A report about an earlier time has them.
+             */
+            omitted_versions: number;
         };
         /**
          * @description A policy's approval state.
@@ -1430,9 +1558,10 @@ export interface components {
          *     - `approved`: Signed by an approver.
          *     - `superseded`: Another policy was approved in its place.
          *     - `withdrawn`: The proposal or approval was withdrawn.
+         *     - `rejected`: An approver rejected the proposal, and no version is approved.
          * @enum {string}
          */
-        PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn";
+        PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected";
         /** @enum {string} */
         PolicyType: "policy_start" | "policy_update" | "policy_end" | "policy_cancel";
         /**
@@ -1493,6 +1622,21 @@ export interface components {
             /** @description All members. */
             offices: components["schemas"]["OfficeReach"][];
         };
+        RejectPolicyBody: {
+            /** @description The explanation for the change's authors. All offices can read it. */
+            reason: string;
+        };
+        /** @description A rejected version of a policy. */
+        Rejection: {
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The rejected content, without derived properties. */
+            content: components["schemas"]["Event"];
+            /** @description The approver's explanation. */
+            reason: string;
+            /** @description The approver. */
+            by: components["schemas"]["Signature"];
+        };
         RemovedFeed: {
             id: string;
             calendar: string;
@@ -1552,9 +1696,11 @@ export interface components {
          *     - `html`: For printing.
          *     - `bundle`: The report with its signed entries and acknowledgments, which anyone can check with `fasti report verify`. Only one
          *     bundle is built at a time, and a failure truncates it.
+         *     - `receipts`: A short proof that offices signed for one policy's current version, for `fasti report verify`. It proves neither
+         *     completeness nor that the approval was valid. Needs `policy`.
          * @enum {string}
          */
-        ReportFormat: "json" | "csv" | "text" | "html" | "bundle";
+        ReportFormat: "json" | "csv" | "text" | "html" | "bundle" | "receipts";
         ResolveConflictBody: {
             /** @description The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field. */
             keep: unknown;
@@ -1659,6 +1805,27 @@ export interface components {
          * @enum {string}
          */
         Side: "fasti" | "remote";
+        /** @description An office's record that it has implemented a policy version. */
+        SignOff: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description A digest of the version's content. */
+            version: string;
+            /** @description Who signed off, and when. */
+            by: components["schemas"]["Signature"];
+            /** @description The note, if there is one. */
+            note: string | null;
+            /** @description True if the office had already signed off this version. The response then describes the first sign-off. */
+            repeated: boolean;
+        };
+        SignOffPolicyBody: {
+            /** @description The digest of the version that was implemented. The default is the version in force. */
+            version?: string | null;
+            /** @description Up to 2,000 bytes. All offices can read it. */
+            note?: string | null;
+        };
         /** @description The author of a log entry. */
         Signature: {
             /** @description The office's public key. */
@@ -2065,6 +2232,53 @@ export interface components {
             /** @description Sorted by name. */
             users: components["schemas"]["User"][];
         };
+        /** @description A policy version, and the evidence from each office in its audience. */
+        VersionReport: {
+            /** @description A digest of the content. */
+            version: string;
+            /** @description The version's title. */
+            title: string;
+            /** @description False if it was published without an approval. */
+            approved: boolean;
+            /** @description Whether it was in force as of the report. */
+            current: boolean;
+            /** @description The approval, or the last edit. */
+            by: components["schemas"]["Signature"];
+            /** @description The last day for signing off, which ends in UTC. */
+            implement_by: string | null;
+            /** @description The sums over `offices`, without former members. */
+            totals: components["schemas"]["VersionTotals"];
+            /** @description Sorted by name. */
+            offices: components["schemas"]["OfficeEvidence"][];
+        };
+        /** @description Numbers of offices. */
+        VersionTotals: {
+            /**
+             * Format: int64
+             * @description The members in the audience.
+             */
+            offices: number;
+            /**
+             * Format: int64
+             * @description Those that received the version.
+             */
+            received: number;
+            /**
+             * Format: int64
+             * @description Those whose systems confirmed it.
+             */
+            confirmed: number;
+            /**
+             * Format: int64
+             * @description Those that signed it off.
+             */
+            signed_off: number;
+            /**
+             * Format: int64
+             * @description Those whose sign-off is overdue.
+             */
+            overdue: number;
+        };
         /** @description The result of a write. */
         Written: {
             /** @description The event's UID. */
@@ -2075,6 +2289,8 @@ export interface components {
             etag: string;
             /** @description Probable mistakes in the request, which was applied regardless. */
             warnings?: string[];
+            /** @description Whether the event is approved and now differs from that version. Calendars show the change once it is approved. */
+            pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
             replayed?: boolean;
         };
@@ -2096,6 +2312,7 @@ export type AddedPassword = components['schemas']['AddedPassword'];
 export type AddedUser = components['schemas']['AddedUser'];
 export type Agenda = components['schemas']['Agenda'];
 export type Approval = components['schemas']['Approval'];
+export type ApprovalStatus = components['schemas']['ApprovalStatus'];
 export type ApprovePolicyBody = components['schemas']['ApprovePolicyBody'];
 export type AsOf = components['schemas']['AsOf'];
 export type BackupStatus = components['schemas']['BackupStatus'];
@@ -2152,7 +2369,9 @@ export type EventMessage = components['schemas']['EventMessage'];
 export type EventPage = components['schemas']['EventPage'];
 export type EventPatch = components['schemas']['EventPatch'];
 export type EventSample = components['schemas']['EventSample'];
+export type EventVersion = components['schemas']['EventVersion'];
 export type EventView = components['schemas']['EventView'];
+export type Evidence = components['schemas']['Evidence'];
 export type FeatureLevel = components['schemas']['FeatureLevel'];
 export type Feed = components['schemas']['Feed'];
 export type FeedList = components['schemas']['FeedList'];
@@ -2177,6 +2396,7 @@ export type Member = components['schemas']['Member'];
 export type MemberList = components['schemas']['MemberList'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type Occurrence = components['schemas']['Occurrence'];
+export type OfficeEvidence = components['schemas']['OfficeEvidence'];
 export type OfficeLevel = components['schemas']['OfficeLevel'];
 export type OfficeReach = components['schemas']['OfficeReach'];
 export type Owner = components['schemas']['Owner'];
@@ -2190,6 +2410,8 @@ export type PersonRole = components['schemas']['PersonRole'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyEvent = components['schemas']['PolicyEvent'];
 export type PolicyList = components['schemas']['PolicyList'];
+export type PolicyMeeting = components['schemas']['PolicyMeeting'];
+export type PolicyOffice = components['schemas']['PolicyOffice'];
 export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicyState = components['schemas']['PolicyState'];
@@ -2198,6 +2420,8 @@ export type Privacy = components['schemas']['Privacy'];
 export type Problem = components['schemas']['Problem'];
 export type Publication = components['schemas']['Publication'];
 export type Reach = components['schemas']['Reach'];
+export type RejectPolicyBody = components['schemas']['RejectPolicyBody'];
+export type Rejection = components['schemas']['Rejection'];
 export type RemovedFeed = components['schemas']['RemovedFeed'];
 export type RemovedPassword = components['schemas']['RemovedPassword'];
 export type RemovedUser = components['schemas']['RemovedUser'];
@@ -2217,6 +2441,8 @@ export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
 export type SetFaultsBody = components['schemas']['SetFaultsBody'];
 export type Side = components['schemas']['Side'];
+export type SignOff = components['schemas']['SignOff'];
+export type SignOffPolicyBody = components['schemas']['SignOffPolicyBody'];
 export type Signature = components['schemas']['Signature'];
 export type SplitEventBody = components['schemas']['SplitEventBody'];
 export type Status = components['schemas']['Status'];
@@ -2237,6 +2463,8 @@ export type UndoResult = components['schemas']['UndoResult'];
 export type Undone = components['schemas']['Undone'];
 export type User = components['schemas']['User'];
 export type UserList = components['schemas']['UserList'];
+export type VersionReport = components['schemas']['VersionReport'];
+export type VersionTotals = components['schemas']['VersionTotals'];
 export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -40,6 +40,9 @@ export function whenWritten(then: () => void) {
   onWritten = then;
 }
 
+/** Makes the views read again, for a write that finished with further requests. */
+export const announceWrite = () => onWritten();
+
 let onLoggedOut = () => {};
 
 /** Called whenever the node says that nobody is logged in. */

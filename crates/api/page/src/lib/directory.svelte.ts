@@ -32,6 +32,9 @@ class Directory {
   rooms = $derived.by(() => this.#rooms.value ?? []);
   offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 
+  /** Audiences, meetings, deadlines, rejections and sign-offs need feature level 2. */
+  hasLevel2 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 2);
+
   /** Those that events can be in. */
   calendars = $derived.by(() => {
     const told = (this.#calendars.value ?? []).filter((it) => it.id !== POLICIES);
@@ -41,7 +44,7 @@ class Directory {
   });
 
   colourOf = $derived(palette(this.calendars));
-  calendarName = (id: string) => this.calendars.find((it) => it.id === id)?.title ?? id;
+  calendarName = (id: string) => this.calendars.find((it) => it.id === id)?.title ?? (id === POLICIES ? t.policies.title : id);
   roomName = (id: string) => this.rooms.find((it) => it.id === id)?.name ?? '';
   officeName = (id: string | undefined) => this.offices.find((it) => it.office === id)?.name ?? '';
 }

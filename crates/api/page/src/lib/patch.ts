@@ -52,3 +52,10 @@ export function replacing(old: unknown, wanted: unknown): unknown {
   if (!isObject(old) || !isObject(wanted)) return wanted ?? null;
   return Object.fromEntries(Object.keys({ ...old, ...wanted }).map((name) => [name, replacing(old[name], wanted[name])]));
 }
+
+/** The smallest patch that turns one object into another, apart from the `ignored` members. */
+export function difference(before: JsonObject, after: JsonObject, ignored: string[] = []): JsonObject {
+  const names = Object.keys({ ...before, ...after }).filter((name) => !ignored.includes(name) && !isSame(before[name], after[name]));
+  const change = (old: unknown, now: unknown) => (isObject(old) && isObject(now) ? difference(old, now) : (now ?? null));
+  return Object.fromEntries(names.map((name) => [name, change(before[name], after[name])]));
+}

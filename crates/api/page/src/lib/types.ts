@@ -1,10 +1,11 @@
 // What the page works with: the node's answers, whose shapes answers.ts has from the API's description, and what it makes
 // of them.
 
-import type { Event, Occurrence as Time } from './answers';
+import type { ApprovalStatus, Event, Occurrence as Time } from './answers';
 
 export type {
   Agenda,
+  ApprovalStatus,
   Booking,
   Calendar as CalendarInfo,
   Change,
@@ -12,14 +13,17 @@ export type {
   Delivery,
   Edit,
   Event as CalendarEvent,
+  Evidence,
   Member,
   Policy,
+  PolicyMeeting,
   PolicyReport,
   Report,
   Resource,
   Session,
   Status,
   Subscription,
+  VersionReport,
 } from './answers';
 
 export type JsonObject = { [name: string]: unknown };
@@ -29,6 +33,10 @@ export interface Occurrence extends Time {
   etag: string;
   /** The office that made it. */
   office: string | undefined;
+  /** Undefined unless the event was proposed or decided on. */
+  approval?: ApprovalStatus | undefined;
+  /** Shown before the title, such as "[Proposed] ". */
+  label?: string;
   event: Event;
   /** The event itself: the series, if it is one of several. */
   master: Event;

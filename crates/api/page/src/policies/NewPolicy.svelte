@@ -7,12 +7,13 @@
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
-  import { formOf } from './form';
+  import { completed, formOf, payloadOf } from './form';
   import PolicyFields from './PolicyFields.svelte';
 
   let { close }: { close: () => void } = $props();
   const empty = () => ({ number: '', form: formOf({}) });
   const draft = typed('policy', empty());
+  draft.now.form = completed(draft.now.form);
   let problem = $state<string | null>(null);
 
   /** To publish under the number of another policy would change that one. */
@@ -25,11 +26,11 @@
   async function publish(event: SubmitEvent) {
     event.preventDefault();
     const wanted = $state.snapshot(draft.now);
-    const [number, { title, first, last, text }] = [wanted.number.trim(), wanted.form];
+    const [number, { title }] = [wanted.number.trim(), wanted.form];
     problem = await wrongWith(number);
     if (problem !== null) return;
     close();
-    const payload = { policy_id: number, title, start_date: first, end_date: last || undefined, description: text || undefined };
+    const payload = payloadOf(number, wanted.form);
     const write = async () => {
       const wrong = await wrongWith(number);
       if (wrong !== null) throw new Error(wrong);

@@ -1,8 +1,10 @@
 <!-- A policy to read. Beside it, always in view: who signed it, who is asked to, and who has it. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import { isPolicy } from '../calendar/effective';
   import { Contested, change, type Seen } from '../calendar/writes';
-  import { Problem, ask, inTurn, segment, withQuery } from '../lib/api';
+  import { Problem, ask, get, inTurn, segment, withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { forGood, notices } from '../lib/notices.svelte';
   import { isSame, replacing } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
@@ -12,11 +14,18 @@
   import { atMoment } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { Edit, JsonObject, Member, Policy, Status } from '../lib/types';
-  import { said, signer } from '../views/said';
-  import { changes as patchOf, formOf, type Form } from './form';
+  import { signer } from '../views/said';
+  import { appliesTo } from './audience';
+  import Differences from './Differences.svelte';
+  import { changes as patchOf, completed, formOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { daysOf, detailsOf, differences, textOf } from './text';
+  import RejectDialog from './RejectDialog.svelte';
+  import Rejections from './Rejections.svelte';
+  import { listOf } from './schedule';
+  import SignOff from './SignOff.svelte';
+  import { daysOf, detailsOf, differences, newValues, textOf } from './text';
+  import { withdrawalOf, type Withdrawal } from './withdrawal';
 
   let { id }: { id: string } = $props();
 
@@ -35,11 +44,12 @@
   const officeApproves = $derived(status.value?.members.some((it) => it.self && it.roles.includes('approver')));
   /** A request is over once its change is dropped. */
   const asked = $derived(policy.value?.state === 'approved' && !policy.value.changed ? [] : (policy.value?.proposed ?? []));
-  /** An office that approves ends all of a policy; others end their own request. */
-  const endsPolicy = $derived(officeApproves && approved !== undefined);
+  const withdrawal = $derived(policy.value ? withdrawalOf(policy.value) : null);
+  const isCancellation = $derived(policy.value?.content.status === 'cancelled' && approved?.content.status !== 'cancelled');
   let isBusy = $state(false);
   /** A change that is being written: of which version, and what somebody else has made of the same since. */
   const draft = typed<{ seen: Seen; form: Form; theirs?: string; over?: Seen } | null>(path, null);
+  if (draft.now) draft.now.form = completed(draft.now.form, draft.now.seen.event);
   const isEditing = $derived(draft.now !== null);
 
   /** The version that its reader began to read: another one must not slip under their signature. */
@@ -49,18 +59,40 @@
   });
 
   /** Only of the version with this tag: what was changed meanwhile is not what was read. */
-  const decide = (word: string, etag?: string) =>
-    ask('POST', `${path}/${word}`, {}, etag ? { 'if-match': `"${etag}"` } : {}).catch((error: unknown) => {
+  const decide = (word: string, etag?: string, body = {}) =>
+    ask('POST', `${path}/${word}`, body, etag ? { 'if-match': `"${etag}"` } : {}).catch((error: unknown) => {
       throw error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error;
     });
 
-  async function say(word: 'propose' | 'approve' | 'withdraw', { title, etag }: Policy) {
-    if (word === 'withdraw' && endsPolicy && !confirm(t.policies.sure(title))) return;
-    const about = { propose: t.policies.proposing, approve: t.policies.signing, withdraw: officeApproves ? t.policies.withdrawing : () => `${t.policies.takeBack}…` }[word];
-    const done = { propose: t.policies.proposed, approve: t.policies.signed, withdraw: officeApproves ? t.policies.withdrawn : t.frame.undone }[word];
+  async function hold(about: string, act: () => Promise<unknown>, done: string) {
     isBusy = true;
-    await forGood(about(title), () => decide(word, word === 'withdraw' ? undefined : etag), done(title));
+    const isDone = await forGood(about, act, done);
     isBusy = false;
+    return isDone;
+  }
+
+  function say(word: 'propose' | 'approve', { title, etag }: Policy) {
+    const [about, done] = word === 'propose' ? [t.policies.proposing, t.policies.proposed] : [t.policies.signing, t.policies.signed];
+    void hold(about(title), () => decide(word, etag), done(title));
+  }
+
+  function withdraw(kind: Withdrawal, { title }: Policy) {
+    if (kind === 'policy' && !confirm(t.policies.sure(title))) return;
+    const act = async () => {
+      // If the proposal was approved meanwhile, the same request would end the approval.
+      if (withdrawalOf(await get<Policy>(path)) !== kind) throw new Error(t.policies.stale);
+      await decide('withdraw');
+    };
+    void hold(t.withdrawal[kind].about(title), act, t.withdrawal[kind].done(title));
+  }
+
+  /** The version for which the dialog is open. */
+  let rejecting = $state.raw<Policy | null>(null);
+  const reason = typed(`${path}/reject`, '');
+  async function reject() {
+    const [{ title, etag }, body] = [rejecting!, { reason: reason.now }];
+    rejecting = null;
+    if (await hold(t.rejection.rejecting(title), () => decide('reject', etag, body), t.rejection.rejected(title))) reason.now = '';
   }
 
   /** Saves what was changed, and asks approvers about it. */
@@ -68,15 +100,15 @@
     const { seen, form, over } = $state.snapshot(draft.now)!;
     const write = async () => {
       const done = await change(uid, over ?? seen, patchOf(form, formOf(seen.event))).catch((error: unknown) => {
-        if (error instanceof Contested && draft.now) Object.assign(draft.now, { theirs: error.theirs.map(said).join('; '), over: error.now });
+        if (error instanceof Contested && draft.now) Object.assign(draft.now, { theirs: newValues(seen.event, error.now.event), over: error.now });
         throw error;
       });
       await decide('propose', done.seen.etag);
+      // The next edit must start from this version.
+      await policy.fresh();
       if (isSame(draft.now?.form, form)) draft.now = null;
     };
-    isBusy = true;
-    await forGood(t.policies.proposing(form.title), write, t.policies.proposed(form.title));
-    isBusy = false;
+    await hold(t.policies.proposing(form.title), write, t.policies.proposed(form.title));
   }
 
   /** Lets it say again what was approved. */
@@ -91,10 +123,16 @@
     if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.add.thrownAway(old.form.title), async () => ((draft.now = old), true));
   }
 
+  const TERM_NAMES: Record<string, string> = {
+    'fasti:policy/offices': t.terms.audience,
+    'fasti:policy/meetings': t.terms.meeting,
+    'fasti:policy/deadlines': t.terms.deadlines,
+    'fasti:policy/implementBy': t.terms.due,
+  };
   const wrote = ({ fields, decision }: Edit) => {
     if (decision !== undefined) return t.policies.decisions[decision];
     if (fields.includes('@type')) return t.policies.publishedIt;
-    const names = [...new Set(fields.map((it) => t.policies.fields[it]).filter((it) => it !== undefined))];
+    const names = [...new Set(fields.map((it) => t.policies.fields[it] ?? TERM_NAMES[it.split('/').slice(0, 2).join('/')]).filter((it) => it !== undefined))];
     return `${t.policies.wrote}${names.length > 0 ? `: ${names.join(', ')}` : ''}`;
   };
 </script>
@@ -110,7 +148,7 @@
         <h1 id="title">{t.policies.change}</h1>
         {#if approved}<p class="quiet">{t.policies.staysInForce}</p>{/if}
         <form class="policy-form" onsubmit={(event) => (event.preventDefault(), send(now.uid))} {@attach (form) => form.querySelector('input')?.focus()}>
-          <PolicyFields bind:form={draft.now.form} />
+          <PolicyFields bind:form={draft.now.form} hasTerms={isPolicy(content)} />
           {#if draft.now.theirs !== undefined}<p class="note warn" role="alert">{t.event.theirs(t.needs.somebody, draft.now.theirs)}</p>{/if}
           <div class="buttons">
             <button class="primary" disabled={isBusy}>{draft.now.theirs === undefined ? t.policies.send : t.event.useMine}</button>
@@ -121,17 +159,17 @@
         <p class="quiet">{now.policy}{now.changed ? ` · ${t.policies.asProposed}` : ''}</p>
         <h1 id="title" tabindex="-1" {@attach (it) => it.focus()}>{now.title}</h1>
         <p class="days">{daysOf(content)}</p>
-        {#if changes.length > 0}
+        {#if now.changed}
           <section class="changes" aria-labelledby="changes">
             <h2 id="changes">{t.policies.differences}</h2>
-            {#each changes as { name, pieces }, place (place)}
-              <p><strong>{name}</strong>
-                {#each pieces as { text, is }, place (place)}{#if is === 'added'}<ins>{text}</ins>{:else if is === 'removed'}<del>{text}</del>{:else}{text}{/if}{/each}
-              </p>
-            {/each}
+            {#if now.changed_by?.length}
+              <p>{(isCancellation ? t.policies.cancellationBy : t.policies.changeBy)(listOf(now.changed_by.map((by) => `${signer(by)}, ${atMoment(by.time)}`)))}</p>
+            {/if}
+            <Differences {changes} />
             <p class="quiet">{t.policies.staysInForce}</p>
           </section>
         {/if}
+        <Rejections policy={now} />
         <div class="text">
           {#each textOf(content).split(/\n{2,}/).filter((it) => it !== '') as paragraph, place (place)}<p>{paragraph}</p>
           {:else}<p class="quiet">{t.policies.noText}</p>{/each}
@@ -168,17 +206,21 @@
           <div class="buttons">
             {#if now.may?.includes('propose') && now.proposed.length === 0 && !now.may.includes('approve')}<button type="button" disabled={isBusy} onclick={() => say('propose', now)}>{t.policies.propose}</button>{/if}
             <button type="button" onclick={() => (draft.now = { seen: { etag: now.etag, event: content }, form: formOf(content) })}>{t.policies.change}</button>
-            {#if now.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(now)}>{t.policies.drop}</button>{/if}
-            {#if now.may?.includes('withdraw') && status.value}<button type="button" class="danger" disabled={isBusy} onclick={() => say('withdraw', now)}>{endsPolicy ? t.policies.withdraw : now.may.includes('approve') ? t.policies.decline : t.policies.takeBack}</button>{/if}
+            {#if now.may?.includes('reject') && (now.changed || !approved)}
+              <button type="button" class="danger" disabled={isBusy || read !== now.version} onclick={() => (rejecting = now)}>{t.rejection.reject}…</button>
+            {:else if now.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(now)}>{t.policies.drop}</button>{/if}
+            {#if withdrawal}<button type="button" class="danger" disabled={isBusy} onclick={() => withdraw(withdrawal, now)}>{t.withdrawal[withdrawal].button}</button>{/if}
           </div>
         {/if}
       </section>
+      {#if directory.hasLevel2 && !isEditing}<SignOff policy={now} />{/if}
       {#if status.value?.policy}
-        {@const reach = status.value.policy}
-        {@const lacks = [...reach.offices.filter((it) => !it.holds).map((it) => it.name), ...reach.offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
+        {@const offices = status.value.policy.offices.filter((it) => appliesTo(approved?.content ?? content, it.office))}
+        {@const systems = offices.flatMap((it) => it.systems)}
+        {@const lacks = [...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
         <section class="card" aria-labelledby="reach">
           <h2 id="reach">{t.policies.reach}</h2>
-          <p role="status">{t.policies.heldBy(reach.held_by, reach.offices.length)}{reach.systems > 0 ? ` · ${t.policies.confirmedBy(reach.confirmed_by, reach.systems)}` : ''}</p>
+          <p role="status">{t.policies.heldBy(offices.filter((it) => it.holds).length, offices.length)}{systems.length > 0 ? ` · ${t.policies.confirmedBy(systems.filter((it) => it.status === 'confirmed').length, systems.length)}` : ''}</p>
           {#if lacks.length > 0}<p>{t.policies.notYet(lacks.join(', '))}</p>{/if}
         </section>
       {/if}
@@ -193,3 +235,4 @@
     </aside>
   </div>
 {/if}
+{#if rejecting}<RejectDialog bind:reason={reason.now} isChange={rejecting.approved.length > 0} {reject} close={() => (rejecting = null)} />{/if}

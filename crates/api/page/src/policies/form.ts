@@ -1,27 +1,72 @@
 // What people write of a policy, and what that changes of it.
 
+import { difference, isSame } from '../lib/patch';
+import { isDay } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
-import { datesOf, textOf } from './text';
+import { audienceOf, type Office } from './audience';
+import { meetingForm, meetingOf, storedMeeting, type MeetingForm } from './meeting';
+import { datesOf, deadlinesOf, textOf } from './text';
 
 export interface Form {
   title: string;
   first: string;
   last: string;
   text: string;
+  /** Null means all offices. */
+  offices: Office[] | null;
+  meeting: MeetingForm | null;
+  deadlines: { name: string; day: string }[];
+  /** The sign-off due date, or empty. */
+  due: string;
 }
 
 export function formOf(content: CalendarEvent): Form {
   const { start, end } = datesOf(content);
-  return { title: content.title ?? '', first: start, last: end, text: textOf(content) };
+  const [offices, meeting, due] = [audienceOf(content), meetingOf(content), content['fasti:policy']?.implementBy];
+  return {
+    title: content.title ?? '',
+    first: start,
+    last: end,
+    text: textOf(content),
+    offices: offices.length > 0 ? offices.map(({ office, name }) => ({ office, name })) : null,
+    meeting: meeting && meetingForm(meeting),
+    deadlines: deadlinesOf(content),
+    due: isDay(due) ? due : '',
+  };
 }
 
+/** Fills in the fields that a draft from an earlier release lacks. */
+export const completed = (form: Form, content: CalendarEvent = {}): Form => ({ ...formOf(content), ...form });
+
+const officesOf = ({ offices }: Form) => offices?.slice().sort((a, b) => (a.office < b.office ? -1 : 1));
+const daysByName = ({ deadlines }: Form) => Object.fromEntries(deadlines.map(({ name, day }) => [name.trim(), day]));
+
+/** The payload that publishes a new policy. */
+export const payloadOf = (number: string, form: Form): JsonObject => ({
+  policy_id: number,
+  title: form.title,
+  start_date: form.first,
+  end_date: form.last || undefined,
+  description: form.text || undefined,
+  'fasti:offices': officesOf(form),
+  'fasti:meeting': form.meeting ? storedMeeting(form.meeting) : undefined,
+  'fasti:deadlines': form.deadlines.length > 0 ? daysByName(form) : undefined,
+  'fasti:implement_by': form.due || undefined,
+});
+
 export function changes(form: Form, before: Form): JsonObject {
+  const deadlines = difference(daysByName(before), daysByName(form));
+  const policy = {
+    // The node derives the event's start, duration and recurrence end from the days.
+    ...((form.first !== before.first || form.last !== before.last) && { start: form.first, end: form.last || null }),
+    ...(!isSame(officesOf(form), officesOf(before)) && { offices: officesOf(form) ?? null }),
+    ...(!isSame(form.meeting, before.meeting) && { meetings: form.meeting && [storedMeeting(form.meeting)] }),
+    ...(Object.keys(deadlines).length > 0 && { deadlines }),
+    ...(form.due !== before.due && { implementBy: form.due || null }),
+  };
   return {
     ...(form.title !== before.title && { title: form.title.trim() }),
     ...(form.text !== before.text && { description: form.text }),
-    // The node derives the event's start, duration and recurrence end from the days.
-    ...((form.first !== before.first || form.last !== before.last) && {
-      'fasti:policy': { start: form.first, end: form.last || null },
-    }),
+    ...(Object.keys(policy).length > 0 && { 'fasti:policy': policy }),
   };
 }

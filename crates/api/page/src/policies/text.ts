@@ -4,15 +4,24 @@ import { diffWordsWithSpace } from 'diff';
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
 import { atWall, dayAfter, duration, isDay, readersLocale, wall } from '../lib/time';
-import type { CalendarEvent } from '../lib/types';
+import type { CalendarEvent, JsonObject } from '../lib/types';
 import { said } from '../views/said';
+import { audienceOf, isOffice } from './audience';
+import { describeMeeting, isTime, meetingOf, roomOf } from './meeting';
+import { ruleOf } from './rrule';
+import { describeHours, describeLength, describeRule, listOf } from './schedule';
 
 export interface Part {
   /** Names are their publishers' words, and may be the same. */
   key: string;
   name: string;
   value: string;
+  /** Distinguishes versions that read alike, such as two zones named "Mountain Time". */
+  exact?: string | undefined;
 }
+
+/** Members that map IDs, which mean nothing to a reader, to objects. */
+const COLLECTIONS = ['locations', 'virtualLocations', 'links', 'participants'];
 
 /** `budget_total` as "Budget total". */
 const spoken = (name: string): string => {
@@ -20,10 +29,31 @@ const spoken = (name: string): string => {
   return words.charAt(0).toUpperCase() + words.slice(1);
 };
 
+const membersOf = (object: JsonObject) => Object.entries(object).filter(([name]) => name !== '@type');
+
 function worded(it: unknown): string {
   if (Array.isArray(it)) return it.map(worded).join(', ');
-  if (isObject(it)) return Object.entries(it).filter(([name]) => name !== '@type').map(([name, part]) => `${spoken(name)}: ${worded(part)}`).join('; ');
+  if (isObject(it)) return membersOf(it).map(([name, part]) => `${spoken(name)}: ${worded(part)}`).join('; ');
   return typeof it === 'number' ? it.toLocaleString(readersLocale, { useGrouping: Math.abs(it) >= 10_000, maximumFractionDigits: 20 }) : said(it);
+}
+
+const fieldName = (name: string) => (Object.hasOwn(t.policies.fields, name) ? t.policies.fields[name]! : spoken(name));
+
+/** The value of a JSCalendar member. */
+function describeMember(name: string, value: unknown): string {
+  if (name === 'duration' && typeof value === 'string') return describeLength(value);
+  if (name === 'status' && (value === 'cancelled' || value === 'tentative' || value === 'confirmed')) return t.policies.statuses[value];
+  if (!isObject(value)) return worded(value);
+  if (name === 'recurrenceOverrides') return Object.entries(value).map(([id, patch]) => `${said(id)} (${describeOverride(patch)})`).join('; ');
+  const describeItem = (item: unknown) => worded(isObject(item) && membersOf(item).length === 1 ? membersOf(item)[0]![1] : item);
+  return COLLECTIONS.includes(name) ? Object.values(value).map(describeItem).join(', ') : worded(value);
+}
+
+function describeOverride(patch: unknown): string {
+  if (!isObject(patch)) return worded(patch);
+  if (patch.excluded === true) return t.policies.statuses.cancelled;
+  const { 'fasti:added': _, ...members } = patch;
+  return Object.entries(members).map(([name, value]) => `${fieldName(name)}: ${describeMember(name, value)}`).join(', ') || t.schedule.added;
 }
 
 /** Its first and last day; empty where its publisher says none, or something else. */
@@ -32,17 +62,68 @@ export function datesOf(content: CalendarEvent): { start: string; end: string } 
   return isDay(start) ? { start, end: isDay(end) ? end : '' } : { start: '', end: '' };
 }
 
+/** The readable deadlines, earliest first. */
+export function deadlinesOf(content: CalendarEvent): { name: string; day: string }[] {
+  const deadlines = content['fasti:policy']?.deadlines;
+  const all = Object.entries(isObject(deadlines) ? deadlines : {}).filter(([, day]) => typeof day === 'string' && isDay(day));
+  return all.map(([name, day]) => ({ name, day })).sort((a, b) => a.day.localeCompare(b.day) || a.name.localeCompare(b.name));
+}
+
+/** The audience, meeting, deadlines and due date, by member. A member that is missing here is malformed, and is listed as it is. */
+function termsOf(content: CalendarEvent): Record<string, Part[]> {
+  const { offices, deadlines, implementBy } = content['fasti:policy'] ?? {};
+  const terms: Record<string, Part[]> = {};
+  const part = (key: string, name: string, value: string | undefined, exact?: string) => (value ? [{ key, name, value, exact }] : []);
+  if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(({ name }) => name).sort()));
+  const meeting = meetingOf(content);
+  if (meeting) {
+    terms.meetings = [
+      ...part('meeting', t.terms.meeting, describeMeeting(meeting, datesOf(content).start), meeting.timeZone),
+      ...part('meeting/title', t.terms.meetingName, meeting.title),
+      ...part('meeting/room', t.event.room, roomOf(meeting)?.name),
+      ...part('meeting/except', t.terms.skipped, listOf((meeting.except ?? []).map((day) => atWall(day, true)))),
+    ];
+  }
+  const days = deadlinesOf(content);
+  if (isObject(deadlines) && Object.keys(deadlines).length === days.length) {
+    terms.deadlines = days.flatMap(({ name, day }) => part(`deadline/${name}`, t.terms.deadline(name), atWall(day, true)));
+  }
+  if (isDay(implementBy)) terms.implementBy = part('due', t.terms.due, atWall(implementBy, true));
+  return terms;
+}
+
+/** The event's own schedule, if it has a time or repeats. */
+function scheduleOf({ start, duration = 'PT0S', timeZone, showWithoutTime, recurrenceRules = [] }: CalendarEvent): Part | null {
+  const [day, time] = [String(start).slice(0, 10), String(start).slice(11, 16)];
+  if (!isDay(day) || !isTime(time) || !Array.isArray(recurrenceRules) || !recurrenceRules.every(isObject)) return null;
+  if (showWithoutTime && recurrenceRules.length === 0) return null;
+  const hours = showWithoutTime ? `${t.today.wholeDay} (${describeLength(duration)})` : describeHours(time, duration, timeZone);
+  const rules = recurrenceRules.map((rule) => describeRule(ruleOf(rule), day, `${hours}, ${t.schedule.starting(atWall(day, true))}`)).join('; ');
+  const value = rules || `${atWall(day, true)}, ${hours}`;
+  return { key: 'schedule', name: t.schedule.title, value, exact: timeZone ?? undefined };
+}
+
 /** All that a signature covers besides title, days and text; but for what says those once more, or is so in every policy. */
 export function detailsOf(content: CalendarEvent): Part[] {
   const { 'fasti:policy': policy = {}, title, description: _, 'fasti:name': _name, ...event } = content;
-  const { id, payload, verbatim: _verbatim, ...more } = policy;
+  const { id, payload, verbatim: _verbatim, type, ...more } = policy;
   const { start, end } = datesOf(content);
+  const [terms, schedule] = [termsOf(content), scheduleOf(content)];
   const days = start && { start: `${start}T00:00:00`, duration: duration(wall(dayAfter(end || start)) - wall(start), true) };
-  const usual = { '@type': 'Event', 'fasti:calendar': 'policies', showWithoutTime: true, status: 'confirmed', ...days };
+  const scheduled = schedule && Object.fromEntries(['start', 'duration', 'timeZone', 'showWithoutTime', 'recurrenceRules'].map((name) => [name, content[name]]));
+  const usual = { '@type': 'Event', 'fasti:calendar': 'policies', showWithoutTime: true, status: 'confirmed', ...days, ...scheduled };
   const repeated = { policy_id: id, title, start_date: start, end_date: end, description: textOf(content) };
-  const parts = (of: string, all: object, known: Record<string, unknown>, names: Record<string, string> = {}) =>
-    Object.entries(all).filter(([name, it]) => it !== known[name]).map(([name, it]) => ({ key: `${of}/${name}`, name: names[name] ?? spoken(name), value: worded(it) }));
-  return [...parts('payload', isObject(payload) ? payload : { payload }, repeated), ...parts('policy', more, { start, end, type: more.type === 'policy_update' ? more.type : 'policy_start' }), ...parts('event', event, usual, t.policies.fields)];
+  const unusual = (all: object, known: Record<string, unknown>) => Object.entries(all).filter(([name, it]) => it !== known[name]);
+  const parts = (of: string, all: [string, unknown][]) => all.map(([name, it]) => ({ key: `${of}/${name}`, name: spoken(name), value: worded(it) }));
+  const isUsualType = type === undefined || type === 'policy_start' || type === 'policy_update';
+  return [
+    ...(schedule ? [schedule] : []),
+    ...Object.values(terms).flat(),
+    ...parts('payload', unusual(isObject(payload) ? payload : { payload }, repeated)),
+    ...parts('policy', unusual(more, { start, end }).filter(([name]) => !Object.hasOwn(terms, name))),
+    ...(isUsualType ? [] : [{ key: 'type', name: t.policies.type, value: t.policies.types[type] ?? worded(type) }]),
+    ...unusual(event, usual).map(([name, it]) => ({ key: `event/${name}`, name: fieldName(name), value: describeMember(name, it) })),
+  ];
 }
 
 export function daysOf(content: CalendarEvent): string {
@@ -57,6 +138,9 @@ function partsOf(content: CalendarEvent): Part[] {
     { key: 'first', name: t.policies.first, value: start ? atWall(start, true) : '' },
     { key: 'last', name: t.policies.last, value: end ? atWall(end, true) : '' },
     { key: 'text', name: t.policies.text, value: textOf(content) },
+    // Defaults, which the details replace.
+    { key: 'offices', name: t.terms.audience, value: t.terms.allOffices },
+    { key: 'event/status', name: fieldName('status'), value: t.policies.statuses.confirmed },
     ...detailsOf(content),
   ];
 }
@@ -70,14 +154,23 @@ export interface Piece {
   is: 'same' | 'added' | 'removed';
 }
 
+/** The fields that another user's edit changed, with their new values. */
+export function newValues(before: CalendarEvent, { uid: _, created: _created, updated: _updated, ...after }: CalendarEvent): string {
+  const [old, now] = [before, after].map((it) => new Map(partsOf(it).map((part) => [part.key, part])));
+  const changed = [...new Map([...old!, ...now!])].filter(([key]) => old!.get(key)?.value !== now!.get(key)?.value);
+  return changed.map(([key, { name }]) => `${name}: ${now!.get(key)?.value || t.policies.unset}`).join('; ');
+}
+
 /** What differs between two versions, part by part. */
 export function differences(before: CalendarEvent, after: CalendarEvent): { name: string; pieces: Piece[] }[] {
   const [old, now] = [before, after].map((it) => new Map(partsOf(it).map((part) => [part.key, part])));
   return [...new Map([...old!, ...now!])].flatMap(([key, { name }]) => {
-    const [was, is] = [old!.get(key)?.value ?? '', now!.get(key)?.value ?? ''];
+    const both = [old!.get(key), now!.get(key)];
+    const readAlike = both[0]?.value === both[1]?.value;
+    const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
     if (was === is) return [];
     // Half of a date or of a sum says nothing.
-    const whole: Piece[] = [{ text: was, is: 'removed' }, { text: ' → ', is: 'same' }, { text: is, is: 'added' }];
+    const whole: Piece[] = [{ text: was || t.policies.unset, is: 'removed' }, { text: ' → ', is: 'same' }, { text: is || t.policies.unset, is: 'added' }];
     const byWords = () => diffWordsWithSpace(was, is).map((it): Piece => ({ text: it.value, is: it.added ? 'added' : it.removed ? 'removed' : 'same' }));
     return { name, pieces: key === 'text' || key === 'title' ? byWords() : whole };
   });

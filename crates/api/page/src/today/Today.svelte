@@ -2,6 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte';
   import AgendaList from '../calendar/Agenda.svelte';
+  import { parentOf } from '../calendar/effective';
   import { addressOf, type Entry } from '../calendar/entries';
   import { filter } from '../calendar/filter.svelte';
   import { readSchedule } from '../calendar/schedule.svelte';
@@ -36,7 +37,11 @@
       .catch(() => {});
   });
 
-  const open = ({ occurrence }: Entry) => occurrence && route.go('calendar', 'day', occurrence.start.slice(0, 10), ...addressOf(occurrence));
+  function open({ occurrence }: Entry) {
+    const policy = occurrence && parentOf(occurrence.master);
+    if (policy) route.go('policies', policy);
+    else if (occurrence) route.go('calendar', 'day', occurrence.start.slice(0, 10), ...addressOf(occurrence));
+  }
   let heading: HTMLElement;
   const call = (day: string) => ({ [today]: t.today.today, [dayAfter(today)]: t.today.tomorrow })[day];
 </script>

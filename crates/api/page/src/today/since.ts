@@ -1,10 +1,11 @@
 // What others did since this browser was here last.
 
+import { contentOf, isPart, isPolicy } from '../calendar/effective';
 import { get, segment, withQuery } from '../lib/api';
 import { eventHref, href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay, atHour, readersZone, rezoned } from '../lib/time';
-import type { CalendarEvent, Change, Edit } from '../lib/types';
+import type { CalendarEvent, Change, Edit, Policy } from '../lib/types';
 import { signer } from '../views/said';
 
 const SEEN = 'fasti-seen';
@@ -30,21 +31,23 @@ export async function since(office: string, person: string | null): Promise<{ al
   }
   const byOthers = changes.filter((it) => it.office !== office || (it.person ?? null) !== person);
   const entries = new Set(byOthers.map((it) => it.entry));
-  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].slice(0, SHOWN);
+  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid)).slice(0, SHOWN);
   const all = await Promise.all(uids.map((uid) => told(uid, entries).catch(() => null)));
   return { all: all.filter((it) => it !== null), seen };
 }
 
 async function told(uid: string, entries: Set<string>): Promise<Happened | null> {
   const path = `/v1/events/${segment(uid)}`;
-  const [event, { edits }] = await Promise.all([get<CalendarEvent>(path), get<{ edits: Edit[] }>(`${path}/history?limit=20`)]);
+  const [event, { edits }] = await Promise.all([get<CalendarEvent>(`${path}?version=effective`), get<{ edits: Edit[] }>(`${path}/history?limit=20`)]);
   const theirs = edits.filter((it) => entries.has(it.entry));
   const last = theirs.at(-1);
   if (!last) return null;
   const fields = new Set(theirs.flatMap((it) => it.fields));
-  if (event['fasti:policy']) {
-    const what = last.decision ? t.policies.decisions[last.decision] : fields.has('@type') ? t.policies.publishedIt : t.policies.wrote;
-    return { uid, time: last.time, href: href('policies', uid), text: `${event.title ?? uid}: ${signer(last)} ${what}` };
+  if (isPolicy(event) || edits.some((edit) => edit.decision)) {
+    const approval = await get<Policy>(`/v1/policies/${segment(uid)}`);
+    const edited = approval.changed ? t.policies.proposedChange : fields.has('@type') ? t.policies.publishedIt : t.policies.wrote;
+    const what = last.decision ? t.policies.decisions[last.decision] : edited;
+    return { uid, time: last.time, href: href('policies', uid), text: `${contentOf({ event, approval }).title ?? uid}: ${signer(last)} ${what}` };
   }
   // It came and went unseen.
   if (fields.has('@type') && event.status === 'cancelled') return null;

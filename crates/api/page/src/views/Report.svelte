@@ -7,8 +7,10 @@
   import { atMoment, dayAfter, isDay, momentIn, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import PolicyState from '../policies/PolicyState.svelte';
+  import Rejections from '../policies/Rejections.svelte';
   import { daysOf, detailsOf, textOf } from '../policies/text';
   import { signer } from './said';
+  import VersionEvidence from './VersionEvidence.svelte';
 
   const asOf = $derived(isDay(route.parts[1]) ? route.parts[1] : '');
   const policy = $derived(route.parts[2] ?? '');
@@ -16,7 +18,9 @@
   // The day ends where its reader is.
   const query = $derived({ policy, as_of: asOf && new Date(momentIn(readersZone, dayAfter(asOf)) - 1).toISOString() });
   const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
-  const report = reading(() => withQuery('/v1/report', query), (it: Report) => it);
+  /** The browser may have cached a report from a release without versions. */
+  const withVersions = (answer: Report): Report => ({ ...answer, policies: answer.policies.map((it) => ({ ...it, versions: it.versions ?? [] })) });
+  const report = reading(() => withQuery('/v1/report', query), withVersions);
   let isApprovedOnly = $state(false);
   const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
   const download = (format: string) => withQuery('/v1/report', { ...query, format });
@@ -26,6 +30,9 @@
     `${signer(by)}, ${atMoment(by.time)}${by.impossible ? ` (${t.report.impossible})` : ''}`;
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);
   const lacks = (it: PolicyReport) => it.holders.filter((holder) => holder.since === null);
+
+  /** Newest first. The report on all policies shows one version of each. */
+  const versionsOf = ({ versions }: PolicyReport) => (policy ? [...versions].reverse() : [versions.find((version) => version.current) ?? versions.at(-1) ?? []].flat());
 
   /** Rows at a time; on paper and in files all of them are wanted. */
   const PAGE = 200;
@@ -48,6 +55,7 @@
   <a href={download('csv')} download="fasti-report.csv">CSV</a>
   <a href={download('html')} target="_blank" rel="noopener">HTML</a>
   <a href={download('bundle')} download="fasti-report.bundle">{t.report.bundle}</a>
+  {#if policy}<a href={download('receipts')} download="fasti-report.receipts">{t.evidence.proof}</a>{/if}
 </div>
 {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
 {#if report.value}
@@ -81,6 +89,13 @@
           {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
         {/if}
       </dl>
+      <Rejections policy={it} />
+      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} />{/each}
+      {#if !policy && it.versions.length > 1}
+        <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
+      {:else if it.omitted_versions > 0}
+        <p class="quiet">{t.evidence.omitted(it.omitted_versions)}</p>
+      {/if}
     </article>
   {/each}
   {#if listed.length > rows}<button type="button" class="screen" onclick={() => (rows += PAGE)}>{t.calendar.more(listed.length - rows)}</button>{/if}

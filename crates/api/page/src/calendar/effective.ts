@@ -1,0 +1,48 @@
+// The effective version of an event, which calendars show. The node adds labels and notes to it that are not content.
+
+import { t } from '../lib/texts';
+import type { ApprovalStatus, CalendarEvent } from '../lib/types';
+
+const PART_PREFIX = 'fasti-part-';
+const LABEL = /^\[(Proposed|Disputed)\] /;
+const NOTES = /^(\[Fasti\] .*(\n|$))+\n?/;
+const LINKS = /(^|\n\n)(Link: \S+(\n|$))+$/;
+
+interface View {
+  event: CalendarEvent;
+  approval?: ApprovalStatus | undefined;
+}
+
+export const isPolicy = (event: CalendarEvent): boolean => event['fasti:policy'] !== undefined;
+
+/** Whether a UID belongs to a policy's meeting or deadline. These events are read-only. */
+export const isPart = (uid: string): boolean => uid.startsWith(PART_PREFIX);
+
+/** The ID of the policy that sets a meeting or deadline. */
+export const parentOf = (event: CalendarEvent): string | undefined => event['fasti:partOf']?.policy;
+
+/** Whether the effective version can differ from the working copy. */
+export const hasVersions = ({ event, approval }: View): boolean => approval !== undefined || isPolicy(event);
+
+export const isApproved = ({ approval }: View): boolean => approval?.state === 'approved';
+
+/** The label before the title, in the reader's language. */
+export function labelOf({ event, approval }: View): string {
+  const ofPart = parentOf(event) === undefined ? undefined : event.title?.match(LABEL)?.[1];
+  if (approval?.disputed || ofPart === 'Disputed') return `[${t.policies.labels.disputed}] `;
+  return approval?.state === 'proposed' || ofPart === 'Proposed' ? `[${t.policies.labels.proposed}] ` : '';
+}
+
+/** The event without the node's additions, so that no form can write them back. */
+export function contentOf(view: View): CalendarEvent {
+  if (!hasVersions(view) && parentOf(view.event) === undefined) return view.event;
+  const { description = '', ...event } = view.event;
+  if (labelOf(view) !== '') event.title = (event.title ?? '').replace(LABEL, '');
+  const { approval } = view;
+  const hasNotes = approval !== undefined && (approval.state !== 'approved' || approval.changed || approval.disputed);
+  // The node lists only addresses from these members.
+  const sources = isPolicy(event) ? JSON.stringify([event['fasti:policy']?.payload, event.links]) : '';
+  const isAdded = (links: string) => links.trim().split('\n').every((line) => sources.includes(JSON.stringify(line.slice('Link: '.length))));
+  const text = (hasNotes ? description.replace(NOTES, '') : description).replace(LINKS, (links) => (isAdded(links) ? '' : links));
+  return text === '' ? event : { ...event, description: text };
+}

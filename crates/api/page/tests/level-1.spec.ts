@@ -1,0 +1,38 @@
+// Policies in a network that has not activated feature level 2, and so has no terms, rejections or sign-offs.
+
+import { expect, test } from '@playwright/test';
+import { Office, dayFromToday, nodes } from './office';
+
+test('approvers decline proposals and drop changes, and newer features are not offered', async ({ browser }) => {
+  const core = await Office.open(browser, nodes()[0]!);
+  const { page } = core;
+  for (const policy_id of ['FIRST', 'SECOND']) await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, start_date: dayFromToday(0) } });
+  await core.post('/v1/policies/FIRST/propose', {});
+  await core.approve('SECOND');
+  await core.patch('policy-SECOND', { title: 'Changed' });
+  await page.goto('/');
+  await core.logInAs('Kim', 'approver');
+  await page.getByRole('navigation', { name: 'Views' }).waitFor();
+
+  await core.go('policies/FIRST');
+  await page.getByRole('button', { name: 'Decline' }).click();
+  await core.doItNow();
+  await expect(page.getByText('withdrawn', { exact: true })).toBeVisible();
+  expect((await core.get('/v1/events/policy-FIRST?version=effective')).status).toBe('cancelled');
+
+  await core.go('policies/SECOND');
+  const drop = page.getByRole('button', { name: 'Drop the change' });
+  await expect(drop).toBeVisible();
+  await expect(page.getByRole('button', { name: /Reject|Sign off/ })).toHaveCount(0);
+  await drop.click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('SECOND');
+
+  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await expect(page.getByText('activate feature level 2')).toBeVisible();
+  await expect(page.getByLabel('Recurring meeting')).toHaveCount(0);
+  await page.getByLabel('Text').fill('Still editable.');
+  await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await core.doItNow();
+  await expect(page.getByRole('region', { name: 'Changed since it was approved' })).toContainText('Still editable.');
+  await core.close();
+});

@@ -1,0 +1,393 @@
+// Policies at three offices: effective versions in calendars, terms, rejections, sign-offs and the report.
+
+import { expect, test, type Browser, type Locator } from '@playwright/test';
+import { lineTo } from './line';
+import { Office, at, dayFromToday, event, nodes } from './office';
+
+/** March 3, 2031 is a Monday. */
+const [FIRST, MONDAY, LAST] = ['2031-03-01', '2031-03-03', '2031-03-20'];
+const MEETING = { time: '09:00', timeZone: 'America/Denver', duration: 'PT1H', rule: 'FREQ=WEEKLY;BYDAY=MO' };
+
+let core: Office;
+let denver: Office;
+let line: Awaited<ReturnType<typeof lineTo>>;
+
+test.beforeEach(async ({ browser }) => {
+  line = await lineTo(nodes()[0]!);
+  core = await Office.open(browser, nodes()[0]!, { baseURL: line.http });
+  denver = await Office.open(browser, nodes()[1]!);
+  await Promise.all([core.logIn(), denver.logIn()]);
+});
+
+test.afterEach(async () => {
+  await core.close();
+  await denver.close();
+});
+
+const publish = (policy_id: string, fields = {}, office = core) =>
+  office.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: FIRST, end_date: LAST, ...fields } });
+const policyAt = (office: Office, id: string) => expect.poll(async () => (await office.api.get(`/v1/policies/${id}`)).json());
+const workingCopy = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
+const button = (office: Office, name: string) => office.page.getByRole('button', { name, exact: true });
+const changesAt = (office: Office) => office.page.getByRole('region', { name: 'Changed since it was approved' });
+/** Events, flags and links in the calendar. */
+const shownAt = (office: Office, title: RegExp) => office.shown.locator('a, [data-entry]').filter({ hasText: title });
+const detail = (office: Office, name: string) => office.page.locator('.parts div', { has: office.page.getByText(name, { exact: true }) }).locator('dd');
+
+async function user(browser: Browser, office: Office, name: string, role: string) {
+  const session = await Office.open(browser, office.node);
+  await session.page.goto('/');
+  await session.logInAs(name, role);
+  await session.page.getByRole('navigation', { name: 'Views' }).waitFor();
+  return session;
+}
+
+/** An hour is 64 pixels high. */
+async function dragDown(block: Locator, hours: number) {
+  await block.scrollIntoViewIfNeeded();
+  const { x, y, width } = (await block.boundingBox())!;
+  const { mouse } = block.page();
+  await mouse.move(x + width / 2, y + 10);
+  await mouse.down();
+  await mouse.move(x + width / 2, y + 10 + 64 * hours, { steps: 8 });
+  await mouse.up();
+}
+
+test('the form sets a meeting, deadlines, audience and due date, and calendars follow approvals', async ({ browser }) => {
+  const { page } = denver;
+  await denver.post('/v1/resources', { name: 'Gym', capacity: 1 });
+  await denver.go('policies');
+  await button(denver, 'New policy').click();
+  await page.getByLabel('Number').fill('CAMPS');
+  await page.getByLabel('Title').fill('Camps');
+  await page.getByLabel('First day').fill(FIRST);
+  await page.getByLabel('Last day').fill(LAST);
+  await page.getByLabel('Recurring meeting').check();
+  await button(denver, 'Mon').click();
+  await button(denver, 'Sat').click();
+  await page.getByLabel('Room').selectOption({ label: 'Gym' });
+  await expect(page.getByRole('dialog').getByRole('status')).toHaveText('Mondays, 9 to 10 AM Mountain Time');
+  for (const number of [1, 2]) {
+    await button(denver, 'Add deadline').click();
+    await page.keyboard.type('Forms due');
+    await page.getByLabel(`Date of deadline ${number}`).fill('2031-03-05');
+  }
+  await page.getByLabel('Sign-off due').fill('2031-03-15');
+  await page.getByLabel('Selected offices').check();
+  await button(denver, 'Publish').click();
+  await expect(page.getByLabel('Core', { exact: true })).toHaveJSProperty('validationMessage', 'Select at least one office.');
+  await expect(page.getByLabel('Name of deadline 2')).toHaveJSProperty('validationMessage', 'Another deadline has this name.');
+  await button(denver, 'Remove deadline 2').click();
+  await page.getByLabel('Denver', { exact: true }).check();
+  await button(denver, 'Publish').click();
+  await denver.doItNow();
+  await button(denver, 'Ask for approval').click();
+  await denver.doItNow();
+  await policyAt(core, 'CAMPS').toMatchObject({
+    state: 'proposed',
+    content: { 'fasti:policy': { offices: [{ name: 'Denver' }], meetings: [{ ...MEETING, room: { name: 'Gym' } }], deadlines: { 'Forms due': '2031-03-05' }, implementBy: '2031-03-15' } },
+  });
+  await denver.calendar('Week', MONDAY);
+  const meeting = denver.shown.locator('.block', { hasText: 'Camps' });
+  await expect(meeting).toHaveAccessibleName(/^\[Proposed\] Camps, Mon, Mar 3, 9:00.AM – 10:00.AM/);
+
+  const kim = await user(browser, core, 'Kim', 'approver');
+  await kim.go('policies/CAMPS');
+  await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
+  await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
+  await button(kim, 'Approve and sign').click();
+  await kim.doItNow();
+  await expect(meeting).toHaveAccessibleName(/^Camps, Mon, Mar 3, 9:00/);
+  await core.calendar('Week', MONDAY);
+  await expect(shownAt(core, /Camps/)).toHaveCount(0);
+
+  // Meetings and deadlines cannot be dragged, and open their policy.
+  await dragDown(meeting, 2);
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  await meeting.click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('Camps');
+  await page.goBack();
+  await denver.event('Forms due: Camps').click();
+  await expect(page).toHaveURL(/policies\/CAMPS$/);
+
+  await button(denver, 'Propose a change').click();
+  await page.getByLabel('Start time').fill('11:30');
+  await page.getByLabel('Length (minutes)').fill('90');
+  await page.getByLabel('All offices').check();
+  await button(denver, 'Remove deadline 1').click();
+  await button(denver, 'Save and ask for approval').click();
+  await denver.doItNow();
+  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031']);
+  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none']);
+  await denver.calendar('Week', MONDAY);
+  await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
+  await button(kim, 'I have read it again').click();
+  await button(kim, 'Approve and sign').click();
+  await kim.doItNow();
+  for (const office of [core, denver]) await expect(office.event('Camps')).toHaveAccessibleName(/11:30.AM – 1:00.PM/);
+  await kim.close();
+});
+
+test('rules are described in words, and the form keeps one that it cannot edit', async ({ browser }) => {
+  await publish('RULES');
+  await core.go('policies/RULES');
+  for (const [fields, words] of [
+    [{ rule: 'FREQ=WEEKLY' }, 'Saturdays, 9 to 10 AM Mountain Time'],
+    [{ rule: 'FREQ=WEEKLY;INTERVAL=2;BYDAY=TU,TH', timeZone: 'America/New_York' }, 'Every 2 weeks on Tuesdays and Thursdays, 9 to 10 AM Eastern Time'],
+    [{ rule: 'FREQ=MONTHLY;BYDAY=-1FR', duration: 'PT45M' }, 'Monthly on the last Friday, 9 to 9:45 AM Mountain Time'],
+    [{ rule: 'FREQ=MONTHLY;BYDAY=MO;BYSETPOS=1' }, 'Monthly on the first Monday, 9 to 10 AM Mountain Time'],
+    [{ rule: 'FREQ=DAILY;UNTIL=20310310T235959Z', time: '23:00', duration: 'PT2H' }, 'Daily, 11 PM to 1 AM Mountain Time, until Mar 10, 2031'],
+    [{ rule: 'FREQ=MONTHLY;BYMONTHDAY=15;COUNT=3' }, 'Monthly on day 15, 9 to 10 AM Mountain Time, 3 times'],
+  ] as const) {
+    await publish('RULES', { 'fasti:meeting': { ...MEETING, except: ['2031-04-15'], ...fields } });
+    await expect(detail(core, 'Recurring meeting')).toHaveText(words);
+  }
+  const save = async () => {
+    await button(core, 'Save and ask for approval').click();
+    await core.doItNow();
+  };
+  await button(core, 'Propose a change').click();
+  await core.page.getByLabel('Start time').fill('10:00');
+  await save();
+  await workingCopy('policy-RULES').toMatchObject({ 'fasti:policy': { meetings: [{ time: '10:00', rule: 'FREQ=MONTHLY;BYMONTHDAY=15;COUNT=3', except: ['2031-04-15'] }] } });
+  await button(core, 'Propose a change').click();
+  await core.page.getByLabel('Repeats').selectOption('Monthly');
+  await core.page.getByLabel('Week of the month').selectOption('second');
+  await core.page.getByLabel('Day of the week').selectOption('Tuesday');
+  await save();
+  await workingCopy('policy-RULES').toMatchObject({ 'fasti:policy': { meetings: [{ rule: 'FREQ=MONTHLY;BYDAY=2TU' }] } });
+
+  for (const [locale, words] of [
+    ['de-DE', 'Monatlich am zweiten Dienstag, 10:00 bis 11:00'],
+    ['es-ES', 'Cada mes el segundo martes, de 10:00 a 11:00'],
+    ['fr-FR', 'Chaque mois le deuxième mardi, de 10:00 à 11:00'],
+  ]) {
+    const reader = await Office.open(browser, core.node, { locale: locale! });
+    await reader.page.goto((await core.post('/v1/session/link', {})).path as string);
+    await reader.page.locator('.top nav').waitFor();
+    await reader.go('policies/RULES');
+    await expect(reader.page.locator('.parts')).toContainText(words!);
+    await reader.close();
+  }
+  await button(core, 'Propose a change').click();
+  await core.page.getByLabel('Recurring meeting').uncheck();
+  await save();
+  await workingCopy('policy-RULES').not.toHaveProperty(['fasti:policy', 'meetings']);
+});
+
+test('Today, rooms and search show approved meetings while a change is pending', async () => {
+  await core.post('/v1/resources', { name: 'Hall', capacity: 1 });
+  const fields = { start_date: dayFromToday(1), end_date: dayFromToday(1) };
+  await publish('ROLL', { ...fields, title: 'Attendance', 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY', title: 'Roll call', room: 'Hall' } });
+  await core.approve('ROLL');
+  await publish('ROLL', { ...fields, title: 'Attendance renamed', 'fasti:meeting': null });
+  await core.go('today');
+  await expect(core.page.getByRole('link', { name: 'Attendance begins' })).toBeVisible();
+  await core.page.getByRole('button', { name: /9:00.*Roll call/ }).click();
+  await expect(core.page).toHaveURL(/policies\/ROLL$/);
+  await core.go(`rooms/${dayFromToday(1)}`);
+  await core.page.getByRole('button', { name: /^Roll call/ }).click();
+  await expect(core.page).toHaveURL(/policies\/ROLL$/);
+  await core.go('today');
+  await core.page.keyboard.press('/');
+  await core.page.keyboard.type('roll');
+  await expect(core.page.locator('.results .what')).toHaveText([/^Roll call,/, /^Attendance,/]);
+  await core.page.keyboard.press('Enter');
+  await expect(core.page).toHaveURL(/policies\/ROLL$/);
+});
+
+test('dragging or deleting an approved series is a pending change that can be undone', async () => {
+  const uid = 'policy-DRILL';
+  await publish('DRILL', { title: 'Drill', start_date: '2031-06-02', end_date: '2031-06-30', description: 'Meet outside.', form: 'https://example.org/drill' });
+  await core.patch(uid, { start: '2031-06-02T09:00:00', duration: 'PT1H', timeZone: 'America/Denver', showWithoutTime: null, recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'weekly' }] });
+  await core.approve('DRILL');
+  await core.calendar('Week', '2031-06-09');
+  const block = core.event('Drill');
+  const drag = async (hours: number) => {
+    await dragDown(block, hours);
+    await expect(button(core, 'this and following')).toHaveCount(0);
+    await button(core, 'all').click();
+    await workingCopy(uid).toMatchObject({ start: `2031-06-02T${9 + hours}:00:00` });
+    await expect(core.page.getByText('Your change to “Drill” is pending approval.')).toBeVisible();
+    await expect(block).toHaveAccessibleName(/9:00.AM – 10:00.AM.*change pending/);
+  };
+  await drag(2);
+  await denver.go('policies/DRILL');
+  await expect(changesAt(denver).locator('ins')).toHaveText(['Mondays, 11 AM to 12 PM Mountain Time, starting Jun 2, 2031, until Jun 30, 2031']);
+  await drag(3);
+  await core.undo('Your change to “Drill”');
+  await workingCopy(uid).toMatchObject({ start: '2031-06-02T11:00:00' });
+  await core.page.keyboard.press('Control+z');
+  await policyAt(core, 'DRILL').toMatchObject({ state: 'approved', changed: false });
+  await expect(block).not.toHaveAccessibleName(/change pending/);
+
+  await block.click();
+  await expect(core.panel).toContainText('This event is approved.');
+  await core.panel.getByLabel('all', { exact: true }).check();
+  await core.enter('Title', 'Fire drill');
+  await expect(core.panel).toContainText('A change is pending approval.');
+  await expect(core.panel.getByLabel('Title')).toHaveValue('Drill');
+  await expect(core.panel.getByLabel('Notes')).toHaveValue('Meet outside.');
+  await core.panel.getByLabel('Notes').fill('Meet inside.');
+  await core.panel.getByLabel('Notes').blur();
+  await workingCopy(uid).toMatchObject({ title: 'Fire drill', description: 'Meet inside.' });
+
+  await button(core, 'Delete').click();
+  await expect(changesAt(denver)).toContainText('Pending cancellation by Core');
+  await expect(block).toBeVisible();
+  await core.undo('The cancellation of “Drill” is pending approval.');
+  await workingCopy(uid).toMatchObject({ title: 'Fire drill', status: 'confirmed' });
+});
+
+test('editing a proposed event never stores its label, note or tentative status', async () => {
+  await core.post('/v1/events', event('Hearing', 3, '10:00', { uid: 'hearing', description: 'Room 4.' }));
+  await core.post('/v1/policies/hearing/propose', {});
+  await core.calendar('Day', dayFromToday(3));
+  await core.event('[Proposed] Hearing').click();
+  await expect(core.panel.getByLabel('Title')).toHaveValue('Hearing');
+  await core.enter('Title', 'Public hearing');
+  await expect(core.event('[Proposed] Public hearing')).toBeVisible();
+  await core.panel.getByLabel('Notes').press('Control+End');
+  await core.page.keyboard.type(' Bring ID.');
+  await core.panel.getByLabel('Notes').blur();
+  await workingCopy('hearing').toMatchObject({ title: 'Public hearing', description: 'Room 4. Bring ID.' });
+  await core.undo('“Public hearing” was changed.');
+  await core.page.keyboard.press('Control+z');
+  await workingCopy('hearing').toMatchObject({ title: 'Hearing', description: 'Room 4.' });
+  expect(await core.get('/v1/events/hearing')).not.toHaveProperty('status');
+});
+
+test('an offline edit of an approved event is sent later, and keeps another pending change', async () => {
+  const { page, panel } = core;
+  await core.post('/v1/events', event('Audit', 4, '10:00', { uid: 'audit', description: 'Annual.' }));
+  await core.approve('audit');
+  await core.patch('audit', { start: at(4, '14:00') });
+  await core.calendar('Day', dayFromToday(4));
+  await page.evaluate(async () => void (await navigator.serviceWorker.ready));
+  line.is('down');
+  await core.event('Audit').click();
+  await panel.getByLabel('Notes').press('Control+End');
+  await page.keyboard.type(' Bring the books.');
+  await panel.getByRole('button', { name: 'Close' }).click();
+  await page.reload();
+  await expect(page.getByText('Not saved yet:').getByRole('link')).toHaveText(['Audit']);
+  await core.patch('audit', { title: 'Audit, renamed' });
+  line.is('up');
+  await workingCopy('audit').toMatchObject({ title: 'Audit, renamed', start: at(4, '14:00'), description: 'Annual. Bring the books.' });
+  await expect(page.getByText('Not saved yet:')).toBeHidden();
+  await expect(core.event('Audit')).toHaveAccessibleName(/^Audit, \w+, \w+ \d+, 10:00/);
+  await core.undo('Your change to “Audit” is pending approval.');
+  await workingCopy('audit').toMatchObject({ title: 'Audit, renamed', start: at(4, '14:00'), description: 'Annual.' });
+});
+
+test('approvers reject a proposal and a pending change with a reason', async ({ browser }) => {
+  const [kim, dan] = [await user(browser, core, 'Lee', 'approver'), await user(browser, denver, 'Dan', 'editor')];
+  const reject = async (reason: string) => {
+    await button(kim, 'Reject…').click();
+    await kim.page.getByLabel('Reason').fill(' ');
+    await button(kim, 'Reject').click();
+    await expect(kim.page.getByLabel('Reason')).toHaveJSProperty('validationMessage', 'Enter a reason.');
+    await kim.page.getByLabel('Reason').fill(reason);
+    await button(kim, 'Reject').click();
+    await kim.doItNow();
+  };
+  await publish('PARKS', { start_date: '2031-09-01', end_date: '2031-09-30', 'fasti:meeting': MEETING }, denver);
+  await denver.post('/v1/policies/PARKS/propose', {});
+  await denver.calendar('Week', '2031-09-01');
+  await expect(denver.event('PARKS')).toBeVisible();
+  await Promise.all([kim.go('policies/PARKS'), dan.go('policies/PARKS')]);
+  await expect(button(kim, 'Reject…')).toBeVisible();
+  await expect(kim.page.getByRole('button', { name: /Decline|Withdraw/ })).toHaveCount(0);
+  await reject('<b>No</b> budget');
+  await expect(dan.page.getByText('rejected', { exact: true })).toBeVisible();
+  await expect(dan.page.locator('.rejection')).toContainText(/Rejected by Core \(Lee\).*<b>No<\/b> budget/);
+  await expect(shownAt(denver, /PARKS/)).toHaveCount(0);
+
+  await core.approve('PARKS');
+  await expect(dan.page.getByText('approved', { exact: true })).toBeVisible();
+  await button(dan, 'Propose a change').click();
+  await dan.page.getByLabel('Title').fill('Gardens');
+  await button(dan, 'Save and ask for approval').click();
+  await dan.doItNow();
+  await expect(changesAt(kim)).toContainText('Pending change by Denver (Dan)');
+  await expect(kim.page.getByText('Denver (Dan) asked for approval').first()).toBeVisible();
+  await button(kim, 'I have read it again').click();
+  await reject('Keep the name');
+  await expect(dan.page.locator('.rejection')).toContainText(/Change rejected by Core \(Lee\).*Keep the name/);
+  await expect(dan.page.getByRole('heading', { level: 1 })).toHaveText('PARKS');
+  await dan.page.getByText('Show the rejected change').click();
+  await expect(dan.page.locator('.rejection ins')).toHaveText('Gardens');
+  await expect(denver.event('PARKS')).toBeVisible();
+  await Promise.all([kim.close(), dan.close()]);
+});
+
+test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', async () => {
+  await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
+  await core.post('/v1/policies/POOL/propose', {});
+  await core.go('policies/POOL');
+  await button(core, 'Withdraw request').click();
+  await core.approve('POOL');
+  await core.doItNow();
+  await expect(core.page.getByRole('log')).toContainText('read it again');
+  await policyAt(core, 'POOL').toMatchObject({ state: 'approved' });
+
+  await core.patch('policy-POOL', { title: 'Pools' });
+  await core.post('/v1/policies/POOL/propose', {});
+  await button(core, 'Withdraw request').click();
+  await core.doItNow();
+  await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
+  await denver.calendar('Week', '2031-11-03');
+  await expect(denver.event('POOL')).toBeVisible();
+  await button(core, 'Withdraw the whole policy').click();
+  await core.doItNow();
+  await expect(shownAt(denver, /pool/i)).toHaveCount(0);
+});
+
+test('an office signs off, and the report lists evidence by version and office', async () => {
+  await publish('SAFETY', { 'fasti:implement_by': '2024-05-01' });
+  await core.approve('SAFETY');
+  await policyAt(denver, 'SAFETY').toMatchObject({ state: 'approved' });
+  await denver.go('policies/SAFETY');
+  const card = denver.page.getByRole('region', { name: 'Sign-off' });
+  await expect(card).toContainText(/0 of 3 · Due May 1, 2024\s*overdue Boston, Core, Denver/);
+  await card.getByLabel('Note').fill('Staff <i>trained</i>');
+  await button(denver, 'Sign off').click();
+  await denver.doItNow();
+  await expect(card).toContainText(/1 of 3.*✓ Denver signed off/);
+  await expect(button(denver, 'Sign off')).toBeHidden();
+
+  await publish('SAFETY', { title: 'Safety, revised', 'fasti:offices': ['Denver'] });
+  await core.approve('SAFETY');
+  await expect(button(denver, 'Sign off')).toBeVisible();
+  await core.go('policies/SAFETY');
+  await expect(core.page.getByText('This policy does not apply to your office.')).toBeVisible();
+  await core.page.getByRole('link', { name: 'View report by office' }).click();
+  const cells = (version: RegExp, office: string) => core.page.getByRole('table', { name: version }).first().getByRole('row', { name: office }).getByRole('cell');
+  const TIME = /\d:\d\d.[AP]M/;
+  await expect(cells(/Safety, revised current/, 'Denver')).toHaveText([TIME, /no record/, 'overdue']);
+  await expect(cells(/Safety, revised/, 'Core')).toHaveCount(0);
+  await expect(cells(/: SAFETY/, 'Denver')).toHaveText([TIME, /no record/, /[AP]M\s+Staff <i>trained<\/i>/]);
+  await expect(cells(/: SAFETY/, 'Core')).toHaveText([TIME, /no record/, /no record/]);
+  const proof = await core.api.get((await core.page.getByRole('link', { name: 'Proof of receipt' }).getAttribute('href'))!);
+  expect([proof.status(), proof.headers()['content-type']]).toEqual([200, 'application/octet-stream']);
+});
+
+// Last, because it removes Boston from the network.
+test('the report keeps and marks a sign-off that a removal cut off', async ({ browser }) => {
+  const boston = await Office.open(browser, nodes()[2]!);
+  await publish('KEYS');
+  await core.approve('KEYS');
+  await policyAt(boston, 'KEYS').toMatchObject({ state: 'approved' });
+  // Denver receives the sign-off, but Core removes Boston without it.
+  await core.cut(denver, boston);
+  await boston.post('/v1/policies/KEYS/sign-off', {});
+  await denver.go('report/now/KEYS');
+  const row = denver.page.getByRole('table', { name: /current/ }).getByRole('row', { name: 'Boston' });
+  await expect(row.getByRole('cell').last()).toHaveText(/[AP]M\s*$/);
+  expect((await core.api.delete(`/v1/members/${boston.node.office}`)).ok()).toBe(true);
+  await core.cut();
+  await expect(row).toContainText('former member', { timeout: 40_000 });
+  await expect(row.getByRole('cell').last()).toHaveText(/[AP]M\s+voided/);
+  await expect(denver.page.getByText('Voided: the office signed this record')).toBeVisible();
+  await boston.close();
+});
