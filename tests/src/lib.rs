@@ -3,6 +3,7 @@
 mod dav;
 mod load;
 mod mail;
+pub mod mocks;
 #[cfg(target_os = "linux")]
 pub mod netns;
 mod radicale;

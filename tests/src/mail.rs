@@ -169,7 +169,7 @@ impl MailServers {
     }
 }
 
-fn invitation_in(message: &[u8]) -> Option<String> {
+pub(crate) fn invitation_in(message: &[u8]) -> Option<String> {
     let message = MessageParser::default().parse(message)?;
     let is_calendar = |part: &&MessagePart<'_>| {
         part.content_type().is_some_and(|it| it.subtype() == Some("calendar"))

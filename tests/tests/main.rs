@@ -37,6 +37,8 @@ mod nat;
 mod network;
 mod openapi;
 mod page;
+#[path = "policy_model/main.rs"]
+mod policy_model;
 mod private;
 mod publish_subscribe;
 mod published;

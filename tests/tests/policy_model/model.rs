@@ -1,0 +1,108 @@
+//! The state of all policies on one side of a partition, and how each step changes it.
+
+use std::collections::BTreeMap;
+use std::mem::{Discriminant, discriminant};
+
+use super::content::{Content, Field};
+use super::step::{Action, PolicyId, Step};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Model {
+    pub(super) policies: BTreeMap<PolicyId, Policy>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Policy {
+    pub(super) working: Content,
+    /// The last approved content. It outlasts the approval.
+    pub(super) approved: Option<Content>,
+    pub(super) decision: Decision,
+    pub(super) disputed: bool,
+    /// The offices with an open proposal. There are two only after a partition.
+    pub(super) proposers: Vec<usize>,
+    pub(super) proposal_was_withdrawn: bool,
+    pub(super) since_fork: Changes,
+}
+
+/// The last decision by an approver.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Decision {
+    #[default]
+    None,
+    Approved,
+    ChangeRejected,
+    ProposalRejected,
+    Withdrawn,
+    Superseded(PolicyId),
+}
+
+/// What one side of a partition did to a policy.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Changes {
+    pub(super) written: Vec<Discriminant<Field>>,
+    pub(super) decided: bool,
+    pub(super) proposed: bool,
+}
+
+impl Model {
+    /// A copy for one side of a partition.
+    pub(super) fn fork(&self) -> Self {
+        let mut fork = self.clone();
+        fork.policies.values_mut().for_each(|policy| policy.since_fork = Changes::default());
+        fork
+    }
+
+    pub(super) fn apply(&mut self, step: &Step) {
+        let policy = self.policies.entry(step.policy).or_default();
+        match &step.action {
+            Action::Edit(_, fields) => fields.iter().for_each(|field| policy.write(field.clone())),
+            Action::Propose(_) => {
+                policy.proposers = vec![step.office];
+                policy.since_fork.proposed = true;
+            }
+            Action::Approve(_, superseded) => {
+                policy.approved = Some(policy.working.clone());
+                policy.decide(Decision::Approved);
+                if let Some(old) = superseded.and_then(|id| self.policies.get_mut(&id)) {
+                    old.decide(Decision::Superseded(step.policy));
+                }
+            }
+            Action::Reject(_) => match policy.in_force().map(Content::fields) {
+                Some(approved) => {
+                    let working = policy.working.fields();
+                    let reverted = approved.into_iter().filter(|field| !working.contains(field));
+                    reverted.for_each(|field| policy.write(field));
+                    policy.decide(Decision::ChangeRejected);
+                }
+                None => policy.decide(Decision::ProposalRejected),
+            },
+            Action::Withdraw(_) if policy.proposers.contains(&step.office) => {
+                policy.proposers.retain(|office| *office != step.office);
+                policy.proposal_was_withdrawn = true;
+            }
+            Action::Withdraw(_) => policy.decide(Decision::Withdrawn),
+        }
+    }
+}
+
+impl Policy {
+    /// The approved content, while the approval stands.
+    pub(super) fn in_force(&self) -> Option<&Content> {
+        let stands = matches!(self.decision, Decision::Approved | Decision::ChangeRejected);
+        self.approved.as_ref().filter(|_| stands)
+    }
+
+    pub(super) fn has_pending_change(&self) -> bool {
+        self.in_force().is_some_and(|approved| *approved != self.working)
+    }
+
+    fn write(&mut self, field: Field) {
+        self.since_fork.written.push(discriminant(&field));
+        self.working.set(field);
+    }
+
+    fn decide(&mut self, decision: Decision) {
+        (self.decision, self.disputed, self.since_fork.decided) = (decision, false, true);
+        self.proposers.clear();
+    }
+}
