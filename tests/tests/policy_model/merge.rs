@@ -29,7 +29,19 @@ pub(super) fn merge(base: &Model, sides: &[Model; 2], network: &Network) -> anyh
             proposal_was_withdrawn: sides.iter().any(|side| side.proposal_was_withdrawn),
             ..outcome
         });
-        adopt_outcome(&mut merged, id, outcomes.collect(), network)?;
+        let mut outcomes: Vec<_> = outcomes.collect();
+        if sides.iter().all(|side| !side.since_fork.written.is_empty()) {
+            let unchanged = outcomes.iter().filter(|outcome| outcome.in_force() == Some(&working));
+            let variant = |outcome: &Policy| Policy {
+                differs_in_bookkeeping: !outcome.differs_in_bookkeeping,
+                ..outcome.clone()
+            };
+            let variants: Vec<_> = unchanged.map(variant).collect();
+            outcomes.extend(variants);
+        }
+        // Calendars cannot tell a disputed proposal from a disputed approval of the same content.
+        outcomes.sort_by_key(|outcome| outcome.in_force().is_none());
+        adopt_outcome(&mut merged, id, outcomes, network)?;
     }
     Ok(merged)
 }
@@ -70,7 +82,18 @@ fn decisions([left, right]: [&Policy; 2]) -> Vec<Policy> {
         _ => &[true, false],
     };
     let outcomes = |&disputed| [left, right].map(|side| Policy { disputed, ..side.clone() });
-    disputed.iter().flat_map(outcomes).collect()
+    let mut outcomes: Vec<_> = disputed.iter().flat_map(outcomes).collect();
+    // A supersession and a cancellation do not contradict each other, so both may apply.
+    for (side, other) in [(left, right), (right, left)] {
+        if matches!(side.decision, Decision::Superseded(_))
+            && matches!(other.decision, Decision::Withdrawn | Decision::ProposalRejected)
+        {
+            let approved =
+                side.approved.clone().map(|content| Content { canceled: true, ..content });
+            outcomes.push(Policy { approved, disputed: false, ..side.clone() });
+        }
+    }
+    outcomes
 }
 
 fn adopt_outcome(

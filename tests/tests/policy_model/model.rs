@@ -21,6 +21,8 @@ pub(super) struct Policy {
     /// The offices with an open proposal. There are two only after a partition.
     pub(super) proposers: Vec<usize>,
     pub(super) proposal_was_withdrawn: bool,
+    /// A merge left a difference only in stored fields that are not modeled, such as the last publication's type.
+    pub(super) differs_in_bookkeeping: bool,
     pub(super) since_fork: Changes,
 }
 
@@ -93,7 +95,8 @@ impl Policy {
     }
 
     pub(super) fn has_pending_change(&self) -> bool {
-        self.in_force().is_some_and(|approved| *approved != self.working)
+        self.in_force()
+            .is_some_and(|approved| *approved != self.working || self.differs_in_bookkeeping)
     }
 
     fn write(&mut self, field: Field) {
@@ -103,6 +106,7 @@ impl Policy {
 
     fn decide(&mut self, decision: Decision) {
         (self.decision, self.disputed, self.since_fork.decided) = (decision, false, true);
+        self.differs_in_bookkeeping = false;
         self.proposers.clear();
     }
 }
