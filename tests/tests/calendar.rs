@@ -231,6 +231,9 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
         &["policy", "publish", "policy_start", "--policy", "OTHER", "--start", "2024-05-01"],
     );
     cluster.wait_until_equal().unwrap();
+    let has_receipt =
+        || Ok(says(&denver, &["report", "--policy", "YSP"]).contains("2 of 2 offices"));
+    fasti_tests::wait_for("Denver's receipt", has_receipt).unwrap();
     let elsewhere = tempfile::tempdir().unwrap();
     let path = |name: &str| elsewhere.path().join(name).to_str().unwrap().to_owned();
     let report = std::process::Command::new(env!("CARGO_BIN_EXE_fasti"))

@@ -232,9 +232,12 @@ impl Life {
                 Some(_) => {}
             }
         }
-        match self.world.scenario.systems.from_start {
-            true => self.tell_all(),
-            false => Ok(()),
+        // Newcomers have no system, and removed offices no longer report theirs.
+        let Scenario { systems, faults, .. } = &self.world.scenario;
+        if systems.from_start && faults.joins == 0 && !faults.removes() {
+            self.tell_all()
+        } else {
+            Ok(())
         }
     }
 

@@ -225,7 +225,7 @@ impl Life {
                 };
                 Command::Approve(Approve { policy, supersedes, condition })
             }
-            9 if self.world.scenario.level > Level::BASE => {
+            8 if self.world.scenario.level > Level::BASE => {
                 Command::Reject(Reject { policy, reason: "Not yet".into(), condition })
             }
             _ => Command::Withdraw(Withdraw { policy }),
