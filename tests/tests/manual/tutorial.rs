@@ -10,7 +10,7 @@ use crate::publish_subscribe::{ProcessGroup, code_blocks, isolated};
 
 const SEPARATOR: &str = "--- end of block ---";
 
-/// Replaces the reader's pause between blocks: waits until the running nodes answer and have acknowledged each other's entries.
+/// Replaces the reader's pause between blocks: waits until the running nodes answer and have each other's entries and receipts.
 const SETTLE: &str = r#"
 settle() {
   local running=() office
@@ -20,6 +20,9 @@ settle() {
   for office in "${running[@]}"; do
     until fasti --dir "$office" member list --json 2>/dev/null |
       jq -se "[.[].members[] | select(.connected and .acknowledged)] | length >= ${#running[@]}" >/dev/null
+    do sleep 0.1; done
+    until fasti --dir "$office" report --json |
+      jq -e "all(.policies[]; [.holders[] | select(.since)] | length >= ${#running[@]})" >/dev/null
     do sleep 0.1; done
   done
 }
