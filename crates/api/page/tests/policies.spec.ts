@@ -75,7 +75,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('Sign-off due').fill('2031-03-15');
   await page.getByLabel('Selected offices').check();
   await button(denver, 'Publish').click();
-  await expect(page.getByLabel('Core', { exact: true })).toHaveJSProperty('validationMessage', 'Select at least one office.');
+  await expect(page.getByLabel('Boston', { exact: true })).toHaveJSProperty('validationMessage', 'Select at least one office.');
   await expect(page.getByLabel('Name of deadline 2')).toHaveJSProperty('validationMessage', 'Another deadline has this name.');
   await button(denver, 'Remove deadline 2').click();
   await page.getByLabel('Denver', { exact: true }).check();
