@@ -9,6 +9,7 @@ use crate::approvals::{self, What};
 use crate::error::Object;
 use crate::events::event;
 use crate::events::policy_terms::Policy;
+use crate::events::status::Status;
 use crate::ids::OfficeId;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::{Rejection, Verdict};
@@ -116,7 +117,8 @@ impl PolicyVersions {
             PolicyState::Draft | PolicyState::Withdrawn => self.published.clone(),
             _ => return None,
         };
-        self.listed.iter().position(|version| version.sources.contains(&source))
+        let position = self.listed.iter().position(|version| version.sources.contains(&source))?;
+        (!Status::has_cancellation(&self.listed[position].content)).then_some(position)
     }
 }
 
@@ -127,11 +129,12 @@ pub(crate) fn content_in_force<'a>(
 ) -> Option<&'a Object> {
     let is_decided =
         || calendars.approvals().policy(&policy.uid).is_some_and(|all| !all.decisions.is_empty());
-    match policy.state {
+    let content = match policy.state {
         PolicyState::Approved => policy.approved.first().map(|approval| &approval.content),
         PolicyState::Draft | PolicyState::Withdrawn if !is_decided() => Some(&policy.content),
         _ => None,
-    }
+    };
+    content.filter(|content| !Status::has_cancellation(content))
 }
 
 /// Whether an office, given by its first key, is in a version's audience.

@@ -752,3 +752,17 @@ fn a_short_proof_cannot_be_altered_or_signed_by_a_stranger() {
     forged.runs.push(history.write(&signer(50), &Statement::Receipt(receipt), history.all(), 0));
     assert_eq!(forged.verify(), Err(ReceiptProofError::NotAdmitted(signer(50).office())));
 }
+
+#[test]
+fn an_approved_cancellation_leaves_no_version_to_sign_off() {
+    let (mut world, [core, denver, _]) = network();
+    publish_and_approve(&mut world, core);
+    world.patch(core, UID, json!({ "status": "cancelled" }));
+    world.settle();
+    sign_off(&mut world, denver, None, "").unwrap();
+    approve(&mut world, core);
+    world.settle();
+    assert!(report(&mut world, denver, AsOf::Now).versions.iter().all(|version| !version.current));
+    let refusal = sign_off(&mut world, denver, None, "").unwrap_err().to_string();
+    assert!(refusal.contains("no version in force"), "{refusal}");
+}
