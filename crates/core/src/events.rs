@@ -17,6 +17,7 @@ pub(crate) mod privacy;
 pub(crate) mod property;
 pub(crate) mod schedule;
 pub mod scheduling;
+pub(crate) mod series_edit;
 pub(crate) mod status;
 pub(crate) mod text;
 pub(crate) mod time_fields;

@@ -20,10 +20,11 @@ pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid
 use crate::actor::Actor;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, FieldEdits};
-use crate::events::overrides::{self, mark_added, remove_orphans};
+use crate::events::overrides::{self, remove_orphans};
 use crate::events::parsed::Event;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::events::policy::parts;
+use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::ids::EntryHash;
 use crate::person::PersonRole;
@@ -151,7 +152,7 @@ fn edit_current_version(
     let mut after = Object::new();
     if target.current().is_none() || !edits.is_empty() {
         after = target.after(&edits)?;
-        mark_added(target.fields(), &mut after, &mut edits);
+        series_edit::complete(target.fields(), &mut after, &mut edits);
         replace_orphans(log, calendars, &target, &mut edits);
     }
     if target.current().is_some() && edits.is_empty() {

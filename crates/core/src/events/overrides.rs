@@ -3,12 +3,10 @@
 //! An override is *orphaned* when a concurrent edit moves its series, so that its occurrence no
 //! longer exists. It is hidden until a user decides, or the occurrence would take place twice.
 
-use fasti_calendar::{ADDED, lost};
+use fasti_calendar::lost;
 use serde_json::Value;
 
-use super::event::{self, FieldEdits, Flat, Leaf};
-use super::exclusions;
-use super::time_fields::START;
+use super::event::{self, Flat};
 use crate::error::Object;
 
 pub(crate) const OVERRIDES: &str = "recurrenceOverrides";
@@ -48,30 +46,4 @@ pub(crate) fn without_orphans(mut fields: Flat) -> Flat {
         }
     }
     fields
-}
-
-/// Completes an edit of a series. Exclusions follow a new start, and occurrences that the edit adds
-/// with changes are marked, because they would otherwise look like orphans.
-pub(crate) fn mark_added(before: &Flat, after: &mut Object, edits: &mut FieldEdits) {
-    if !after.contains_key(OVERRIDES) {
-        return;
-    }
-    if edits.contains_key(START) {
-        let fields = event::edited(before.clone(), edits);
-        let moves = exclusions::follow_move(before, &fields);
-        if !moves.is_empty() {
-            *after = event::unflatten(&event::edited(fields, &moves));
-            edits.extend(moves);
-        }
-    }
-    for id in fasti_calendar::added(&event::unflatten(before), after) {
-        after[OVERRIDES][&id][ADDED] = Value::Bool(true);
-        let path = prefix(&id) + ADDED;
-        if before.contains_key(&path) {
-            // An app that does not know the mark removes it.
-            edits.remove(&path);
-        } else {
-            edits.insert(path, Some(Leaf::Bool(true)));
-        }
-    }
 }

@@ -45,7 +45,7 @@ pub struct PolicyEvent {
     /// Whatever else the publisher says; kept as it is.
     pub data: Object,
     /// A merge patch for the audience, meeting, deadlines and due date in `fasti:policy`.
-    pub terms: Object,
+    pub terms: Box<Object>,
     /// Whether the publisher said that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
     /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
@@ -120,7 +120,7 @@ impl PolicyEvent {
     }
 
     fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
-        let terms = payload::take_terms(&mut payload);
+        let terms = Box::new(payload::take_terms(&mut payload));
         let mut verbatim = payload::null_marks(&payload);
         let policy = match payload.shift_remove("policy_id") {
             Some(Value::String(id)) if id::is_valid(&id) => id,
@@ -230,7 +230,7 @@ impl PolicyEvent {
         let known = present.and_then(Policy::of);
         let start = self.start.or_else(|| known.as_ref()?.start());
         let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
-        let mut policy = self.terms.clone();
+        let mut policy = Object::clone(&self.terms);
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
         if let Some(start) = self.start {

@@ -10,10 +10,10 @@ use super::target::{Resolved, Target, check_uid};
 use super::{privacy, seen};
 use crate::error::{CommandError, Condition, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::overrides::mark_added;
 use crate::events::parsed::Event;
 use crate::events::place::CALENDAR;
 use crate::events::privacy::Privacy;
+use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::ids::{EntryHash, Incarnation, LogId};
 use crate::log::graph::Index;
@@ -80,7 +80,7 @@ pub(super) fn compare(
     }
     let mut edits = target.complete(edits)?;
     let mut after = target.after(&edits)?;
-    mark_added(&base, &mut after, &mut edits);
+    series_edit::complete(&base, &mut after, &mut edits);
     if edits.is_empty() {
         return Ok(Resolved::Outdated(seen_hashes));
     }
