@@ -47,6 +47,18 @@ pub fn says(dir: &Path, args: &[&str]) -> String {
     out
 }
 
+/// Edits an approved policy. The call must succeed and say that the change is pending.
+///
+/// # Panics
+/// If it does not.
+#[track_caller]
+pub fn edits_approved(dir: &Path, args: &[&str]) {
+    match fasti().says(dir, args) {
+        Ok(Said { status: 0, err, .. }) if err.contains("is pending") => {}
+        said => panic!("fasti {}: expected a pending change: {said:?}", args.join(" ")),
+    }
+}
+
 /// A call must fail with status 1 and these words, and print nothing else.
 ///
 /// # Panics

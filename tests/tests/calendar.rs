@@ -1,7 +1,7 @@
 //! The calendar on the terminal: what takes place when, and what was approved, with real nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use fasti_tests::{Cluster, fasti, refuses, says};
+use fasti_tests::{Cluster, edits_approved, fasti, refuses, says};
 use serde_json::{Value, json};
 
 #[test]
@@ -27,7 +27,10 @@ fn the_agenda_tells_days_times_and_states_in_the_readers_zone() {
     refuses(core, &["policy", "approve", "YSP"], "only others approve what you wrote");
     assert!(says(core, &["policy", "four-eyes", "off"]).contains("may approve what they wrote"));
     says(core, &["policy", "approve", "YSP"]);
-    says(core, &["policy", "publish", "policy_update", "--policy", "YSP", "--end", "2024-04-02"]);
+    edits_approved(
+        core,
+        &["policy", "publish", "policy_update", "--policy", "YSP", "--end", "2024-04-02"],
+    );
     let round = json!({"@type": "Event", "title": "Round", "start": "2024-03-29T09:00:00",
         "timeZone": "Europe/Berlin", "duration": "PT1H", "status": "tentative",
         "locations": {"1": {"@type": "Location", "name": "Hall"}},
@@ -99,7 +102,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
             "Youth sports",
         ],
     );
-    assert!(says(&denver, &["policy", "propose", "YSP"]).contains("state   proposed"));
+    assert!(says(&denver, &["policy", "propose", "YSP"]).contains("state      proposed"));
     refuses(&denver, &["policy", "approve", "YSP"], "only approvers approve policies");
     refuses(&core, &["policy", "approve", "OTHER"], "there is no policy");
     cluster.wait_until_equal().unwrap();
@@ -117,15 +120,21 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     );
     cluster.wait_until_equal().unwrap();
     refuses(&core, &["policy", "approve", "YSP", "--if-match", seen], "etag");
-    assert!(says(&core, &["policy", "approve", "YSP"]).contains("signed  by Core at "));
+    assert!(says(&core, &["policy", "approve", "YSP"]).contains("signed     by Core at "));
     cluster.wait_until_equal().unwrap();
     let list = says(&denver, &["policy", "list"]);
     assert!(list.contains("YSP     approved  Youth sports  Core"), "{list}");
-    says(&denver, &["policy", "publish", "policy_update", "--policy", "YSP", "--title", "Sports"]);
+    edits_approved(
+        &denver,
+        &["policy", "publish", "policy_update", "--policy", "YSP", "--title", "Sports"],
+    );
     cluster.wait_until_equal().unwrap();
     let shown = says(&core, &["policy", "show", "YSP"]);
     assert!(shown.contains("approved, changed since"), "{shown}");
     assert!(shown.contains("title: approved Youth sports, now Sports"), "{shown}");
+    assert!(shown.contains("pending    edited by Denver at "), "{shown}");
+    let rejected = says(&core, &["policy", "reject", "YSP", "--reason", "Keep the name"]);
+    assert!(rejected.contains(": Keep the name") && !rejected.contains("changed"), "{rejected}");
     let other = ["policy", "publish", "policy_start", "--policy", "NEW", "--start", "2024-05-01"];
     says(&denver, &other);
     cluster.wait_until_equal().unwrap();
@@ -193,7 +202,7 @@ fn compliance_reports_what_was_approved_and_who_has_it_and_who_has_not() {
     let heads: Vec<&str> =
         json["heads"].as_array().unwrap().iter().map(|it| it.as_str().unwrap()).collect();
     let as_of = heads.join(",");
-    says(&denver, &["event", "edit", "policy-YSP", "title=Moved"]);
+    edits_approved(&denver, &["event", "edit", "policy-YSP", "title=Moved"]);
     cluster.wait_until_equal().unwrap();
     let query = ["report", "--json", "--policy", "YSP", "--as-of", &as_of];
     let [here, there]: [Value; 2] =

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use fasti_tests::{Cluster, fasti_with_faults as fasti, says, wait_for};
+use fasti_tests::{Cluster, edits_approved, fasti_with_faults as fasti, says, wait_for};
 use serde_json::{Value, json};
 
 /// Whoever decides them.
@@ -79,7 +79,7 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     says(core, &["policy", "four-eyes", "off"]);
     says(core, &["policy", "approve", "A"]);
     cluster.wait_until_equal().unwrap();
-    says(denver, &["event", "edit", "policy-A", "title=B"]);
+    edits_approved(denver, &["event", "edit", "policy-A", "title=B"]);
     let conflict = only(&dirs, "approval");
     assert_eq!(agreed(told()["changed"][0].clone()), conflict);
     let list = says(denver, &["conflicts"]);
