@@ -55,10 +55,14 @@ export function needOf(conflict: Conflict): Need {
       return need(t.needs.field(title, what), choices.slice(0, SHOWN));
     }
     case 'time': {
+      const times = conflict.values.map((it) => it.value as { start: string; end: string });
+      const hasSameTimes = new Set(times.map(({ start, end }) => start + end)).size < times.length;
       const choices = conflict.choices.map(({ keep: value }, at) => {
         const meant = conflict.values[at];
         if (!meant) return keep(t.needs.bothChanges, value);
-        const { start, end } = meant.value as { start: string; end: string };
+        const { start, end, summary } = meant.value as { start: string; end: string; summary: string };
+        // Zones, rules, splits and a policy's days do not show in the start and end.
+        if (!start || /^(in effect|split|one series)/.test(summary) || hasSameTimes) return keep(`${summary} (${signer(meant)})`, value);
         const until = atDay(end) === atDay(start) ? atHour(end) : `${atDay(end)}, ${atHour(end)}`;
         return keep(`${atDay(start)}, ${atHour(start)} – ${until} (${signer(meant)})`, value);
       });
