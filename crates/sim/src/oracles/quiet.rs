@@ -100,6 +100,10 @@ impl Oracles {
             | CommandError::Precondition { .. }
             | CommandError::Ticket(_)
             | CommandError::NotYetMember(_) => Ok(()),
+            // The schedules on offer may have changed since the conflict was listed.
+            CommandError::Invalid { path, problem } if path == "keep" && problem.contains("/P") => {
+                Ok(())
+            }
             CommandError::CatchingUp if world.scenario.faults.restore > 0.0 => Ok(()),
             CommandError::Clock { .. } if clocks_are_off(world) => Ok(()),
             CommandError::Invalid { .. }
