@@ -130,7 +130,7 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     // Cancelled on one side of a divided network, edited on the other.
     cluster.divide(&[&[0], &[1]]).unwrap();
     edits_approved(core, &["policy", "publish", "policy_cancel", "--policy", "A"]);
-    says(denver, &["event", "edit", "policy-A", "description=in room 1"]);
+    edits_approved(denver, &["event", "edit", "policy-A", "description=in room 1"]);
     cluster.divide(&[&[0, 1]]).unwrap();
     wait_for("two conflicts", || Ok(conflicts(denver).len() == 2)).unwrap();
     cluster.wait_until_equal().unwrap();
