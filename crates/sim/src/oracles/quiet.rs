@@ -132,7 +132,7 @@ fn clocks_are_off(world: &World) -> bool {
 }
 
 /// Whether an office has heard of somebody's wish to remove it, rightly or not.
-fn is_named(world: &World, at: usize) -> bool {
+pub(super) fn is_named(world: &World, at: usize) -> bool {
     let office = &world.offices[at];
     named(&office.disk.rows).any(|it| it == office.id)
 }

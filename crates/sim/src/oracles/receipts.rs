@@ -16,6 +16,7 @@ use fasti_core::step::Appended;
 use fasti_core::{EntryHash, OfficeId};
 use serde_json::{Value, json};
 
+use super::quiet::is_named;
 use crate::world::World;
 use crate::world::disk::Kept;
 
@@ -89,7 +90,9 @@ impl Receipts {
                         evidence,
                         at: world.places[&evidence.office],
                     };
-                    let is_final = report.as_of == AsOf::Now && !evidence.removed;
+                    // An office that leaves during a partition stops, and may never be known to have left.
+                    let has_left = evidence.removed || is_named(world, row.at);
+                    let is_final = report.as_of == AsOf::Now && !has_left;
                     self.check_true(&row)
                         .and_then(|()| if is_final { self.check_complete(&row) } else { Ok(()) })
                         .map_err(|problem| {
