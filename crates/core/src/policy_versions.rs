@@ -28,6 +28,9 @@ const EDIT_READS_MAX: usize = 4000;
 /// Entries that together make up a version: one approval, or concurrent edits. Sorted.
 pub(crate) type Source = Vec<Index>;
 
+/// A source, its content, and whether it is an approval.
+type Candidate = (Source, Vec<u8>, bool);
+
 pub(crate) struct PolicyVersion {
     pub(crate) digest: String,
     pub(crate) content: Object,
@@ -85,11 +88,14 @@ impl PolicyVersions {
         }
         candidates.sort_by_cached_key(|(source, ..)| causal_rank(graph, source));
 
-        let version = |equal: &[(Source, Vec<u8>, bool)]| {
+        let version = |equal: &[Candidate]| {
             let is_approved = equal.iter().any(|(.., is_approval)| *is_approval);
             // Receiving a draft is no evidence of receiving its approval, but a sign-off is for the content.
             let sources = equal.iter().filter(|(.., is_approval)| *is_approval == is_approved);
-            let is_for_it = |signed: &Source| equal.iter().any(|(source, ..)| source == signed);
+            let repeats = repeated_sources(graph, &candidates, equal);
+            let is_for_it = |signed: &Source| {
+                equal.iter().any(|(source, ..)| source == signed) || repeats.contains(&signed)
+            };
             let sign_offs = sign_offs.iter().filter(|(_, signed)| is_for_it(signed));
             PolicyVersion {
                 digest: approvals::version(&equal[0].1),
@@ -140,6 +146,30 @@ pub(crate) fn content_in_force<'a>(
 /// Whether an office, given by its first key, is in a version's audience.
 pub(crate) fn applies_to(content: &Object, origin: &OfficeId) -> bool {
     Policy::of(content).is_none_or(|terms| terms.applies_to(origin))
+}
+
+/// The sources with an approved version's content, unless another version was approved in between.
+///
+/// A concurrent entry that arrives late can sort between equal sources. It must not take a sign-off away.
+fn repeated_sources<'a>(
+    graph: &Graph,
+    all: &'a [Candidate],
+    version: &[Candidate],
+) -> Vec<&'a Source> {
+    let content = &version[0].1;
+    let precedes = |a: &Source, b: &Source| a.iter().all(|at| graph.is_ancestor(*at, b));
+    let is_replaced = |old: &Source, new: &Source| {
+        all.iter().any(|(between, other, is_approval)| {
+            *is_approval && other != content && precedes(old, between) && precedes(between, new)
+        })
+    };
+    let is_repeated = |source: &&Source| {
+        version.iter().any(|(approval, _, is_approval)| {
+            *is_approval && !is_replaced(source, approval) && !is_replaced(approval, source)
+        })
+    };
+    let equal = all.iter().filter(|(_, other, _)| other == content);
+    equal.map(|(source, ..)| source).filter(is_repeated).collect()
 }
 
 /// The recent edits, the merge of the last ones, and older sources with a sign-off.

@@ -766,3 +766,18 @@ fn an_approved_cancellation_leaves_no_version_to_sign_off() {
     let refusal = sign_off(&mut world, denver, None, "").unwrap_err().to_string();
     assert!(refusal.contains("no version in force"), "{refusal}");
 }
+
+#[test]
+fn a_late_concurrent_edit_takes_no_sign_off_from_the_approved_version() {
+    let (mut world, [core, denver, boston]) = network();
+    world.publish(denver, "A", "2024-04-01");
+    world.settle();
+    isolate(&mut world, boston);
+    world.patch(boston, UID, json!({ "title": "Elsewhere" }));
+    sign_off(&mut world, denver, None, "").unwrap();
+    world.settle();
+    approve(&mut world, core);
+    heal(&mut world);
+    let versions = report(&mut world, core, AsOf::Now).versions;
+    assert_eq!(versions.iter().find(|version| version.current).unwrap().totals.signed_off, 1);
+}
