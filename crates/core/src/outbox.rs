@@ -32,7 +32,7 @@ use self::selection::Selector;
 use crate::disk::{DiskError, Pages, Write};
 use crate::error::CommandError;
 use crate::events::place::is_calendar;
-use crate::events::policy::PolicyKind;
+use crate::events::policy::{PolicyKind, parts};
 use crate::gossip::Gossip;
 use crate::ids::{EntryHash, LogId, ResourceId};
 use crate::log::graph::Index;
@@ -264,7 +264,7 @@ impl Outbox {
         }
         // What others hear of systems says how far it goes.
         self.news |= !appended.is_empty();
-        self.take_changes(log, calendars, now, appended, decided);
+        self.take_changes(log, calendars, gossip, now, (appended, decided), entries);
         if self.watch_due.is_some_and(|due| due <= now.monotonic) {
             self.look_again(log, calendars, gossip, now);
         }
@@ -281,13 +281,15 @@ impl Outbox {
         self.launch(log, calendars, now)
     }
 
+    /// `first_new` is this step's first entry.
     fn take_changes(
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
+        gossip: &Gossip,
         now: Now,
-        appended: &[Appended],
-        decided: &BTreeSet<String>,
+        (appended, decided): (&[Appended], &BTreeSet<String>),
+        first_new: Index,
     ) {
         if appended.is_empty() {
             return;
@@ -296,7 +298,16 @@ impl Outbox {
         let uids: BTreeSet<String> = uids.cloned().collect();
         self.acknowledged(now);
         let finality = Finality::of_new(log, calendars, &uids);
+        // An effective version can change without an entry of its own, which leaves the event as final as it was.
+        let is_indirect = |uid: &&String| {
+            (parts::is_part(uid) || calendars.approvals().knows(uid))
+                && finality::last(log, calendars, uid).is_some_and(|at| at < first_new)
+        };
+        let indirect: BTreeSet<String> = uids.iter().filter(is_indirect).cloned().collect();
+        let earlier =
+            (!indirect.is_empty()).then(|| self.look_at(log, calendars, gossip, &indirect));
         for uid in &uids {
+            let finality = earlier.as_ref().filter(|_| indirect.contains(uid)).unwrap_or(&finality);
             let state = finality.of(log, calendars, uid);
             // What becomes of bookings concerns those as well who want nothing but what is approved.
             let before = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
