@@ -46,12 +46,12 @@ impl Confirmations {
             if let Some(policy) = approved(log, calendars, &delivery.uid) {
                 let gets_approved =
                     subscription.filter.approved || subscription.target.shows_effective();
-                if policy.changed && gets_approved {
+                let in_force = policy.approved.first().filter(|_| gets_approved);
+                let sent = in_force.map_or(&policy.version, |approval| &approval.version);
+                if *sent != policy.version {
                     entries.clear();
                 }
-                if !policy.changed || gets_approved {
-                    entries.extend(approvals(log, &policy));
-                }
+                entries.extend(approvals(log, &policy, sent));
             }
             let flight = Flight { number: *number, version: delivery.version, entries };
             self.flights.insert((subscription.id, delivery.uid.clone()), flight);
@@ -99,13 +99,15 @@ impl Confirmations {
             else {
                 continue;
             };
-            let unchanged = approved(log, calendars, &uid).filter(|policy| !policy.changed);
+            let policy = approved(log, calendars, &uid);
             let heads = calendars.documents().latest(log.graph(), &uid);
             let mut systems = Vec::new();
             for (id, is_owed) in outbox.outstanding(&uid) {
                 let mut entries = last.remove(&id).unwrap_or_default();
                 if !is_owed && heads.iter().all(|at| entries.contains(at)) {
-                    entries.extend(unchanged.iter().flat_map(|policy| approvals(log, policy)));
+                    entries.extend(
+                        policy.iter().flat_map(|policy| approvals(log, policy, &policy.version)),
+                    );
                 }
                 systems.push((is_owed, entries));
             }
@@ -129,8 +131,11 @@ fn approved(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Polic
     policies::current(log, calendars, uid)
 }
 
-/// The approvals of the version in force.
-fn approvals(log: &Replica, policy: &PolicyView) -> impl Iterator<Item = Index> {
-    let signatures = policy.approved.iter().take(1).flat_map(|approval| &approval.by);
-    signatures.filter_map(|by| log.graph().index(&by.entry))
+/// The approvals of one version. In a dispute, the working copy may be any of the approved ones.
+fn approvals(log: &Replica, policy: &PolicyView, version: &str) -> Vec<Index> {
+    let approved = policy.approved.iter().filter(|approval| approval.version == version);
+    approved
+        .flat_map(|approval| &approval.by)
+        .filter_map(|by| log.graph().index(&by.entry))
+        .collect()
 }

@@ -157,7 +157,8 @@ impl Receipts {
             }
         }
         let has_system = is_original && row.world.scenario.systems.from_start;
-        let is_delivered = row.version.current && !row.policy.policy.changed;
+        // The systems get the working copy, which in a dispute may be the other approved version.
+        let is_delivered = row.version.current && row.version.version == row.policy.policy.version;
         if has_system && is_delivered && row.evidence.confirmed.is_none() {
             return Err("no confirmation");
         }
