@@ -204,3 +204,11 @@ fn the_receipts_scenario_signs_off_and_checks_reports() {
     let stats = live(include_str!("../scenarios/receipts.toml"), 2).stats;
     assert!(stats.signed_off > 0 && stats.receipts_checked > 100, "{stats:?}");
 }
+
+/// These seeds have a late concurrent edit, a successor that is approved again, and a dispute during delivery.
+#[test]
+fn evidence_and_finality_survive_rare_orders_of_decisions() {
+    for seed in [1025, 1026, 1159] {
+        assert!(live(include_str!("../scenarios/receipts.toml"), seed).stats.receipts_checked > 0);
+    }
+}
