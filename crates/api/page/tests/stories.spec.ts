@@ -495,6 +495,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   // A change that isn't wanted goes, and the policy stays.
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
   await expect(changes).toContainText('Nothing');
+  await expect(page.getByText('Nothing is paid.', { exact: true })).toBeVisible();
   await page.getByRole('button', { name: 'Drop the change' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText('approved', { exact: true })).toBeVisible();
