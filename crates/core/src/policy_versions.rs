@@ -15,7 +15,7 @@ use crate::log::graph::{Graph, Index};
 use crate::log::row::{Rejection, Verdict};
 use crate::model::{PolicyState, PolicyView};
 use crate::replica::Replica;
-use crate::rules::history;
+use crate::rules::{effective, history};
 use crate::state::CalendarState;
 use crate::statement::{SIGN_OFF, Statement};
 
@@ -61,13 +61,14 @@ impl PolicyVersions {
         includes: &dyn Fn(Index) -> bool,
     ) -> Self {
         let graph = log.graph();
-        let statements = calendars.approvals().policy(uid).into_iter().flat_map(|all| &all.said);
-        let (mut candidates, mut is_withdrawn) = (Vec::new(), false);
-        for (at, statement) in statements.filter(|(at, _)| includes(**at)) {
-            match &statement.what {
-                What::Approved(content) => candidates.push((vec![*at], content.clone(), true)),
-                What::Withdrawn => is_withdrawn = true,
-                _ => {}
+        let statements = calendars.approvals().policy(uid);
+        let is_revoked = statements.is_some_and(|all| effective::is_revoked(log, all, includes));
+        let mut candidates: Vec<Candidate> = Vec::new();
+        for (at, statement) in statements.into_iter().flat_map(|all| &all.said) {
+            if let What::Approved(content) = &statement.what
+                && includes(*at)
+            {
+                candidates.push((vec![*at], content.clone(), true));
             }
         }
         let approved: Vec<Index> = candidates.iter().map(|(source, ..)| source[0]).collect();
@@ -109,7 +110,7 @@ impl PolicyVersions {
         Self {
             listed: candidates.chunk_by(|a, b| a.1 == b.1).map(version).collect(),
             omitted: omitted as u64,
-            published: if is_withdrawn { Vec::new() } else { heads },
+            published: if is_revoked { Vec::new() } else { heads },
         }
     }
 
@@ -130,14 +131,15 @@ impl PolicyVersions {
 
 /// The content in force now, without reading the policy's history.
 pub(crate) fn content_in_force<'a>(
+    log: &Replica,
     calendars: &CalendarState,
     policy: &'a PolicyView,
 ) -> Option<&'a Object> {
-    let is_decided =
-        || calendars.approvals().policy(&policy.uid).is_some_and(|all| !all.decisions.is_empty());
+    let statements = calendars.approvals().policy(&policy.uid);
+    let is_revoked = || statements.is_some_and(|all| effective::is_revoked(log, all, &|_| true));
     let content = match policy.state {
         PolicyState::Approved => policy.approved.first().map(|approval| &approval.content),
-        PolicyState::Draft | PolicyState::Withdrawn if !is_decided() => Some(&policy.content),
+        PolicyState::Draft | PolicyState::Withdrawn if !is_revoked() => Some(&policy.content),
         _ => None,
     };
     content.filter(|content| !Status::has_cancellation(content))

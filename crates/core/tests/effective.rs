@@ -2,10 +2,11 @@
 #![allow(clippy::unwrap_used)]
 
 pub(crate) mod offices;
+mod series;
 
 use fasti_core::command::{
-    AgendaQuery, Condition, DeleteObject, ImportEdit, Patch, PersonRole, PolicyState, Reject,
-    Version,
+    AgendaQuery, AsOf, Condition, DeleteObject, ImportEdit, Patch, PersonRole, PolicyState, Reject,
+    ReportQuery, Reported, Version,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
 use fasti_core::reader::News;
@@ -377,4 +378,16 @@ fn a_store_without_effective_versions_gets_them_without_delivering_published_pol
     offices.world.restart(boston);
     assert_eq!(offices.shown()["description"], "Text");
     assert!(confirm_all(&mut offices.world, boston).is_empty());
+}
+
+#[test]
+fn the_report_and_calendars_agree_after_a_proposer_withdraws_at_level_1() {
+    let mut offices = Offices::before_activation();
+    let [core, denver, _] = offices.all;
+    offices.by(core, "bob", PersonRole::Editor, offices::propose()).unwrap();
+    offices.by(core, "bob", PersonRole::Editor, offices::withdraw()).unwrap();
+    assert_eq!(offices.shown()["status"], "confirmed");
+    let query = ReportQuery { policy: Some("YSP".into()), as_of: AsOf::Now, after: None };
+    let Reported::Report(report) = offices.world.ask(denver, query).unwrap() else { panic!() };
+    assert!(report.policies[0].versions.iter().any(|version| version.current));
 }

@@ -22,6 +22,7 @@ use crate::present::{Audience, Content, Versions, present};
 use crate::retention::Kept;
 use crate::rules::bookings::{self, Times};
 use crate::rules::invitations::{Invited, times_to_book};
+use crate::rules::policies;
 use crate::rules::{holds, permissions, privacy};
 use crate::state::working_copy::remove_derived;
 use crate::transaction::Transaction;
@@ -94,6 +95,8 @@ fn check_splittable(
     let (calendars, uid, fields) = (tx.calendars(), target.uid(), target.fields());
     let problem = if policy::is_policy(uid, fields) {
         "a policy cannot be split; publish a new policy that supersedes it"
+    } else if policies::approved(tx.log(), calendars, uid).is_some() {
+        "an approved series cannot be split; create a new series and approve it as this one's successor"
     } else if !calendars.private().contains(uid)
         && privacy::effective(calendars, uid, fields) != Privacy::Public
     {

@@ -162,7 +162,7 @@ fn choose(
                 event.insert("status".into(), json!("tentative"));
             }
         }
-        _ if is_revoked(log, statements) => {
+        _ if is_revoked(log, statements, &|_| true) => {
             Status::cancel(choice.event.insert(working_copy()));
             let rejection = view.rejected.pop().filter(|_| view.state == PolicyState::Rejected);
             choice.notes.push(match rejection {
@@ -203,10 +203,19 @@ fn user(signature: &SignatureView) -> String {
 }
 
 /// Whether approvers withdrew every approval or, if there never was one, refused a proposal.
-fn is_revoked(log: &Replica, policy: &approvals::Policy) -> bool {
+/// Reports use this too, with the entries that they include.
+pub(crate) fn is_revoked(
+    log: &Replica,
+    policy: &approvals::Policy,
+    includes: &dyn Fn(Index) -> bool,
+) -> bool {
     let graph = log.graph();
     let matching = |test: fn(&What) -> bool| {
-        policy.said.iter().filter(move |(_, said)| test(&said.what)).map(|(at, _)| *at)
+        policy
+            .said
+            .iter()
+            .filter(move |(at, said)| includes(**at) && test(&said.what))
+            .map(|(at, _)| *at)
     };
     let approvals: Vec<Index> = matching(|what| matches!(what, What::Approved(_))).collect();
     let withdrawals: Vec<Index> = matching(|what| matches!(what, What::Withdrawn)).collect();

@@ -70,7 +70,7 @@ fn view(
         && log.levels().active() >= SIGN_OFFS.level
         && permissions::check_public(calendars, &uid).is_ok()
         && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &uid))
-        && content_in_force(calendars, &view)
+        && content_in_force(log, calendars, &view)
             .is_some_and(|content| applies_to(content, &log.origin()));
     let actions = [
         (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
