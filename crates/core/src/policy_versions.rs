@@ -8,9 +8,7 @@ use std::collections::BTreeSet;
 use crate::approvals::{self, What};
 use crate::error::Object;
 use crate::events::event;
-use crate::events::policy_terms::Policy;
 use crate::events::status::Status;
-use crate::ids::OfficeId;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::{Rejection, Verdict};
 use crate::model::{PolicyState, PolicyView};
@@ -143,11 +141,6 @@ pub(crate) fn content_in_force<'a>(
         _ => None,
     };
     content.filter(|content| !Status::has_cancellation(content))
-}
-
-/// Whether an office, given by its first key, is in a version's audience.
-pub(crate) fn applies_to(content: &Object, origin: &OfficeId) -> bool {
-    Policy::of(content).is_none_or(|terms| terms.applies_to(origin))
 }
 
 /// The sources with an approved version's content, unless another version was approved in between.

@@ -100,11 +100,6 @@ impl Policy {
         self.end
     }
 
-    /// Whether the policy names no offices.
-    pub fn applies_to_all(&self) -> bool {
-        self.offices.is_none()
-    }
-
     /// Whether the policy applies to an office, given the first key that the office had.
     pub fn applies_to(&self, origin: &OfficeId) -> bool {
         self.offices.as_ref().is_none_or(|offices| offices.contains(origin))
@@ -114,6 +109,11 @@ impl Policy {
     pub fn implement_by(&self) -> Option<Date> {
         self.implement_by
     }
+}
+
+/// Whether an event applies to an office, given the first key that the office had. Ordinary events apply to all.
+pub(crate) fn applies_to(event: &Object, origin: &OfficeId) -> bool {
+    Policy::of(event).is_none_or(|terms| terms.applies_to(origin))
 }
 
 /// Reads `[{"office": KEY, "name": NAME}]`. Any other value leaves the policy applying to all offices.

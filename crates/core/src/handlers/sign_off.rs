@@ -2,10 +2,11 @@
 
 use crate::command;
 use crate::error::{CommandError, invalid};
+use crate::events::policy_terms::applies_to;
 use crate::ids::EntryHash;
 use crate::log::graph::Index;
 use crate::model::{PolicyView, SignOffView};
-use crate::policy_versions::{PolicyVersion, PolicyVersions, applies_to};
+use crate::policy_versions::{PolicyVersion, PolicyVersions};
 use crate::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
 use crate::replica::Replica;
 use crate::rules::{history, permissions, policies};

@@ -14,7 +14,7 @@ use crate::error::Object;
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::policy::{self, PolicyKind, parts, readable};
-use crate::events::policy_terms::Policy;
+use crate::events::policy_terms::applies_to;
 use crate::ids::{OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::model::PolicyState;
@@ -268,7 +268,7 @@ impl<'a> Current<'a> {
 
     /// Whether the working copy applies to an office, given the first key that the office had.
     pub(super) fn applies_to(&self, origin: &OfficeId) -> bool {
-        self.event.policy().is_none_or(|terms| terms.applies_to(origin))
+        applies_to(self.event.object(), origin)
     }
 
     fn version_for(&self, Interest { filter, shows_effective }: Interest<'_>) -> Option<&Event> {
@@ -290,8 +290,7 @@ impl<'a> Current<'a> {
             return self.effective.get_or_init(effective).as_ref();
         }
         let event = if filter.approved { &self.approved.event } else { &self.event };
-        let applies = |terms: &Policy| terms.applies_to_all() || terms.applies_to(&log.origin());
-        event.policy().is_none_or(applies).then_some(event)
+        (event.policy().is_none() || applies_to(event.object(), &log.origin())).then_some(event)
     }
 
     /// A room's calendar sees an event as canceled when the event releases the room.

@@ -121,7 +121,7 @@ pub(crate) fn detect(
     let known: Vec<Mark> = calendars.conflicts().marks_of(uid).collect();
     let contested = documents.contested(graph, uid);
     let mut paths = changed.paths.clone();
-    if changed.anew {
+    if changed.is_rebuilt {
         paths.extend(documents.paths(graph, uid));
     }
     // Whether these merge also depends on other fields.
@@ -133,7 +133,7 @@ pub(crate) fn detect(
     paths.extend(contested.iter().filter(is_dependent).cloned());
     for mark in &known {
         if let Mark::Field(path) = mark
-            && (changed.anew || is_dependent(&path))
+            && (changed.is_rebuilt || is_dependent(&path))
         {
             paths.insert(path.clone());
         }
@@ -187,7 +187,7 @@ fn schedule_marks(
     known: &[Mark],
 ) -> Vec<(Mark, bool)> {
     let is_policy = event.is_some_and(|event| event.policy().is_some());
-    let is_edited = changed.anew || changed.paths.iter().any(|path| times::is_relevant(path));
+    let is_edited = changed.is_rebuilt || changed.paths.iter().any(|path| times::is_relevant(path));
     let mut own = known.to_vec();
     own.retain(|mark| matches!(mark, Mark::Time(_) | Mark::Dropped(_)));
     if !is_edited && !is_policy {
@@ -219,7 +219,7 @@ fn guest_marks(
     let mut own = known.to_vec();
     own.retain(|mark| matches!(mark, Mark::Guest(_)));
     let is_relevant = |path: &String| path.starts_with("participants/") || path == "privacy";
-    if !changed.anew && !changed.paths.iter().any(is_relevant) {
+    if !changed.is_rebuilt && !changed.paths.iter().any(is_relevant) {
         return Vec::new();
     }
     let removed = calendars.documents().removed_guests(log.graph(), uid);
@@ -239,7 +239,9 @@ fn is_cancellation_contested(
     }
     let is_concurrent = |at: &Index| log.is_concurrent(*at, &cancellations);
     // Only a new status can end the conflict, or make earlier edits relevant.
-    if changed.anew || changed.paths.iter().any(|path| Status::FIELDS.contains(&path.as_str())) {
+    if changed.is_rebuilt
+        || changed.paths.iter().any(|path| Status::FIELDS.contains(&path.as_str()))
+    {
         return history::edits(log, calendars, uid).iter().any(is_concurrent);
     }
     calendars.conflicts().has(uid, &Mark::Canceled) || changed.by.iter().any(is_concurrent)

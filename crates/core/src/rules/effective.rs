@@ -19,7 +19,7 @@ use crate::error::Object;
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::policy::{self, parts, readable};
-use crate::events::policy_terms::Policy;
+use crate::events::policy_terms::{Policy, applies_to};
 use crate::events::schedule::Schedule;
 use crate::events::status::Status;
 use crate::log::graph::Index;
@@ -55,9 +55,7 @@ pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -
     let Choice { mut event, label, notes, cutoff } = choice;
 
     let chosen = event.as_ref().unwrap_or(working_copy);
-    let terms = Policy::of(chosen);
-    let is_hidden =
-        terms.is_some_and(|terms| !terms.applies_to_all() && !terms.applies_to(&log.origin()));
+    let is_hidden = !applies_to(chosen, &log.origin());
     let mut parts = match policy::id_in(&copy.uid, chosen) {
         Some(_) => parts::of(&copy.uid, chosen, cutoff),
         None => Vec::new(),

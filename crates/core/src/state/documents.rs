@@ -66,7 +66,7 @@ struct Open {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Changed {
     /// All of it may be different.
-    pub(crate) anew: bool,
+    pub(crate) is_rebuilt: bool,
     /// Fields that were edited.
     pub(crate) paths: BTreeSet<String>,
     /// By which entries.
@@ -478,7 +478,7 @@ impl Open {
             self.document = Err(broken);
         }
         let is_concurrent = self.changed.as_ref().is_some_and(|changed| changed.is_concurrent);
-        self.changed = Some(Changed { anew: true, is_concurrent, ..Changed::default() });
+        self.changed = Some(Changed { is_rebuilt: true, is_concurrent, ..Changed::default() });
     }
 
     fn fold(&mut self, graph: &Graph, taken: &Taken<'_>) {
