@@ -133,6 +133,17 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     assert!(shown.contains("approved, changed since"), "{shown}");
     assert!(shown.contains("title: approved Youth sports, now Sports"), "{shown}");
     assert!(shown.contains("pending    edited by Denver at "), "{shown}");
+    let update = ["policy", "publish", "policy_update", "--policy", "YSP", "--offices", "Core"];
+    let meeting = ["--meeting", "FREQ=WEEKLY", "--meeting-time", "9:00", "--meeting-zone", "UTC"];
+    edits_approved(&core, &[&update[..], &meeting].concat());
+    edits_approved(&core, &["event", "cancel", "policy-YSP"]);
+    for command in [&["report"][..], &["policy", "show", "YSP"]] {
+        let text = says(&core, command).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(
+            text.contains("09:00 UTC for 1h repeating FREQ=WEEKLY") && !text.contains('{'),
+            "{text}"
+        );
+    }
     let rejected = says(&core, &["policy", "reject", "YSP", "--reason", "Keep the name"]);
     assert!(rejected.contains(": Keep the name") && !rejected.contains("changed"), "{rejected}");
     let other = ["policy", "publish", "policy_start", "--policy", "NEW", "--start", "2024-05-01"];

@@ -21,6 +21,7 @@
 
 pub use crate::events::parsed::Event;
 pub use crate::events::participant::{Participant, Response};
+pub use crate::events::policy::readable::describe_term;
 pub use crate::events::policy_terms::{Policy, PolicyKind};
 pub use crate::events::privacy::Privacy;
 pub use crate::events::schedule::Schedule;

@@ -63,6 +63,7 @@ impl Policy {
     /// The paths of the terms among an event's flattened fields.
     pub(crate) const ID_PATH: &str = "fasti:policy/id";
     pub(crate) const KIND_PATH: &str = "fasti:policy/type";
+    pub(crate) const OFFICES_PATH: &str = "fasti:policy/offices";
     pub(crate) const END_PATH: &str = "fasti:policy/end";
 
     /// Reads the terms of a JSCalendar object. `None` for an ordinary event.

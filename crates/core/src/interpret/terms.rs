@@ -9,13 +9,14 @@ use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::policy::meeting::Meeting;
 use crate::events::policy::parse_day;
 use crate::events::policy::parts::{DEADLINES_MAX, DEADLINES_PATH};
+use crate::events::policy_terms::Policy;
 use crate::ids::OfficeId;
 use crate::level::{Feature, Level};
 use crate::replica::Replica;
 use crate::rules::bookings;
 use crate::state::CalendarState;
 
-const OFFICES_PATH: &str = "fasti:policy/offices";
+const OFFICES_PATH: &str = Policy::OFFICES_PATH;
 const DUE_PATH: &str = "fasti:policy/implementBy";
 const NAME_BYTES_MAX: usize = 100;
 

@@ -27,7 +27,7 @@ pub struct PolicyTermsArgs {
     #[arg(long, value_name = "RULE", requires = "meeting_time")]
     pub meeting: Option<String>,
     /// The meeting's start, such as 09:00
-    #[arg(long, value_name = "TIME", requires = "meeting")]
+    #[arg(long, value_name = "TIME", value_parser = time_of_day, requires = "meeting")]
     pub meeting_time: Option<Time>,
     /// The meeting's time zone [default: the system time zone]
     #[arg(long, value_name = "ZONE", requires = "meeting")]
@@ -78,6 +78,11 @@ impl PolicyTermsArgs {
             "except": self.meeting_except.iter().map(Date::to_string).collect::<Vec<_>>(),
         }))
     }
+}
+
+fn time_of_day(text: &str) -> Result<Time, String> {
+    Time::strptime("%H:%M", text)
+        .map_err(|_| "expected a 24-hour time such as 9:00 or 14:30".into())
 }
 
 fn deadline(text: &str) -> Result<(String, Option<Date>), String> {

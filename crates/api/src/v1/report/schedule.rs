@@ -1,6 +1,7 @@
 //! Describes the times in a policy's content: the event's own, its meetings and its deadlines.
 
 use fasti_core::command::Object;
+use fasti_core::domain::describe_term;
 use jiff::Span;
 use serde_json::Value;
 
@@ -34,27 +35,7 @@ pub(super) fn recurrence(content: &Object) -> Vec<String> {
 }
 
 pub(super) fn meetings(content: &Object) -> Vec<String> {
-    let describe = |meeting: &Value| {
-        let part = |prefix: &str, value: &Value| {
-            value.as_str().map(|text| format!("{prefix}{text}")).unwrap_or_default()
-        };
-        let except = meeting["except"].as_array().filter(|days| !days.is_empty());
-        words(&[
-            &meeting["title"].as_str().map(|title| format!("{title}:")).unwrap_or_default(),
-            &part("", &meeting["time"]),
-            &part("", &meeting["timeZone"]),
-            &meeting["duration"].as_str().map(length).unwrap_or_default(),
-            &part("repeating ", &meeting["rule"]),
-            &except.map(|_| format!("except {}", plain(&meeting["except"]))).unwrap_or_default(),
-            &part("in ", &meeting["room"]["name"]),
-        ])
-    };
-    term(content, "meetings")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-        .map(describe)
-        .collect()
+    Vec::from_iter(describe_term(content, "fasti:policy/meetings"))
 }
 
 /// Sorted by day.

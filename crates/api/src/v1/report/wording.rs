@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_core::command::{
     AsOf, ErasedView, HolderView, Object, PolicyReport, RejectionView, ReportView, SignatureView,
 };
+use fasti_core::domain::describe_term;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -154,8 +155,8 @@ pub(super) fn changes(policy: &PolicyReport) -> Vec<String> {
             let name = field_name(path).unwrap_or(path);
             format!(
                 "{name}: {} was approved, {} is there now",
-                said(then.get(path)),
-                said(now.get(path))
+                describe_term(&approved.content, path).unwrap_or_else(|| said(then.get(path))),
+                describe_term(&view.content, path).unwrap_or_else(|| said(now.get(path)))
             )
         })
         .collect()

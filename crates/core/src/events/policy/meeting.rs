@@ -3,6 +3,8 @@
 //! The meeting is the only item of a list. Lists merge as a whole, so concurrent edits never combine
 //! one office's time with another's zone.
 
+use std::fmt;
+
 use fasti_calendar::{Frequency, Rule, Zone, ical};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{SignedDuration, Span, SpanRelativeTo};
@@ -152,5 +154,22 @@ impl Meeting {
             Frequency::Daily | Frequency::Weekly | Frequency::Monthly | Frequency::Yearly
         );
         is_daily_or_slower.then_some((rule, json))
+    }
+}
+
+impl fmt::Display for Meeting {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(title) = &self.title {
+            write!(out, "{title}: ")?;
+        }
+        let length = self
+            .duration
+            .parse::<Span>()
+            .map_or_else(|_| self.duration.clone(), |span| format!("{span:#}"));
+        write!(out, "{} {} for {length} repeating {}", self.time, self.time_zone, self.rule)?;
+        if !self.except.is_empty() {
+            write!(out, " except {}", self.except.join(" "))?;
+        }
+        self.room.iter().try_for_each(|room| write!(out, " in {}", room.name))
     }
 }

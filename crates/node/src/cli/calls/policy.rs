@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use fasti_api::path_segment;
 use fasti_core::command::{Object, PolicyState, PolicyView, SignatureView};
-use fasti_core::event::{Flat, flatten};
+use fasti_core::domain::describe_term;
+use fasti_core::event::{Flat, Leaf, flatten};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -161,47 +162,26 @@ fn terms(content: &Object) -> Vec<(&'static str, Cell)> {
         ("meeting", "meetings"),
         ("sign off by", "implementBy"),
     ];
-    let member = |(label, name)| Some((label, cell(describe(name, terms.get(name)?))));
+    let member = |(label, name): (&'static str, &str)| {
+        let text = describe_term(content, &format!("fasti:policy/{name}"));
+        Some((label, cell(text.or_else(|| terms.get(name).map(plain))?)))
+    };
     let deadlines = terms["deadlines"].as_object().into_iter().flatten();
     let deadlines =
         deadlines.map(|(name, day)| ("deadline", cell(format!("{} {name}", plain(day)))));
     members.into_iter().filter_map(member).chain(deadlines).collect()
 }
 
-/// A member of `fasti:policy`, on one line.
-fn describe(name: &str, value: &Value) -> String {
-    let join = |list: &Value, text: fn(&Value) -> String| {
-        list.as_array().map(|items| items.iter().map(text).collect::<Vec<_>>().join(", "))
-    };
-    let meeting = |meeting: &Value| {
-        let [rule, time, zone, length] =
-            ["rule", "time", "timeZone", "duration"].map(|name| plain(&meeting[name]));
-        let mut text = format!(
-            "{rule} at {time} {zone} for {}",
-            length.trim_start_matches("PT").to_lowercase()
-        );
-        text.extend(meeting["room"]["name"].as_str().map(|room| format!(" in {room}")));
-        text.extend(meeting["title"].as_str().map(|title| format!(", titled {title:?}")));
-        text.extend(meeting.get("except").map(|days| format!(", except {}", plain(days))));
-        text
-    };
-    let text = match name {
-        "offices" => join(value, |office| plain(&office["name"])),
-        "meetings" => join(value, meeting),
-        _ => None,
-    };
-    text.unwrap_or_else(|| plain(value))
-}
-
 /// The fields in which the working copy differs from the approved version, with both values.
 fn changes(policy: &PolicyView) -> Vec<(String, String, String)> {
-    let approved = policy.approved.first().and_then(|version| flatten(&version.content).ok());
-    let (was, is) = (approved.unwrap_or_default(), flatten(&policy.content).unwrap_or_default());
-    let paths: BTreeSet<&String> = was.keys().chain(is.keys()).collect();
-    let differs = paths.into_iter().filter(|path| was.get(*path) != is.get(*path));
-    let value = |fields: &Flat, path: &str| {
-        let value = fields.get(path).map_or(Value::Null, |leaf| leaf.to_json());
-        describe(path.strip_prefix("fasti:policy/").unwrap_or_default(), &value)
+    let Some(approved) = policy.approved.first() else { return Vec::new() };
+    let [was, is] = [&approved.content, &policy.content]
+        .map(|content| (content, flatten(content).unwrap_or_default()));
+    let paths: BTreeSet<&String> = was.1.keys().chain(is.1.keys()).collect();
+    let differs = paths.into_iter().filter(|path| was.1.get(*path) != is.1.get(*path));
+    let value = |(content, fields): &(&Object, Flat), path: &str| {
+        describe_term(content, path)
+            .unwrap_or_else(|| plain(&fields.get(path).map_or(Value::Null, Leaf::to_json)))
     };
     differs.map(|path| (path.clone(), value(&was, path), value(&is, path))).collect()
 }
