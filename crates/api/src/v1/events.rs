@@ -23,7 +23,7 @@ use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::http::response::{Created, ETag, Location, NotModified, Rendered, responses};
+use crate::http::response::{Created, ETag, Location, NotModified, Pending, Rendered, responses};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::idempotency::KeyHeader;
@@ -357,10 +357,11 @@ pub(crate) async fn cancel(
     State(app): State<AppState>,
     Id(uid): Id,
     Precondition(condition): Precondition,
-) -> Result<(ETag, Event), Problem> {
-    app.handle.ask(Cancel { uid: uid.clone(), condition }).await?;
+) -> Result<(ETag, Option<Pending>, Event), Problem> {
+    let written = app.handle.ask(Cancel { uid: uid.clone(), condition }).await?;
+    let pending = written.pending.then(|| Pending(HeaderValue::from_static("true")));
     let view = event(&app, uid, Version::Working).await?;
-    Ok((typed_etag(&view.etag)?, Event(view.event)))
+    Ok((typed_etag(&view.etag)?, pending, Event(view.event)))
 }
 
 pub(crate) type WriteResult = (ETag, Json<Written>);

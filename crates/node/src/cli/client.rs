@@ -231,6 +231,11 @@ impl Client {
 
     fn answer(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {
         let status = response.status();
+        if response.headers().contains_key("fasti-pending") {
+            anstream::eprintln!(
+                "warning: this change is pending; calendars show the approved version until it is approved"
+            );
+        }
         let etag = response.headers().get("etag").and_then(|etag| etag.to_str().ok());
         let etag = etag.unwrap_or_default().trim_matches('"').to_owned();
         let text = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?;

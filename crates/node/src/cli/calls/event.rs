@@ -56,14 +56,7 @@ pub(crate) fn call(
             written(&answer, json)
         }
         EventCall::Cancel { uid, if_match } => {
-            let client = client()?;
-            let (event, etag) = client.ask("DELETE", &path(&uid), if_match.as_deref(), None)?;
-            let policy = client.get(&format!("/v1/policies/{}", fasti_api::path_segment(&uid)));
-            if policy.is_ok_and(|policy| policy["changed"] == true) {
-                anstream::eprintln!(
-                    "warning: the cancellation is pending; calendars show the approved version until it is approved"
-                );
-            }
+            let (event, etag) = client()?.ask("DELETE", &path(&uid), if_match.as_deref(), None)?;
             Ok(shown(&uid, &event, &etag, json))
         }
         EventCall::History { uid } => history::history(&client()?, &uid, json),
