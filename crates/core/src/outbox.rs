@@ -11,6 +11,7 @@ mod answers;
 mod delivery;
 mod finality;
 mod keys;
+mod line;
 mod origin;
 mod progress;
 pub(crate) mod reach;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 
 use self::delivery::Current;
 use self::finality::Finality;
+use self::line::{Flight, Line, Slot};
 use self::progress::Progress;
 pub(crate) use self::rows::{Row, Stored};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
@@ -41,7 +43,7 @@ use crate::mutation::{Mutation, is};
 use crate::replica::Replica;
 use crate::rules::history;
 use crate::state::CalendarState;
-use crate::systems::owed::{Breaker, GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
+use crate::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
 pub(crate) use crate::systems::status::name_of;
 pub use crate::systems::{
     Agreed, Attempt, Backlog, Confirmed, Delivery, DeliveryState, Filter, Format, NewSubscription,
@@ -50,11 +52,6 @@ pub use crate::systems::{
 };
 use crate::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 
-/// Attempts of a line that are under way at once: enough to keep a fast receiver busy while the disk syncs, and few
-/// enough for a slow one.
-const FLYING_MAX: usize = 32;
-/// So many events of a backlog are owed at a time; the rest stays where it is, which needs no memory.
-const BACKLOG_OWED_MAX: usize = 1000;
 /// Events of backlogs that are looked at in a step.
 const BACKLOG_STEP: usize = 128;
 /// After watched events were looked at they are left alone for so long: it costs a walk over the entries.
@@ -63,45 +60,6 @@ const WATCH_PAUSE: u64 = 200 * MILLISECOND;
 const SWEEP_EVERY: u64 = 3600 * SECOND;
 /// The longest wait that is taken over from the disk: the clock may have been set back.
 const WAIT_MAX: u64 = 3600 * SECOND;
-
-/// What is owed to a system of an event.
-struct Slot {
-    owed: Owed,
-    /// When it is to be tried, unless it is dead.
-    due: Instant,
-    flying: Option<Flight>,
-}
-
-/// A state that is on its way.
-#[derive(Clone)]
-struct Flight {
-    number: u64,
-    version: u64,
-    kind: String,
-    state: DeliveryState,
-    /// Where a confirmation moves the event's cursor.
-    cursor: Option<Index>,
-    /// Whether a `policy_end` is due once this start is confirmed.
-    end_follows: bool,
-}
-
-/// A subscription with what is owed to it.
-struct Line {
-    subscription: Arc<Subscription>,
-    slots: BTreeMap<String, Slot>,
-    /// Those that are neither on their way nor dead, by when they are due.
-    ready: BTreeSet<(Instant, String)>,
-    flying: usize,
-    dead: u64,
-    breaker: Breaker,
-    /// Nothing is tried before.
-    rests_until: Instant,
-    /// What went wrong last, until something goes well.
-    problem: String,
-    /// Since the node started: attempts that were confirmed, and that failed.
-    confirmed: u64,
-    failed: u64,
-}
 
 pub(crate) struct Outbox {
     pages: Pages,
@@ -122,87 +80,6 @@ pub(crate) struct Outbox {
     news: bool,
     /// Whether subscriptions are other than they were when they were last told.
     changed: bool,
-}
-
-impl Line {
-    fn new(subscription: Subscription) -> Self {
-        Self {
-            subscription: Arc::new(subscription),
-            slots: BTreeMap::new(),
-            ready: BTreeSet::new(),
-            flying: 0,
-            dead: 0,
-            breaker: Breaker::default(),
-            rests_until: Instant::default(),
-            problem: String::new(),
-            confirmed: 0,
-            failed: 0,
-        }
-    }
-
-    /// Keeps what is owed of an event, in place of what was.
-    fn put(&mut self, uid: &str, owed: Owed, due: Instant) {
-        let flying = self.take(uid).and_then(|it| it.flying);
-        match (owed.dead, &flying) {
-            (Some(_), _) => self.dead += 1,
-            (None, None) => drop(self.ready.insert((due, uid.to_owned()))),
-            (None, Some(_)) if is(Mutation::Overtake) => {
-                self.ready.insert((due, uid.to_owned()));
-            }
-            (None, Some(_)) => {}
-        }
-        self.flying += usize::from(flying.is_some());
-        self.slots.insert(uid.to_owned(), Slot { owed, due, flying });
-    }
-
-    fn take(&mut self, uid: &str) -> Option<Slot> {
-        let (uid, slot) = self.slots.remove_entry(uid)?;
-        self.dead -= u64::from(slot.owed.dead.is_some());
-        self.flying -= usize::from(slot.flying.is_some());
-        self.ready.remove(&(slot.due, uid));
-        Some(slot)
-    }
-
-    /// What is to be tried next.
-    fn next(&mut self, now: Now) -> Option<String> {
-        let most = if self.breaker.is_open() { 1 } else { FLYING_MAX };
-        if self.subscription.pause.is_some()
-            || now.monotonic < self.rests_until
-            || self.flying >= most
-        {
-            return None;
-        }
-        let uid = self.ready.first().filter(|(due, _)| *due <= now.monotonic)?.1.clone();
-        self.ready.pop_first();
-        Some(uid)
-    }
-
-    /// An event's state is on its way.
-    fn launch(
-        &mut self,
-        number: u64,
-        delivery: &Delivery,
-        cursor: Option<Index>,
-        end_follows: bool,
-    ) {
-        if let Some(slot) = self.slots.get_mut(&delivery.uid) {
-            let Delivery { version, kind, state, .. } = delivery;
-            let (version, kind, state) = (*version, kind.clone(), *state);
-            slot.flying = Some(Flight { number, version, kind, state, cursor, end_follows });
-            self.flying += 1;
-        }
-    }
-
-    fn next_due(&self) -> Option<Instant> {
-        let most = if self.breaker.is_open() { 1 } else { FLYING_MAX };
-        let idle = self.subscription.pause.is_none() && self.flying < most;
-        self.ready.first().filter(|_| idle).map(|it| it.0.max(self.rests_until))
-    }
-
-    fn wants_backlog(&self) -> bool {
-        let Subscription { backlog, pause, .. } = &*self.subscription;
-        backlog.is_some() && pause.is_none() && self.slots.len() < BACKLOG_OWED_MAX
-    }
 }
 
 impl Outbox {
