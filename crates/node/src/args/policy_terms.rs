@@ -82,6 +82,7 @@ impl PolicyTermsArgs {
 
 fn time_of_day(text: &str) -> Result<Time, String> {
     Time::strptime("%H:%M", text)
+        .or_else(|_| Time::strptime("%H:%M:00", text))
         .map_err(|_| "expected a 24-hour time such as 9:00 or 14:30".into())
 }
 
