@@ -179,7 +179,7 @@ pub(crate) struct RejectPolicyBody {
 pub(crate) const REJECT: Doc = Doc::new("rejectPolicy", "Reject a proposal or a pending change")
     .details("If a version is approved, the working copy returns to it. Otherwise calendars show the policy as canceled.")
     .path(POLICY)
-    .errors(&[404, 409]);
+    .errors(&[404, 409, 422]);
 
 pub(crate) async fn reject(
     State(app): State<AppState>,
