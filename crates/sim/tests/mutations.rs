@@ -71,8 +71,10 @@ fn a_junior_admin_who_stays_is_found() {
 #[test]
 fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
     // Seldom: whoever removes it must not have heard of the guest.
-    let found = found("all_faults.toml", Mutation::GuestsGo, 120);
-    assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
+    let found = found("all_faults.toml", Mutation::GuestsGo, 120).unwrap();
+    // The guest's entries are rejected, or the guest stops receiving entries.
+    let either = [Invariant::RemovedCountsForNothing, Invariant::AllAgreeInTheEnd];
+    assert!(either.contains(&found), "{found}");
 }
 
 #[test]
