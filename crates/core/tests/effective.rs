@@ -5,8 +5,8 @@ pub(crate) mod offices;
 mod series;
 
 use fasti_core::command::{
-    AgendaQuery, AsOf, Condition, DeleteObject, ImportEdit, Patch, PersonRole, PolicyState, Reject,
-    ReportQuery, Reported, Version,
+    AgendaQuery, Approve, AsOf, Condition, DeleteObject, ImportEdit, Patch, PersonRole,
+    PolicyState, Reject, ReportQuery, Reported, Version, Withdraw,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
 use fasti_core::reader::News;
@@ -390,4 +390,25 @@ fn the_report_and_calendars_agree_after_a_proposer_withdraws_at_level_1() {
     let query = ReportQuery { policy: Some("YSP".into()), as_of: AsOf::Now, after: None };
     let Reported::Report(report) = offices.world.ask(denver, query).unwrap() else { panic!() };
     assert!(report.policies[0].versions.iter().any(|version| version.current));
+}
+
+#[test]
+fn a_superseded_policy_ends_by_the_successor_that_calendars_show() {
+    for (shown, withdrawn, end) in
+        [("2030-05-01", "2030-06-01", "2030-04-30"), ("2030-06-01", "2030-05-01", "2030-05-31")]
+    {
+        let mut offices = Offices::approved();
+        let [core, denver, boston] = offices.all;
+        let successor = |day: &str| json!({"policy_id": "NEW", "start_date": day});
+        offices.publish("policy_start", successor(withdrawn)).unwrap();
+        offices.world.cut(boston, core);
+        offices.world.cut(boston, denver);
+        let (supersedes, condition) = (Vec::new(), Condition::Always);
+        offices.world.ask(boston, Approve { policy: "NEW".into(), supersedes, condition }).unwrap();
+        offices.world.ask(boston, Withdraw { policy: "NEW".into() }).unwrap();
+        offices.publish("policy_start", successor(shown)).unwrap();
+        offices.approve("NEW", &["YSP"]);
+        offices.world.link(boston, core);
+        assert_eq!(offices.shown()["fasti:policy"]["end"], end);
+    }
 }

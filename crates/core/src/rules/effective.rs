@@ -241,8 +241,14 @@ pub(crate) fn last_approved(log: &Replica, policy: &approvals::Policy) -> Option
             latest.push((*at, content));
         }
     }
-    let contents = latest.into_iter().map(|(_, content)| content);
-    contents.min_by_key(|content| approvals::version(content)).map(object)
+    let withdrawals = policy.said.iter().filter(|(_, said)| matches!(said.what, What::Withdrawn));
+    let withdrawals: Vec<Index> = withdrawals.map(|(at, _)| *at).collect();
+    // Among concurrent approvals, the one that calendars show, or showed last, comes first.
+    let rank = |(at, content): &(Index, &[u8])| {
+        let is_withdrawn = log.graph().is_ancestor(*at, &withdrawals);
+        (!policy.decisions.contains(at), is_withdrawn, approvals::version(content))
+    };
+    latest.into_iter().min_by_key(rank).map(|(_, content)| object(content))
 }
 
 /// The name and the approved first day of the policy that supersedes this one.
