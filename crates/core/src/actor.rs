@@ -46,6 +46,11 @@ impl Actor {
         self.0.as_ref().map(|person| person.name.as_str())
     }
 
+    /// `None` for the node, its token and external systems.
+    pub(crate) fn user_name(&self) -> Option<&str> {
+        self.name().filter(|name| is_user_name(name))
+    }
+
     pub(crate) fn is_node(&self) -> bool {
         self.0.is_none()
     }
@@ -58,4 +63,9 @@ impl Actor {
     pub(crate) fn require(&self, role: PersonRole, action: &str) -> Result<(), CommandError> {
         if self.has_role(role) { Ok(()) } else { Err(only(Who::People(role), action)) }
     }
+}
+
+/// Whether the author of an entry is a user. Other authors have no name, or a colon in it.
+pub(crate) fn is_user_name(name: &str) -> bool {
+    !name.is_empty() && !name.contains(':')
 }

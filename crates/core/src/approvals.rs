@@ -7,7 +7,9 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Object;
-use crate::events::event;
+use crate::events::meeting::INVITE;
+use crate::events::personal::{self, Aspect};
+use crate::events::{event, responses};
 use crate::ids::OfficeId;
 use crate::level::{Feature, Level};
 use crate::log::graph::{Graph, Index};
@@ -139,6 +141,20 @@ pub fn content(event: &Object) -> Vec<u8> {
         content.shift_remove(name);
     }
     event::canonical(&Value::Object(content))
+}
+
+/// Whether two contents are the same apart from responses and defaults for personal data.
+pub(crate) fn is_same_substance(one: &[u8], other: &[u8]) -> bool {
+    let substance = |content: &[u8]| {
+        let mut event = object(content);
+        let parts = Aspect::COMMON.map(|aspect| aspect.take(&mut event));
+        let ids = parts.iter().flat_map(personal::occurrences_in).collect();
+        personal::remove_empty_overrides(&mut event, &ids);
+        let mut fields = event::flatten(&event).ok()?;
+        fields.retain(|path, _| !responses::is_response(path) && path != INVITE);
+        Some(fields)
+    };
+    one == other || substance(one).is_some_and(|fields| Some(fields) == substance(other))
 }
 
 pub(crate) fn object(content: &[u8]) -> Object {

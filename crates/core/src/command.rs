@@ -14,6 +14,7 @@ pub use self::once::{IdempotencyKey, Once};
 pub use crate::approvals::FourEyes;
 pub use crate::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::events::calendar_object::CalendarObject;
+use crate::events::participant::Response;
 use crate::events::place::Place;
 use crate::events::policy::PolicyEvent;
 use crate::evidence::Evidence;
@@ -30,7 +31,9 @@ pub use crate::model::{
     ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
     SystemStatus, SystemView, UnconfirmedView, UndoneView, Version, WinnerView, WrittenView,
 };
-pub use crate::model::{EvidenceView, OfficeEvidence, SignOffView, VersionReport, VersionTotals};
+pub use crate::model::{
+    EvidenceView, OfficeEvidence, PrivateVisibility, SignOffView, VersionReport, VersionTotals,
+};
 pub use crate::person::{Person, PersonRole};
 use crate::receipt_proof::ReceiptProof;
 use crate::statement::{Admit, Invite, Remove, Succeed};
@@ -194,6 +197,19 @@ requests! {
             condition: Condition,
             /// The value of `If-Schedule-Tag-Match`.
             schedule_tag: Option<String>,
+        } for Office;
+        /// Record an attendee's response to a meeting or to one occurrence.
+        Respond {
+            /// The meeting.
+            uid: String,
+            /// The attendee's address. A user may give only their own, which is the default.
+            attendee: Option<String>,
+            /// The occurrence. The default is the whole series.
+            recurrence_id: Option<jiff::civil::DateTime>,
+            /// The response.
+            response: Response,
+            /// The precondition.
+            condition: Condition,
         } for Office;
         /// Say what a calendar is called, its color and the like.
         EditCalendar {
@@ -479,6 +495,16 @@ requests! {
         Succeed(Succeed) for Office;
         /// Let a restored node deliver and grant bookings without catching up.
         SkipCatchUp {} for Anyone;
+        /// Provide the names of this office's users, whose addresses other offices then learn.
+        SetUsers {
+            /// All of them.
+            names: Vec<String>,
+        } for Anyone;
+        /// Choose who sees the details of private events at this office.
+        SetPrivateVisibility {
+            /// The new setting.
+            visibility: PrivateVisibility,
+        } for Anyone;
         /// Owe a system nothing any more.
         Unsubscribe {
             /// The subscription's name or id.
@@ -619,6 +645,12 @@ requests! {
         } for Office;
     }
 
+    /// Sorted.
+    Addresses(Vec<String>) {
+        /// The calendar addresses of other offices' users.
+        RemoteUsers {} for Anyone;
+    }
+
     /// The signed entries.
     ReceiptProof(ReceiptProof) {
         /// A short proof that offices received a policy's current version.
@@ -635,6 +667,19 @@ impl Command {
     /// Whether it writes to the log, which takes a member.
     pub fn writes(&self) -> bool {
         self.right() != Right::Anyone
+    }
+
+    /// The least role of a user who may ask for it. Readers can respond and keep personal data.
+    pub(crate) fn user_role(&self) -> PersonRole {
+        match self {
+            Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
+            Self::Respond(_)
+            | Self::PutObject(_)
+            | Self::DeleteObject(_)
+            | Self::EditCalendar(_) => PersonRole::Reader,
+            Self::SetPrivateVisibility(_) => PersonRole::Operator,
+            other => other.right().of_people(),
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod destroy;
 mod effective;
+mod people;
 pub(crate) mod preview;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +49,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let mut finished = Finished { runs: log.seal(), ..Finished::default() };
     let log = &*log;
     effective::add_missing(log, calendars);
+    people::backfill(log, calendars);
     let mut edited = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.
     edited.retain(|(uid, _)| !parts::is_part(uid));
@@ -201,7 +203,11 @@ fn project(
     for (mark, is_set) in detect(log, calendars, uid, changed, event) {
         calendars.conflicts_mut().set(uid, &mark, is_set);
     }
-    if event.is_none() {
+    if let Some(event) = event {
+        let projection = calendars.projection();
+        let is_new = changed.paths.contains("@type") || projection.is_unverified(uid);
+        people::update(log, calendars, uid, event, is_new || changed.is_rebuilt);
+    } else {
         // Private details stay while a hold or a removal can still overturn the erasure.
         let erasures = history::erasures(log, calendars, uid);
         if !erasures.is_empty() && erasures.iter().all(|at| !log.erasures().open().contains(at)) {
@@ -219,6 +225,9 @@ fn store(
     versions: Projected,
     number: u64,
 ) {
+    if versions.is_none() {
+        people::purge_if_final(log, calendars, uid);
+    }
     let rsvps =
         versions.as_ref().map(|(copy, _)| invitations::responses(log, calendars, uid, &copy.event));
     if calendars.projection_mut().store(uid, number, versions, rsvps.unwrap_or_default()) {

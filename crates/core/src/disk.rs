@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::codec::exactly;
+pub use crate::person::Viewer;
 
 /// The tables. Their names and keys are in [`Table::name`] and where each is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -185,6 +186,11 @@ pub trait Disk: Send + Sync {
     /// # Errors
     /// [`DiskError`]
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError>;
+
+    /// The user for whom this state is read. Without one, readers see everything that the office has.
+    fn viewer(&self) -> Option<&Viewer> {
+        None
+    }
 }
 
 /// Temporary storage for verifying a bundle that is larger than memory.

@@ -229,6 +229,11 @@ pub enum CollectionError {
     /// The source and the destination are the same.
     #[error("the destination must differ from the source")]
     SameAddress,
+    /// A user who does not organize a meeting tried to change it in a calendar app (RFC 6638, section 3.2.4.4).
+    #[error(
+        "only this meeting's organizer can {0} in a calendar app; editors can change it for everyone in the web UI"
+    )]
+    OrganizerOnly(&'static str),
 }
 
 /// Those who may do what not everybody may.

@@ -112,7 +112,8 @@ impl Created {
             }
             Self::Parts(uids) => {
                 let [old, new] = uids.map(|uid| {
-                    views::event(log, calendars, &uid).map_err(|_| CommandError::AlreadyProcessed)
+                    views::event(log, calendars, actor, &uid)
+                        .map_err(|_| CommandError::AlreadyProcessed)
                 });
                 Answer::Parts([old?, new?])
             }

@@ -4,8 +4,12 @@
 //! create an [`Edit`], and a transaction changes events only from an `Edit`. Erasure and retention
 //! bypass it, because they only remove data.
 
+mod attendee;
 mod change;
 mod import;
+mod layers;
+mod ownership;
+mod personal;
 mod privacy;
 mod seen;
 mod target;
@@ -13,25 +17,33 @@ mod terms;
 
 use std::collections::BTreeSet;
 
+pub(crate) use self::attendee::Reply;
 pub(crate) use self::change::Change;
+use self::layers::{Layers, Replicated};
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
 pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
 use crate::actor::Actor;
 use crate::error::{CommandError, Condition, Object};
-use crate::events::event::{self, FieldEdits};
+use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::meeting::INVITE;
 use crate::events::overrides::{self, remove_orphans};
 use crate::events::parsed::Event;
+use crate::events::participant::PARTICIPANTS;
+use crate::events::personal::Personal;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::events::policy::parts;
-use crate::events::series_edit;
 use crate::events::status::Status;
+use crate::events::{responses, series_edit};
 use crate::ids::EntryHash;
-use crate::person::PersonRole;
+use crate::person::{PersonRole, User};
 use crate::replica::{Branch, Replica};
-use crate::rules::conflicts;
+use crate::rules::{conflicts, meetings};
 use crate::state::CalendarState;
 use crate::state::working_copy::{WorkingCopy, add_derived};
+
+/// The limit on one user's personal data about one event, as JSON.
+const PERSONAL_BYTES_MAX: usize = 1 << 20;
 
 /// A requested change.
 pub(crate) struct Input<'a> {
@@ -53,13 +65,17 @@ pub(crate) enum Interpretation {
     Edit(Box<Edit>),
 }
 
-/// A validated edit, divided between the log and this office's private details.
-pub(crate) struct Edit {
-    uid: String,
-    shared: FieldEdits,
-    private: Option<PrivateUpdate>,
-    branch: Option<Branch>,
-    effect: Effect,
+/// A validated edit.
+pub(crate) struct Edit(Parts);
+
+/// An edit, divided among the log, this office's private details and the actor's personal data.
+pub(crate) struct Parts {
+    pub(crate) uid: String,
+    pub(crate) shared: FieldEdits,
+    pub(crate) private: Option<PrivateUpdate>,
+    pub(crate) personal: Option<Personal>,
+    pub(crate) branch: Option<Branch>,
+    pub(crate) effect: Effect,
 }
 
 /// What an edit does to the event, for the rules that follow it.
@@ -69,6 +85,16 @@ pub(crate) struct Effect {
     /// The new ETag, unless only merging can tell.
     pub(crate) etag: Option<String>,
     pub(crate) warnings: Vec<String>,
+    /// Whether it changes at most responses and personal data, which bookings do not follow.
+    pub(crate) is_own_part: bool,
+}
+
+/// Who makes an edit, and through what.
+#[derive(Clone, Copy)]
+struct Writer<'a> {
+    user: Option<&'a User>,
+    is_from_app: bool,
+    is_from_system: bool,
 }
 
 /// Decides what a change means, without writing anything.
@@ -81,15 +107,124 @@ pub(crate) fn interpret(
     input: Input<'_>,
 ) -> Result<Interpretation, CommandError> {
     let Input { uid, change, actor, condition, time } = input;
-    actor.require(PersonRole::Editor, "edit events")?;
     if parts::is_part(uid) && matches!(change, Change::Import { .. }) {
         return Ok(Interpretation::Outdated(Vec::new()));
     }
-    check_not_part(calendars, uid)?;
-    let target = Target::load(log, calendars, uid);
+    let (target, user) = (Target::load(log, calendars, uid), meetings::user(log, actor));
+    let creates =
+        matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
+    meetings::check_visible(log, calendars, actor, uid)
+        .map_err(|error| if creates { meetings::private_to_another_user(uid) } else { error })?;
+    let writer = Writer {
+        user: user.as_ref(),
+        is_from_app: matches!(change, Change::Upload { .. }),
+        is_from_system: matches!(change, Change::Import { .. }),
+    };
+    let Layers { replicated, personal } =
+        layers::divide(log, calendars, &target, writer.user, change, condition)?;
+    let size = personal.as_ref().map_or(0, |data| serde_json::json!(data).to_string().len());
+    if size > PERSONAL_BYTES_MAX {
+        return Err(CommandError::TooLarge { size, max: PERSONAL_BYTES_MAX });
+    }
+    let (interpretation, is_own_part) = match replicated {
+        Replicated::Responses(edits) if edits.is_empty() => {
+            (Interpretation::Unchanged(target.into_current().map(Box::new)), true)
+        }
+        Replicated::Responses(edits) => {
+            check_not_part(calendars, uid)?;
+            (edit_current_version(log, calendars, target, writer, edits, time)?, true)
+        }
+        Replicated::Shared(change, condition) => {
+            actor.require(PersonRole::Editor, "edit events")?;
+            check_not_part(calendars, uid)?;
+            meetings::check_editable(log, calendars, actor, uid)?;
+            (edit_shared_layer(log, calendars, target, writer, change, &condition, time)?, false)
+        }
+    };
+    Ok(match interpretation {
+        Interpretation::Edit(mut edit) => {
+            (edit.0.personal, edit.0.effect.is_own_part) = (personal, is_own_part);
+            Interpretation::Edit(edit)
+        }
+        Interpretation::Unchanged(copy) if is_own_part || personal.is_some() => {
+            Edit::personal_only(uid, copy.map(|copy| *copy), personal)
+        }
+        other => other,
+    })
+}
+
+impl Edit {
+    pub(crate) fn effect(&self) -> &Effect {
+        &self.0.effect
+    }
+
+    /// Whether it is concurrent with edits that its author had not seen.
+    pub(crate) fn is_concurrent(&self) -> bool {
+        self.0.branch.is_some()
+    }
+
+    pub(crate) fn into_parts(self) -> Parts {
+        self.0
+    }
+
+    fn with_unknown_result(
+        target: Target<'_>,
+        shared: FieldEdits,
+        private: Option<PrivateUpdate>,
+        branch: Option<Branch>,
+        after: Object,
+    ) -> Interpretation {
+        let uid = target.uid().to_owned();
+        let before = target.into_current().map(|copy| copy.event);
+        let effect = Effect::new(before, Event::new(after), None);
+        let parts = Parts { uid, shared, private, personal: None, branch, effect };
+        Interpretation::Edit(Box::new(Self(parts)))
+    }
+
+    /// `copy` is `None` for a calendar without shared properties.
+    fn personal_only(
+        uid: &str,
+        copy: Option<WorkingCopy>,
+        personal: Option<Personal>,
+    ) -> Interpretation {
+        let (event, etag) = copy.map_or_else(
+            || (Event::new(Object::new()), String::new()),
+            |copy| (copy.event, copy.etag),
+        );
+        let effect =
+            Effect { is_own_part: true, ..Effect::new(Some(event.clone()), event, Some(etag)) };
+        let (uid, shared) = (uid.to_owned(), FieldEdits::new());
+        let parts = Parts { uid, shared, private: None, personal, branch: None, effect };
+        Interpretation::Edit(Box::new(Self(parts)))
+    }
+}
+
+impl Effect {
+    fn new(before: Option<Event>, after: Event, etag: Option<String>) -> Self {
+        Self { before, after, etag, warnings: Vec::new(), is_own_part: false }
+    }
+}
+
+fn edit_shared_layer(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: Target<'_>,
+    writer: Writer<'_>,
+    change: Change<'_>,
+    condition: &Condition,
+    time: i64,
+) -> Result<Interpretation, CommandError> {
     match change::resolve(log, calendars, &target, change, condition)? {
-        Resolved::Current(edits) => edit_current_version(log, calendars, target, edits, time),
-        Resolved::Concurrent { edits, branch, after } => {
+        Resolved::Current(mut edits) => {
+            if has_participants(target.fields(), &edits) {
+                let by = (writer.user, writer.is_from_app);
+                ownership::set_inviter(log, calendars, &target, by, &mut edits);
+            }
+            edit_current_version(log, calendars, target, writer, edits, time)
+        }
+        Resolved::Concurrent { mut edits, branch, after } => {
+            let stamps = complete_responses(log, calendars, &target, writer, &mut edits);
+            edits.extend(stamps.unwrap_or_default());
             Ok(Edit::with_unknown_result(target, edits, None, Some(branch), after))
         }
         Resolved::Reclassify => {
@@ -103,41 +238,11 @@ pub(crate) fn interpret(
     }
 }
 
-impl Edit {
-    pub(crate) fn effect(&self) -> &Effect {
-        &self.effect
-    }
-
-    /// Whether it is concurrent with edits that its author had not seen.
-    pub(crate) fn is_concurrent(&self) -> bool {
-        self.branch.is_some()
-    }
-
-    /// The UID, shared edits, private update, branch and effect.
-    pub(crate) fn into_parts(
-        self,
-    ) -> (String, FieldEdits, Option<PrivateUpdate>, Option<Branch>, Effect) {
-        (self.uid, self.shared, self.private, self.branch, self.effect)
-    }
-
-    fn with_unknown_result(
-        target: Target<'_>,
-        shared: FieldEdits,
-        private: Option<PrivateUpdate>,
-        branch: Option<Branch>,
-        after: Object,
-    ) -> Interpretation {
-        let uid = target.uid().to_owned();
-        let before = target.into_current().map(|copy| copy.event);
-        let effect = Effect { before, after: Event::new(after), etag: None, warnings: Vec::new() };
-        Interpretation::Edit(Box::new(Self { uid, shared, private, branch, effect }))
-    }
-}
-
 fn edit_current_version(
     log: &Replica,
     calendars: &CalendarState,
     target: Target<'_>,
+    writer: Writer<'_>,
     mut edits: FieldEdits,
     time: i64,
 ) -> Result<Interpretation, CommandError> {
@@ -147,12 +252,19 @@ fn edit_current_version(
             "this version of the program fails at merging event {uid:?} ({problem}): upgrade this node, then edit it"
         )));
     }
-    let warnings =
+    let mut warnings =
         Vec::from_iter(privacy::protect_occurrences(log, calendars, &target, &mut edits)?);
-    let mut after = Object::new();
+    if let Some(user) = writer.user {
+        ownership::check(calendars, &target, user, &edits)?;
+    }
+    let (mut after, mut stamps) = (Object::new(), None);
     if target.current().is_none() || !edits.is_empty() {
         after = target.after(&edits)?;
         series_edit::complete(target.fields(), &mut after, &mut edits);
+        stamps = complete_responses(log, calendars, &target, writer, &mut edits);
+        if stamps.is_some() {
+            after = target.after(&edits)?;
+        }
         replace_orphans(log, calendars, &target, &mut edits);
     }
     if target.current().is_some() && edits.is_empty() {
@@ -164,9 +276,16 @@ fn edit_current_version(
         edits.insert(REMOVED.to_owned(), None);
     }
     // Removals leave no value that dates them, and an orphan may regain its occurrence.
-    let is_predictable =
-        edits.values().any(Option::is_some) && !conflicts::has_orphans(calendars, uid);
+    // Likewise, a response may regain its time.
+    let is_predictable = edits.values().any(Option::is_some)
+        && !conflicts::has_orphans(calendars, uid)
+        && stamps.is_none();
+    edits.extend(stamps.unwrap_or_default());
     let (shared, private) = privacy::divide(log, calendars, &target, edits, time)?;
+    if let Some(PrivateUpdate::Set(overlay)) = &private {
+        let is_secret = overlay.is_secret();
+        warnings.extend(ownership::warn_of_remote_invitees(log, calendars, &after, is_secret));
+    }
     if !matches!(&private, Some(PrivateUpdate::Set(overlay)) if overlay.is_secret()) {
         // This edit may itself move the series.
         remove_orphans(&mut after);
@@ -175,9 +294,36 @@ fn edit_current_version(
     let created = before.as_ref().and_then(|event| event.object().get("created")).cloned();
     add_derived(&mut after, uid, created, time);
     let etag = is_predictable.then(|| event::etag(&after));
-    let effect = Effect { before, after: Event::new(after), etag, warnings };
-    let edit = Edit { uid: uid.to_owned(), shared, private, branch: None, effect };
-    Ok(Interpretation::Edit(Box::new(edit)))
+    let effect = Effect { warnings, ..Effect::new(before, Event::new(after), etag) };
+    let parts =
+        Parts { uid: uid.to_owned(), shared, private, personal: None, branch: None, effect };
+    Ok(Interpretation::Edit(Box::new(Edit(parts))))
+}
+
+/// Resets the responses to an existing meeting that an edit reschedules. Returns the changes to their stamps.
+fn complete_responses(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    writer: Writer<'_>,
+    edits: &mut FieldEdits,
+) -> Option<FieldEdits> {
+    let before = target.fields();
+    if before.is_empty() || !has_participants(before, edits) {
+        return None;
+    }
+    // A system that sends the invitations also collects the responses.
+    if !(writer.is_from_system && before.contains_key(INVITE)) {
+        responses::reset(before, edits, writer.user.map(User::address), !writer.is_from_app);
+    }
+    let stored = calendars.local_fields(log.graph(), target.uid());
+    let after = event::edited(before.clone(), edits);
+    Some(responses::stamps(&stored, &after, edits, log.levels().active()))
+}
+
+/// A quick test that may also be true for other events.
+fn has_participants(fields: &Flat, edits: &FieldEdits) -> bool {
+    fields.keys().chain(edits.keys()).any(|path| path.contains(PARTICIPANTS))
 }
 
 /// A new override replaces a hidden orphan with the same recurrence ID, which its author never saw.

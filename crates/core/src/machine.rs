@@ -4,6 +4,7 @@ mod ack_keeper;
 mod announcer;
 mod config;
 mod confirmations;
+mod directory;
 mod dispatch;
 mod following;
 mod receipt_queue;
@@ -18,6 +19,7 @@ use self::ack_keeper::AckKeeper;
 use self::announcer::Announcer;
 pub use self::config::Config;
 use self::confirmations::Confirmations;
+use self::directory::DirectorySync;
 use self::dispatch::Dispatcher;
 use self::receipt_queue::ReceiptQueue;
 use self::recovery::Recovery;
@@ -31,7 +33,7 @@ use crate::disk::{Disk, DiskError, Pages, Table, Write};
 use crate::gossip::message::Message;
 use crate::gossip::{Gossip, Load};
 use crate::ids::{Digest, OfficeId};
-use crate::model::Appended;
+use crate::model::{Appended, PrivateVisibility};
 use crate::notice::SignedNotice;
 use crate::outbox::{self, Outbox};
 use crate::receipts::Claim;
@@ -94,6 +96,7 @@ pub struct Core {
     receipts: ReceiptQueue,
     confirmations: Confirmations,
     ack_keeper: AckKeeper,
+    directory: DirectorySync,
     /// Writes that wait for the gate to open.
     parked: Vec<(RequestId, Command)>,
     replies: Vec<(RequestId, Reply)>,
@@ -123,6 +126,10 @@ impl Core {
         let mut log = Replica::new(network, signer, verifier, Arc::clone(&disk), seed, limits);
         let mut calendars = CalendarState::open(network, &disk);
         log.load(&mut calendars, now.wall).map_err(OpenError::Damaged)?;
+        if log.graph().len() == 0 {
+            // A joining node is new, like a founder's.
+            calendars.people_mut().set_visibility(PrivateVisibility::User);
+        }
         let mut pages = Pages::new(Arc::clone(&disk));
         if pages.read(Table::Meta, NUMBERING.as_bytes()).is_none() {
             pages.put_as(Table::Meta, NUMBERING.as_bytes(), &Rng(rng.0.rotate_left(32)).next());
@@ -147,6 +154,7 @@ impl Core {
             recovery: Recovery::open(&pages),
             receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
             confirmations: Confirmations::default(),
+            directory: DirectorySync::default(),
             ack_keeper: AckKeeper::open(log.graph(), &pages),
             log,
             calendars,
@@ -201,6 +209,7 @@ impl Core {
             Input::Tick => {}
         }
         self.gossip.tick(&mut self.log, now);
+        self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
         self.collect_alarms();
         if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {
             for (request, command) in std::mem::take(&mut self.parked) {
@@ -274,6 +283,7 @@ impl Core {
                 .merge_queue()
                 .is_pending()
                 .then(|| (Instant::default(), "merge events anew")),
+            self.calendars.people().backfill().map(|_| (Instant::default(), "index older events")),
             self.upkeep.next_due(&self.calendars, is_active, may_write),
         ];
         deadlines.into_iter().flatten().fold(self.gossip.next_due(), Ord::min)

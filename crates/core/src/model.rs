@@ -200,6 +200,17 @@ pub enum Version {
     Effective,
 }
 
+/// Who sees the details of a user's private events at their own office. The node's token always does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PrivateVisibility {
+    /// All users and subscriptions. Nodes that were upgraded from release 0.1 begin with this.
+    #[default]
+    Office,
+    /// The user, and the users whom the event invites. New nodes begin with this.
+    User,
+}
+
 /// A summary of an event's approval.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ApprovalStatus {
@@ -530,6 +541,9 @@ pub struct StatusView {
     pub kept: Vec<KeptView>,
     /// Whether users are barred from approving policies that they wrote or proposed.
     pub four_eyes: bool,
+    /// Who sees the details of private events at this office.
+    #[serde(default)]
+    pub private_visibility: PrivateVisibility,
     /// The network's feature level, and the members that hold back an upgrade.
     #[serde(default)]
     pub level: crate::level::LevelView,

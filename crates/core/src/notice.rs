@@ -2,6 +2,8 @@
 //! calendar: an acknowledgement of everything costs a few hundred bytes, however many entries and
 //! offices there are.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -26,10 +28,13 @@ pub enum Topic {
     Presence,
     /// [`Systems`].
     Systems,
+    /// [`Users`]. Only in networks whose members all support feature level 2.
+    Users,
 }
 
 impl Topic {
-    pub(crate) const ALL: [Self; 3] = [Self::Acknowledgement, Self::Presence, Self::Systems];
+    pub(crate) const ALL: [Self; 4] =
+        [Self::Acknowledgement, Self::Presence, Self::Systems, Self::Users];
 }
 
 /// "I hold durably all that lies under these heads."
@@ -59,6 +64,36 @@ pub struct Presence {
     pub version: String,
 }
 
+/// The calendar addresses of an office's users: the parts before the last `@`, by domain.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Users(BTreeMap<String, Vec<String>>);
+
+impl Users {
+    /// Takes as many addresses as fit into a notice.
+    pub(crate) fn new(addresses: &BTreeSet<String>) -> Self {
+        // Each length takes up to two bytes.
+        let (mut users, mut bytes) = (Self::default(), 2);
+        for (name, domain) in addresses.iter().filter_map(|address| address.rsplit_once('@')) {
+            let is_new = !users.0.contains_key(domain);
+            bytes += name.len() + 1 + if is_new { domain.len() + 4 } else { 0 };
+            if bytes > NOTICE_BYTES_MAX {
+                break;
+            }
+            users.0.entry(domain.to_owned()).or_default().push(name.to_owned());
+        }
+        users
+    }
+
+    pub(crate) fn into_addresses(self) -> impl Iterator<Item = String> {
+        /// RFC 1035, section 2.3.4. A longer one would multiply the size of the list.
+        const DOMAIN_BYTES_MAX: usize = 255;
+        let domains = self.0.into_iter().filter(|(domain, _)| domain.len() <= DOMAIN_BYTES_MAX);
+        domains.flat_map(|(domain, names)| {
+            names.into_iter().map(move |name| format!("{name}@{domain}"))
+        })
+    }
+}
+
 /// A notice with its signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedNotice {
@@ -68,7 +103,7 @@ pub struct SignedNotice {
     pub topic: Topic,
     /// Rises with each notice of the office on the topic; the highest counts.
     pub counter: u64,
-    /// The encoded [`Acknowledgement`], [`Presence`] or [`Systems`].
+    /// The encoded [`Acknowledgement`], [`Presence`], [`Systems`] or [`Users`].
     #[serde(with = "serde_bytes")]
     pub body: Vec<u8>,
     /// By the office, over all of the above.
@@ -112,6 +147,11 @@ impl SignedNotice {
     /// The body as what is said of external systems, if it is that.
     pub fn systems(&self) -> Option<Systems> {
         (self.topic == Topic::Systems).then(|| exactly(&self.body).ok()).flatten()
+    }
+
+    /// The body as a list of users, if it is one.
+    pub fn users(&self) -> Option<Users> {
+        (self.topic == Topic::Users).then(|| exactly(&self.body).ok()).flatten()
     }
 
     /// The body as a presence, if it is one.

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::error::Object;
 use crate::events::event;
 use crate::events::overrides::OVERRIDES;
+use crate::events::personal::Personal;
 use crate::events::place::content;
 use crate::events::policy::parts;
 use crate::events::privacy::{self, Privacy};
@@ -52,6 +53,24 @@ pub(crate) struct Versions {
     /// `None` if it was not looked up.
     effective: Option<Shown>,
     approved: Option<Object>,
+    /// `None` for the office as a whole.
+    user: Option<UserInput>,
+}
+
+/// How one user's view of an event differs from the office's.
+pub(crate) struct UserInput {
+    pub(crate) access: Access,
+    pub(crate) personal: Personal,
+    pub(crate) address: String,
+}
+
+/// How much of an event one user or subscription of this office sees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    Full,
+    /// Only its times, as other offices do.
+    Busy,
+    None,
 }
 
 /// What this office's calendars show of an event. `rules::effective` decides it.
@@ -77,7 +96,7 @@ pub(crate) enum Content {
 
 /// The version that an audience sees, or `None` if it must not learn of the event.
 pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
-    let Versions { working_copy, local_privacy, effective, approved } = versions;
+    let Versions { working_copy, local_privacy, effective, approved, user } = versions;
     let EventView { uid, etag, office, approval, event } = working_copy;
     let (etag, event) = match audience {
         Audience::Office
@@ -119,7 +138,37 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
             Content::Parsed(event)
         }
     };
+    let (etag, event) = match user {
+        Some(user) => personalize(etag, event, &user, audience)?,
+        None => (etag, event),
+    };
     Some(Presented(EventView { uid, etag, office, approval, event }))
+}
+
+fn personalize(
+    etag: String,
+    event: Content,
+    user: &UserInput,
+    audience: Audience,
+) -> Option<(String, Content)> {
+    let UserInput { access, personal, address } = user;
+    match access {
+        Access::None => None,
+        Access::Busy => {
+            let busy = restrict(event, Privacy::Private)?.into_object();
+            Some((event::etag(&busy), Content::Parsed(busy)))
+        }
+        Access::Full if *personal == Personal::default() => Some((etag, event)),
+        Access::Full => {
+            let mut event = event.into_object();
+            if matches!(audience, Audience::CalendarApp | Audience::Feed) {
+                event = personal.apply_for_app(event, address)?;
+            } else {
+                personal.apply(&mut event);
+            }
+            Some((personal.etag(&etag), Content::Parsed(event)))
+        }
+    }
 }
 
 /// What subscribers get in place of an event that they may have received and can no longer see.
@@ -132,7 +181,18 @@ impl Versions {
     pub(crate) fn new(uid: &str, etag: String, creator: Option<OfficeId>, event: Content) -> Self {
         let working_copy =
             EventView { uid: uid.to_owned(), etag, office: creator, approval: None, event };
-        Self { working_copy, local_privacy: None, effective: None, approved: None }
+        Self { working_copy, local_privacy: None, effective: None, approved: None, user: None }
+    }
+
+    /// Applies a user's access and personal data.
+    pub(crate) fn with_user(self, user: Option<UserInput>) -> Self {
+        Self { user, ..self }
+    }
+
+    /// Limits what a subscription sees.
+    pub(crate) fn with_access(self, access: Access) -> Self {
+        let (personal, address) = (Personal::default(), String::new());
+        self.with_user(Some(UserInput { access, personal, address }))
     }
 
     /// Without this, audiences of the effective version see nothing.
@@ -154,6 +214,10 @@ impl Versions {
 }
 
 impl Presented {
+    pub(crate) fn etag(&self) -> &str {
+        &self.0.etag
+    }
+
     pub(crate) fn into_object(self) -> Object {
         self.0.event.into_object()
     }

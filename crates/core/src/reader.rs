@@ -6,6 +6,7 @@ mod preview;
 mod records;
 mod search;
 mod times;
+mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,6 +33,7 @@ use crate::state::rows::{
 pub use collections::{Item, ItemHead, News};
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX};
+pub use users::{Commitments, Snapshot};
 
 /// The number of rows that a scan reads at a time.
 const ROWS_AT_ONCE: usize = 32;
@@ -65,7 +67,8 @@ impl Reader<'_> {
         effective: EffectiveRow,
         audience: Audience,
     ) -> Result<Option<Presented>, DiskError> {
-        let mut versions = stored.into_versions(uid, effective);
+        let user = self.user_input(uid, stored.place.as_ref().map(|(calendar, _)| &**calendar))?;
+        let mut versions = stored.into_versions(uid, effective).with_user(user);
         if audience.is_external() {
             let overlay: Option<Overlay> = read(self.0, Table::Own, uid.as_bytes())?;
             versions = versions
@@ -356,7 +359,18 @@ impl Reader<'_> {
             changes.push(Appended { number, hash: row.hash, author, time, person, uids });
             changes.len() < limit
         })?;
+        changes.iter_mut().try_for_each(|change| self.hide_secrets(change))?;
         Ok(changes)
+    }
+
+    /// Removes other users' secret events from a change.
+    pub fn hide_secrets(&self, change: &mut Appended) -> Result<(), DiskError> {
+        for uid in std::mem::take(&mut change.uids) {
+            if !self.hides(&uid)? {
+                change.uids.push(uid);
+            }
+        }
+        Ok(())
     }
 
     /// The events whose last change this was, as they are: whoever follows changes is told each event once, however often it

@@ -30,7 +30,8 @@ use crate::policy_versions::PolicyVersions;
 use crate::present::{Audience, Content, Versions, present};
 use crate::replica::Replica;
 use crate::report::dates::{Bounds, Writers};
-use crate::rules::{history, policies};
+use crate::rules::history;
+use crate::rules::policies::{self, Subject};
 use crate::state::CalendarState;
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
@@ -220,7 +221,8 @@ fn view(
     let audience = Offices::new(log, calendars, cut, cut.time(log.graph(), question));
     let (mut policies, mut rows) = (Vec::new(), 0);
     let existing = uids.iter().filter(|uid| **uid > after);
-    for mut policy in existing.filter_map(|uid| policy_at(log, calendars, cut, uid)).take(limit) {
+    let state = |uid: &String| policy_at(log, calendars, cut, uid, legacy.is_some());
+    for mut policy in existing.filter_map(state).take(limit) {
         // In a dispute, `written` and `holders` describe the first approved version.
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
@@ -318,12 +320,20 @@ fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
 }
 
 /// A policy's approval state as of the cut, if it existed.
-fn policy_at(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> Option<PolicyView> {
+fn policy_at(
+    log: &Replica,
+    calendars: &CalendarState,
+    cut: &Cut,
+    uid: &str,
+    is_legacy: bool,
+) -> Option<PolicyView> {
     let has = |at| cut.has(log.graph(), at);
     let event = event::unflatten(&history::fields_at(log, calendars, uid, has)?);
     let versions = Versions::new(uid, event::etag(&event), None, Content::Parsed(event));
     let EventView { etag, event, .. } = present(versions, Audience::Report)?.into_view();
-    Some(policies::state_at(log, calendars, uid, &Event::new(event), &etag, &has))
+    let subject =
+        Subject { uid, event: &Event::new(event), etag: &etag, compares_exactly: is_legacy };
+    Some(policies::state_at(log, calendars, subject, &has))
 }
 
 /// The edit with the latest date.

@@ -7,6 +7,7 @@ pub(crate) mod expiry;
 pub(crate) mod history;
 pub(crate) mod holds;
 pub(crate) mod invitations;
+pub(crate) mod meetings;
 pub(crate) mod permissions;
 pub(crate) mod policies;
 pub(crate) mod privacy;

@@ -7,11 +7,14 @@ pub(crate) mod acknowledgments;
 pub(crate) mod changes;
 pub(crate) mod cleanup;
 pub(crate) mod conflicts;
+pub(crate) mod directory;
 pub(crate) mod documents;
 pub(crate) mod merge_queue;
+pub(crate) mod people;
 pub(crate) mod private;
 pub(crate) mod projection;
 pub(crate) mod receipt_index;
+pub(crate) mod recent;
 pub(crate) mod rows;
 pub(crate) mod working_copy;
 
@@ -24,11 +27,14 @@ use self::acknowledgments::Acknowledgments;
 use self::changes::Changes;
 use self::cleanup::Cleanup;
 use self::conflicts::Conflicts;
+use self::directory::Directory;
 use self::documents::{Documents, Taken};
 use self::merge_queue::MergeQueue;
+use self::people::PeopleIndex;
 use self::private::PrivateDetails;
 use self::projection::Projection;
 use self::receipt_index::ReceiptIndex;
+use self::recent::RecentUploads;
 use self::working_copy::{WorkingCopy, add_derived, utc};
 use crate::approvals::{Approval, Approvals};
 use crate::booking::resource::Reservation;
@@ -36,7 +42,7 @@ use crate::booking::{Bookings, People};
 use crate::disk::{Disk, DiskError, Pages, Write};
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{remove_orphans, without_orphans};
-use crate::events::policy;
+use crate::events::{policy, responses};
 use crate::ids::{NetworkId, OfficeId, ResourceId};
 use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
@@ -63,6 +69,9 @@ pub(crate) struct CalendarState {
     projection: Projection,
     receipts: ReceiptIndex,
     acknowledgments: Acknowledgments,
+    people: PeopleIndex,
+    directory: Directory,
+    recent: RecentUploads,
 }
 
 /// Defines the shared and the mutable accessor of each component.
@@ -95,6 +104,9 @@ impl CalendarState {
             projection: Projection::open(pages()),
             receipts: ReceiptIndex::new(pages()),
             acknowledgments: Acknowledgments::new(pages()),
+            people: PeopleIndex::open(pages()),
+            directory: Directory::default(),
+            recent: RecentUploads::default(),
         }
     }
 
@@ -111,10 +123,13 @@ impl CalendarState {
         projection, projection_mut: Projection;
         receipts, receipts_mut: ReceiptIndex;
         acknowledgments, acknowledgments_mut: Acknowledgments;
+        people, people_mut: PeopleIndex;
+        directory, directory_mut: Directory;
+        recent, recent_mut: RecentUploads;
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 9] {
+    pub(crate) fn pages(&self) -> [&Pages; 10] {
         [
             self.documents.pages(),
             self.private.pages(),
@@ -125,6 +140,7 @@ impl CalendarState {
             self.projection.pages(),
             self.receipts.pages(),
             self.acknowledgments.pages(),
+            self.people.pages(),
         ]
     }
 
@@ -140,6 +156,7 @@ impl CalendarState {
             self.projection.pages_mut(),
             self.receipts.pages_mut(),
             self.acknowledgments.pages_mut(),
+            self.people.pages_mut(),
         ];
         let mut writes = Vec::new();
         for pages in buffers {
@@ -162,7 +179,7 @@ impl CalendarState {
     pub(crate) fn build_event(&self, log: &Replica, uid: &str) -> Option<WorkingCopy> {
         let (graph, overlay) = (log.graph(), self.private.get(uid));
         if let Some(overlay) = overlay.as_ref().filter(|overlay| overlay.is_secret()) {
-            let mut event = event::unflatten(&overlay.apply(Flat::new()));
+            let mut event = event::unflatten(&responses::settle(overlay.apply(Flat::new())));
             add_derived(&mut event, uid, Some(utc(overlay.created())), overlay.updated());
             return Some(WorkingCopy::new(uid, Some(log.office()), event));
         }
@@ -183,14 +200,12 @@ impl CalendarState {
         let latest = fields.values().max_by_key(|value| (value.counter, value.by));
         let latest = latest.and_then(|value| graph.index_by_prefix(&value.by));
         let mut updated = latest.map_or(created, |at| graph.node(at).time);
-        let mut event = match overlay {
-            None => event::unflatten(fields.iter().map(|(path, value)| (path, &value.leaf))),
-            Some(overlay) => {
-                updated = updated.max(overlay.updated());
-                let shared = fields.into_iter().map(|(path, value)| (path, value.leaf)).collect();
-                event::unflatten(&overlay.apply(shared))
-            }
-        };
+        let mut fields: Flat = fields.into_iter().map(|(path, value)| (path, value.leaf)).collect();
+        if let Some(overlay) = overlay {
+            updated = updated.max(overlay.updated());
+            fields = overlay.apply(fields);
+        }
+        let mut event = event::unflatten(&responses::settle(fields));
         remove_orphans(&mut event);
         add_derived(&mut event, uid, Some(utc(created)), updated);
         Some(WorkingCopy::new(uid, creator, event))
@@ -216,12 +231,13 @@ impl CalendarState {
         }
     }
 
-    /// The local fields without orphaned overrides.
+    /// The local fields without orphaned overrides and outdated responses.
     pub(crate) fn visible_fields(&self, graph: &Graph, uid: &str) -> Flat {
+        let visible = |fields| without_orphans(responses::settle(fields));
         match self.private.get(uid) {
-            Some(overlay) if overlay.is_secret() => overlay.apply(Flat::new()),
-            Some(overlay) => without_orphans(overlay.apply(self.shared_fields(graph, uid))),
-            None => without_orphans(self.shared_fields(graph, uid)),
+            Some(overlay) if overlay.is_secret() => responses::settle(overlay.apply(Flat::new())),
+            Some(overlay) => visible(overlay.apply(self.shared_fields(graph, uid))),
+            None => visible(self.shared_fields(graph, uid)),
         }
     }
 

@@ -11,19 +11,23 @@ use crate::booking::resource::Reservation;
 use crate::error::{CommandError, Condition};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
-use crate::events::place::{Place, known_as};
+use crate::events::place::{Place, REMOVED, is_calendar, known_as};
 use crate::ids::EntryHash;
-use crate::interpret::{Change, Edit, Effect, Input, Interpretation, PrivateUpdate, interpret};
+use crate::interpret::{
+    Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, interpret,
+};
 use crate::level::Activate;
 use crate::log::entry::BODY_BYTES_MAX;
+use crate::person::Tag;
 use crate::receipts::SignOff;
 use crate::replica::{Branch, Draft, Replica};
 use crate::retention::Keep;
 use crate::retention::cleanup::Cleanup;
-use crate::rules::history;
+use crate::rules::{history, meetings};
 use crate::state::CalendarState;
 use crate::state::private::Overlay;
 use crate::state::projection::Address;
+use crate::state::recent::Half;
 use crate::state::working_copy::WorkingCopy;
 use crate::statement::{Admit, Erase, EventEdit, Invite, Remove, Review, Statement, Succeed};
 
@@ -142,13 +146,20 @@ impl<'a> Transaction<'a> {
 
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
-        let (uid, shared, private, branch, effect) = edit.into_parts();
+        let Parts { uid, shared, private, personal, branch, effect } = edit.into_parts();
         // Only this can fail, so it comes first: a refused edit must not cost the private details.
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
         } else {
             self.append_edit(&uid, shared, branch)?
         };
+        self.note_people(&uid, &effect, private.as_ref());
+        if let Some((personal, user)) = personal.zip(meetings::user(self.log, &self.actor)) {
+            // No entry names the change, so it reaches neither streams nor subscriptions.
+            let number = self.calendars.changes_mut().store_without_entry(vec![uid.clone()]);
+            self.calendars.people_mut().set_personal(&uid, &user, &personal, number);
+            self.calendars.projection_mut().touch(&uid, number);
+        }
         match private {
             Some(PrivateUpdate::Set(overlay)) => self.set_overlay(&uid, &overlay),
             Some(PrivateUpdate::Remove) => self.calendars.private_mut().remove(&uid),
@@ -181,6 +192,23 @@ impl<'a> Transaction<'a> {
         let last_entry = self.log.graph().len().saturating_sub(1);
         self.calendars.changes_mut().add(last_entry, vec![uid.to_owned()]);
         self.calendars.projection_mut().note_resent(uid);
+    }
+
+    /// Gives the continuation of a split series each user's personal data about the original.
+    pub(crate) fn continue_series(&mut self, original: &str, continuation: &str) {
+        self.calendars.people_mut().copy_personal(original, continuation);
+    }
+
+    /// Records an upload that the actor's next request may complete.
+    pub(crate) fn note_upload(&mut self, uid: &str, half: Half) {
+        let user = self.actor.name().unwrap_or_default();
+        self.calendars.recent_mut().add(uid, half, user, self.time);
+    }
+
+    /// The UID of the actor's latest upload of this kind, if it was recent.
+    pub(crate) fn recent_upload(&self, half: &Half) -> Option<String> {
+        let user = self.actor.name().unwrap_or_default();
+        self.calendars.recent().find(half, user, self.time).map(str::to_owned)
     }
 
     pub(crate) fn salt(&mut self) -> [u8; 16] {
@@ -258,6 +286,35 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn mark_person_erased(&mut self, request: &EntryHash) {
         self.calendars.cleanup_mut().mark_person_erased(request);
+    }
+
+    /// Records who creates an event or makes it private. The log does not say so for a secret event.
+    fn note_people(&mut self, uid: &str, effect: &Effect, private: Option<&PrivateUpdate>) {
+        let is_removed = |event: &Event| is_calendar(uid) && event.object().contains_key(REMOVED);
+        let is_new =
+            effect.before.as_ref().is_none_or(|before| !effect.is_own_part && is_removed(before));
+        let overlay = match private {
+            Some(PrivateUpdate::Set(overlay)) if !self.calendars.private().contains(uid) => {
+                Some(overlay)
+            }
+            _ => None,
+        };
+        let author =
+            meetings::user(self.log, &self.actor).filter(|_| effect.after.policy().is_none());
+        if !(is_new && author.is_some()) && overlay.is_none() {
+            return;
+        }
+        let owner = self.actor.name().filter(|name| !name.is_empty()).map(Tag::of);
+        self.calendars.people_mut().update(uid, |people| {
+            if is_new {
+                (people.author, people.invited) =
+                    (author.map(|user| user.address_tag()), BTreeSet::new());
+            }
+            if let Some(overlay) = overlay {
+                (people.owner, people.is_secret) = (owner, Some(overlay.is_secret()));
+                people.was_public = !is_new;
+            }
+        });
     }
 
     fn set_overlay(&mut self, uid: &str, overlay: &Overlay) {

@@ -29,7 +29,7 @@ use crate::person::PersonRole;
 use crate::present::{Audience, Presented, present};
 use crate::replica::Replica;
 use crate::rules::effective;
-use crate::rules::{history, permissions};
+use crate::rules::{history, meetings, permissions};
 use crate::state::CalendarState;
 use crate::state::working_copy::utc;
 use crate::statement::{Role, Statement};
@@ -37,21 +37,23 @@ use crate::statement::{Role, Statement};
 /// Most events on one page.
 pub(crate) const PAGE_MAX: usize = 1000;
 
-/// An event as this office's users see it, including the writes of this step.
+/// An event as an actor sees it, including the writes of this step.
 pub(crate) fn event(
     log: &Replica,
     calendars: &CalendarState,
+    actor: &Actor,
     uid: &str,
 ) -> Result<EventView, CommandError> {
-    let presented = calendars
-        .event(log, uid)
-        .and_then(|copy| present(effective::versions(log, calendars, copy), Audience::Office));
+    let presented = calendars.event(log, uid).and_then(|copy| {
+        let user = meetings::user_input(log, calendars, actor, uid);
+        present(effective::versions(log, calendars, copy).with_user(user), Audience::Office)
+    });
     presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
 }
 
 /// An event's title, or an empty string.
-pub(crate) fn title(log: &Replica, calendars: &CalendarState, uid: &str) -> String {
-    event(log, calendars, uid)
+pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid: &str) -> String {
+    event(log, calendars, actor, uid)
         .map(|view| Event::new(view.event).title().to_owned())
         .unwrap_or_default()
 }
@@ -221,6 +223,7 @@ pub(crate) fn status(
         unverified: calendars.projection().unverified(),
         kept,
         four_eyes: calendars.approvals().take_four_eyes(log.graph()),
+        private_visibility: calendars.people().visibility(),
         level: levels::view(log, gossip),
         clock: gossip.clocks.view(),
         peers: gossip.peers().collect(),

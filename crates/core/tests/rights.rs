@@ -75,6 +75,14 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             dry_run: false,
         }
         .into(),
+        fasti_core::command::Respond {
+            uid: none(),
+            attendee: Some(none()),
+            recurrence_id: None,
+            response: fasti_core::domain::Response::Accepted,
+            condition: Condition::Always,
+        }
+        .into(),
         Discard { uid: uid.clone(), condition: condition.clone() }.into(),
         EditCalendar { calendar: "team".into(), patch: None }.into(),
         Resolve { conflict: none(), keep: Value::Null }.into(),

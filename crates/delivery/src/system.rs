@@ -63,12 +63,28 @@ impl Kind {
     }
 }
 
+/// The core applies the `private` option, for every kind of system.
+fn without_private_option(target: &Target) -> Result<Target, TargetError> {
+    let mut options: serde_json::Map<String, Value> =
+        serde_json::from_str(&target.options).unwrap_or_default();
+    match options.remove("private") {
+        None => Ok(target.clone()),
+        Some(Value::Bool(_)) => {
+            Ok(Target { url: target.url.clone(), options: Value::Object(options).to_string() })
+        }
+        Some(other) => {
+            Err(TargetError::new("private", format!("expected true or false, found {other}")))
+        }
+    }
+}
+
 impl System {
     pub(crate) fn new(
         target: &Target,
         reach: Reach,
         disk: &Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
+        let target = &without_private_option(target)?;
         let kind = Kind::of(target);
         if target.format() == Format::Plain && kind != Some(Kind::Webhook) {
             return Err(TargetError::new(

@@ -28,6 +28,15 @@ pub(super) fn group(name: &str) -> &str {
     }
 }
 
+/// Whether lines say when a reminder rings or was dismissed. They hold no text that an app would show.
+pub(super) fn is_reminder_state(place: &str, group: &str) -> bool {
+    if place.contains("/alerts/") {
+        group.starts_with("X-") || ["ACKNOWLEDGED", "ACTION", "RELATED-TO", "UID"].contains(&group)
+    } else {
+        group == "X-MOZ-LASTACK" || group.starts_with("X-MOZ-SNOOZE-TIME")
+    }
+}
+
 /// Whether an occurrence came in a component of its own.
 pub(super) fn has_component(event: &Object, id: &str) -> bool {
     let kept = event.get(KEPT).and_then(Value::as_object);

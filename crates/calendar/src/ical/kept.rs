@@ -147,8 +147,8 @@ fn name((place, group): &(String, String)) -> String {
 /// The lines of an event: as they came in, where the same would be written now as then. Only those of some groups.
 pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Groups {
     let written = writing::event(event);
-    let kept = event.get(KEPT).filter(|_| !event.contains_key(POLICY));
-    let Some(kept) = kept.and_then(Value::as_object) else { return written };
+    let Some(kept) = event.get(KEPT).and_then(Value::as_object) else { return written };
+    let is_policy = event.contains_key(POLICY);
     let is_as_it_came = kept.get(WHOLE).and_then(Value::as_str) == Some(&*hash(&written));
     let places: BTreeSet<String> = written.keys().map(|(place, _)| place.clone()).collect();
     let mut groups = written;
@@ -160,7 +160,10 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
         };
         let is_stale = STAMPS.contains(&group) && !is_as_it_came;
         // An occurrence or an alarm that is gone takes what belongs to it with it.
-        if is_stale || !places.contains(place) {
+        if is_stale
+            || !places.contains(place)
+            || is_policy && !groups::is_reminder_state(place, group)
+        {
             continue;
         }
         let list = |at: usize| -> Option<Vec<String>> {

@@ -30,11 +30,11 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
                 calendars.retention_mut().request_sweep();
                 continue;
             }
-            if is_last_open(log, calendars, &uid, erasure)
-                && calendars.private().contains(&uid)
-                && calendars.event(log, &uid).is_none()
-            {
-                calendars.private_mut().purge(&uid);
+            if is_last_open(log, calendars, &uid, erasure) && calendars.event(log, &uid).is_none() {
+                if calendars.private().contains(&uid) {
+                    calendars.private_mut().purge(&uid);
+                }
+                calendars.people_mut().purge(&uid);
             }
             uids.push(uid);
         }

@@ -3,8 +3,10 @@
 //! An override is *orphaned* when a concurrent edit moves its series, so that its occurrence no
 //! longer exists. It is hidden until a user decides, or the occurrence would take place twice.
 
+use std::collections::BTreeSet;
+
 use fasti_calendar::lost;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::event::{self, Flat};
 use crate::error::Object;
@@ -24,6 +26,29 @@ pub(crate) fn recurrence_id(path: &str) -> Option<&str> {
 /// A field's path inside its override.
 pub(crate) fn field_of(path: &str) -> Option<&str> {
     Some(path.strip_prefix(OVERRIDES)?.strip_prefix('/')?.split_once('/')?.1)
+}
+
+/// An event's overrides, by recurrence ID.
+pub(crate) fn all(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
+    event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten()
+}
+
+pub(crate) fn is_excluded(patch: &Value) -> bool {
+    patch["excluded"] == true
+}
+
+/// Those of these recurrence IDs that follow neither from the event's start nor from its rules.
+pub(crate) fn not_in_rules<'a>(
+    event: &Object,
+    ids: impl Iterator<Item = &'a str>,
+) -> BTreeSet<String> {
+    let changes: Object = ids.map(|id| (id.to_owned(), json!({ "title": "" }))).collect();
+    if changes.is_empty() {
+        return BTreeSet::new();
+    }
+    let mut probe = event.clone();
+    probe.insert(OVERRIDES.into(), changes.into());
+    lost(&probe).into_iter().collect()
 }
 
 pub(crate) fn remove_orphans(event: &mut Object) {

@@ -8,7 +8,7 @@ use super::address;
 use super::overrides::OVERRIDES;
 use crate::error::Object;
 
-const PARTICIPANTS: &str = "participants";
+pub(crate) const PARTICIPANTS: &str = "participants";
 
 /// A participant of an event (RFC 8984, section 4.4.6).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,6 +18,7 @@ pub struct Participant {
     email: Option<String>,
     address: Option<String>,
     response: Response,
+    is_owner: bool,
 }
 
 /// A participant's response to the invitation.
@@ -33,6 +34,19 @@ pub enum Response {
     Tentative,
     /// Another participant attends instead.
     Delegated,
+}
+
+impl Response {
+    /// As JSCalendar writes it.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NeedsAction => "needs-action",
+            Self::Accepted => "accepted",
+            Self::Declined => "declined",
+            Self::Tentative => "tentative",
+            Self::Delegated => "delegated",
+        }
+    }
 }
 
 impl Participant {
@@ -91,6 +105,11 @@ impl Participant {
         self.response
     }
 
+    /// Whether it has the organizer's role.
+    pub(crate) fn is_owner(&self) -> bool {
+        self.is_owner
+    }
+
     fn parse(id: &str, fields: &Value) -> Self {
         let uri = fields["sendTo"]["imip"].as_str();
         Self {
@@ -98,6 +117,7 @@ impl Participant {
             name: fields["name"].as_str().map(str::to_owned),
             email: uri.or(fields["email"].as_str()).map(|text| without_mailto(text).to_owned()),
             address: uri.map(address::in_uri),
+            is_owner: fields["roles"]["owner"] == true,
             response: match fields["participationStatus"].as_str() {
                 Some("accepted") => Response::Accepted,
                 Some("declined") => Response::Declined,

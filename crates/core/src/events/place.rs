@@ -5,6 +5,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::{CommandError, Object};
 use crate::events::event::{self, UID_BYTES_MAX};
+use crate::events::meeting::INVITE;
 use crate::events::schedule::ZONE;
 use crate::events::status::Status;
 
@@ -46,8 +47,8 @@ pub(crate) fn says_when(path: &str) -> bool {
 /// (RFC 4791, section 5.3.2.1).
 pub(crate) const KNOWN_AS: &str = "fasti:uid";
 
-/// Members that say where an event is, and not what.
-pub(crate) const PLACING: [&str; 4] = [CALENDAR, NAME, REMOVED, KNOWN_AS];
+/// Members that say where an event is and how Fasti handles it. Calendar apps do not get them.
+pub(crate) const PLACING: [&str; 5] = [CALENDAR, NAME, REMOVED, KNOWN_AS, INVITE];
 
 /// The property of a calendar that lists the iCalendar components that it accepts.
 pub const COMPONENTS: &str = "fasti:components";

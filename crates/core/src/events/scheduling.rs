@@ -3,6 +3,8 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
+pub use super::meeting::INVITE;
+use super::personal::Aspect;
 use super::{address, event};
 use crate::error::Object;
 
@@ -34,16 +36,23 @@ pub fn is_left_to_server(attendee: &Line) -> bool {
 }
 
 /// The quoted schedule tag of an event that has an organizer. It changes with everything except
-/// responses (section 3.2.10).
+/// responses and personal data (section 3.2.10).
 pub fn schedule_tag(event: &Object) -> Option<String> {
     event.get("replyTo")?;
-    let mut fields = event::flatten(event).ok()?;
+    let mut shared = event.clone();
+    Aspect::COMMON.into_iter().for_each(|aspect| drop(aspect.take(&mut shared)));
+    let mut fields = event::flatten(&shared).ok()?;
     fields.retain(|path, leaf| {
         if path.starts_with(ical::KEPT) {
             // Keeps only the lines that no other field represents.
-            leaf.to_json()[1] == json!([]) && !STAMPS.iter().any(|stamp| path.ends_with(stamp))
+            let lines = leaf.to_json();
+            lines[0] != json!([])
+                && lines[1] == json!([])
+                && !STAMPS.iter().any(|stamp| path.ends_with(stamp))
         } else {
+            // An override without content held only personal data.
             !RESPONSE_FIELDS.iter().any(|field| path.ends_with(field))
+                && leaf.to_json() != json!({})
         }
     });
     Some(format!("\"{}\"", event::etag(&event::unflatten(&fields))))

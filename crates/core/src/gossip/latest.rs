@@ -29,6 +29,8 @@ pub(crate) struct LatestNotices {
     version: u64,
     /// Rises with every presence we learn.
     presences: u64,
+    /// Increases with every list of users.
+    user_lists: u64,
     /// Until the next notice: half of a hash over all of them.
     digest: Option<[u8; 16]>,
     /// Not yet stored.
@@ -83,6 +85,7 @@ impl LatestNotices {
         self.version += 1;
         self.digest = None;
         self.presences += u64::from(notice.topic == Topic::Presence);
+        self.user_lists += u64::from(notice.topic == Topic::Users);
         self.by_version.insert(self.version, key);
         let posted = Posted { notice, version: self.version, from, heard };
         if let Some(old) = self.notices.insert(key, posted) {
@@ -127,6 +130,10 @@ impl LatestNotices {
 
     pub(crate) fn presences(&self) -> u64 {
         self.presences
+    }
+
+    pub(crate) fn user_lists(&self) -> u64 {
+        self.user_lists
     }
 
     /// What was learnt after a version.

@@ -6,7 +6,7 @@ use super::Gossip;
 use crate::gossip::latest::Posted;
 use crate::gossip::message::Message;
 use crate::ids::OfficeId;
-use crate::notice::{ACK_HEADS_MAX, Acknowledgement, Presence, SignedNotice, Topic};
+use crate::notice::{ACK_HEADS_MAX, Acknowledgement, Presence, SignedNotice, Topic, Users};
 use crate::replica::Replica;
 use crate::step::Effect;
 use crate::systems::Systems;
@@ -68,6 +68,15 @@ impl Gossip {
         // Who never had any says nothing.
         if is_new && (held.is_some() || !systems.systems.is_empty()) && replica.is_member() {
             self.latest.say(&replica.writer().signer, Topic::Systems, systems, now.wall);
+            self.notices_soon(replica, now);
+        }
+    }
+
+    /// Announces this office's users, if they have changed.
+    pub(crate) fn announce_users(&mut self, replica: &Replica, now: Now, users: &Users) {
+        let held = self.latest.about(&replica.office(), Topic::Users).and_then(SignedNotice::users);
+        if held.unwrap_or_default() != *users && replica.is_member() {
+            self.latest.say(&replica.writer().signer, Topic::Users, users, now.wall);
             self.notices_soon(replica, now);
         }
     }

@@ -15,6 +15,7 @@ use crate::ids::ResourceId;
 use crate::interpret::{Change, check_not_part, check_uid};
 use crate::model::BookRequest;
 use crate::rules::bookings::{self, Times, local_time};
+use crate::rules::meetings;
 use crate::transaction::Transaction;
 
 /// Writes the event if the request has one, and replaces its bookings of the resource.
@@ -27,6 +28,7 @@ pub(crate) fn book(
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
     check_not_part(tx.calendars(), &uid)?;
+    meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     claims::check_caught_up(tx, &resource)?;
     let zone = zone.filter(|_| slots.is_empty());
     let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
@@ -58,6 +60,9 @@ pub(crate) fn cancel(
     resource: Option<&str>,
 ) -> Result<(), CommandError> {
     check_not_part(tx.calendars(), uid)?;
+    if resource.is_none() {
+        meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), uid)?;
+    }
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();

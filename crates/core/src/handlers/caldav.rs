@@ -3,12 +3,14 @@
 //! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
 
 mod scheduling;
+mod splits;
 
 use fasti_calendar::{Kind, ical};
 use serde_json::Value;
 
 use self::scheduling::Upload;
 use super::events;
+use crate::actor::Actor;
 use crate::command::{DeleteObject, MoveObject, PutObject, Save};
 use crate::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
 use crate::events::calendar_object::CalendarObject;
@@ -16,10 +18,13 @@ use crate::events::place::{
     CALENDAR_UIDS, COMPONENTS, DEFAULT_CALENDAR, Place, REMOVED, uid_beside,
 };
 use crate::events::scheduling::schedule_tag;
+use crate::events::time_fields::RULES;
 use crate::interpret::Change;
 use crate::model::EventView;
 use crate::present::{Audience, present};
-use crate::rules::effective;
+use crate::rules::meetings::{self, Role};
+use crate::rules::{effective, policies};
+use crate::state::recent::Half;
 use crate::transaction::Transaction;
 
 /// `mails_invitations` says whether a subscription of this node invites attendees by mail.
@@ -29,19 +34,16 @@ pub(crate) fn put(
     mails_invitations: bool,
 ) -> Result<Written, CommandError> {
     let PutObject { place, object, mut condition, schedule_tag, scheduling } = request;
-    let existing = find(tx, &place);
+    let (existing, occupant) = (find(tx, &place), occupant(tx, &place));
     check_schedule_tag(tx, schedule_tag.as_deref(), existing.as_ref())?;
     let calendar = calendar(tx, &place.calendar)?;
     let event = if object.has_attendees() {
-        let existing = existing.as_ref().map(|view| &view.event);
-        let keeps_responses = schedule_tag.is_some();
-        let office = &tx.log().name_of(&tx.log().office());
         Upload {
             context: &scheduling,
-            office,
+            office: &tx.log().name_of(&tx.log().office()),
+            remote_users: tx.calendars().directory().remote(),
             calendar: &calendar,
-            existing,
-            keeps_responses,
+            existing: occupant.as_ref().map(|view| &view.event),
             mails_invitations,
         }
         .event(*object)
@@ -49,23 +51,35 @@ pub(crate) fn put(
         object.into_parts().1
     };
     check_component(&calendar, &event)?;
-    let client_uid = client_uid(&event);
-    let elsewhere = tx.calendars().projection().place_of(&place.calendar, client_uid);
+    let client_uid = client_uid(&event).to_owned();
+    if occupant.is_none() && is_invitation(tx, &client_uid) {
+        // An app that answers a mailed invitation chooses its own calendar and name.
+        let request = Save { uid: client_uid, event, place, condition: Condition::Always };
+        return Ok(Written { created: true, ..events::save(tx, request)? });
+    }
+    let elsewhere = tx.calendars().projection().place_of(&place.calendar, &client_uid);
     if let Some(other) = elsewhere.filter(|other| *other != place) {
         return Err(uid_conflict(other));
     }
-    let uid = match &existing {
+    let uid = match &occupant {
         Some(view) if self::client_uid(&view.event) != client_uid => {
             return Err(uid_conflict(place));
         }
         Some(view) => view.uid.clone(),
-        None => unused_uid(tx, client_uid, &place.calendar),
+        None => unused_uid(tx, &client_uid, &place.calendar),
     };
     if schedule_tag.is_some() && condition == Condition::Always {
         condition = Condition::Exists;
     }
-    events::save(tx, Save { uid, event, place, condition })
-        .map_err(|error| with_item_etag(tx, existing, error))
+    let (created, may_be_split) = (existing.is_none(), event.contains_key(RULES));
+    let written = events::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
+        .map_err(|error| with_item_etag(tx, existing, error))?;
+    if occupant.is_none() && written.uid != client_uid {
+        tx.note_upload(&written.uid, Half::CopyOf(client_uid));
+    } else if may_be_split {
+        splits::link_halves(tx, &written.uid, occupant.as_ref().map(|view| &view.event));
+    }
+    Ok(Written { created, ..written })
 }
 
 pub(crate) fn delete(
@@ -75,12 +89,41 @@ pub(crate) fn delete(
     let DeleteObject { place, condition, schedule_tag } = request;
     let existing = find(tx, &place).ok_or(CommandError::UnknownEvent(place.name))?;
     check_schedule_tag(tx, schedule_tag.as_deref(), Some(&existing))?;
+    if condition.holds(Some(&existing.etag))
+        && let Some(written) = complete_move(tx, &existing.uid)?
+    {
+        return Ok(written);
+    }
     let written = events::write(tx, &existing.uid, Change::Remove, &condition)?;
     if written.pending {
         // The app has dropped its copy, even if the deletion was already pending.
         tx.resend(&existing.uid);
     }
     Ok(written)
+}
+
+/// Replaces the copy that the actor has just made with the original, which keeps its UID, history and bookings.
+fn complete_move(tx: &mut Transaction<'_>, uid: &str) -> Result<Option<Written>, CommandError> {
+    let copy = tx.recent_upload(&Half::CopyOf(uid.to_owned())).and_then(|uid| tx.event(&uid).ok());
+    let Some(place) = copy.and_then(|copy| Place::of(&copy.uid, copy.event.object())) else {
+        return Ok(None);
+    };
+    let Some(copy) = find(tx, &place).filter(|_| !policies::has_approvals(tx.calendars(), uid))
+    else {
+        return Ok(None);
+    };
+    let (event, condition) = (as_uploaded(&copy.event)?, Condition::Always);
+    let upload =
+        Change::Upload { event: event.clone(), place: place.clone(), merges_responses: true };
+    // If either is refused, this is an ordinary deletion.
+    let (Ok(_), Ok(removal)) = (
+        tx.interpret(uid, upload, &condition),
+        tx.interpret(&copy.uid, Change::Remove, &condition),
+    ) else {
+        return Ok(None);
+    };
+    events::apply(tx, &copy.uid, removal)?;
+    events::upload(tx, Save { uid: uid.to_owned(), event, place, condition }, true).map(Some)
 }
 
 /// Moves or copies an event. The result is `created` unless it replaced another event.
@@ -98,15 +141,14 @@ pub(crate) fn relocate(
     if !condition.holds(Some(&source.etag)) {
         return Err(precondition_failed(tx, Some(&source)));
     }
-    let object = CalendarObject::parse(ical::write(std::slice::from_ref(&source.event)).as_bytes());
-    let (_, event) = object.map_err(|error| invalid("", error.to_string()))?.into_parts();
+    let event = as_uploaded(&source.event)?;
     check_component(&calendar(tx, &to.calendar)?, &event)?;
     let client_uid = client_uid(&source.event);
     let same_uid = tx.calendars().projection().place_of(&to.calendar, client_uid);
     if let Some(other) = same_uid.filter(|other| *other != to && (is_copy || *other != from)) {
         return Err(uid_conflict(other));
     }
-    let replaced = find(tx, &to);
+    let replaced = occupant(tx, &to);
     if replaced.is_some() && !overwrite {
         return Err(CommandError::Precondition { now: None });
     }
@@ -129,13 +171,38 @@ pub(crate) fn relocate(
     Ok(Written { created, ..written })
 }
 
-/// The event at a place, as calendar apps get it.
+/// The event at a place, as the actor's calendar apps get it.
 fn find(tx: &Transaction<'_>, place: &Place) -> Option<EventView> {
+    find_for(tx, place, tx.actor())
+}
+
+/// The event at a place, even if the actor does not see it.
+fn occupant(tx: &Transaction<'_>, place: &Place) -> Option<EventView> {
+    find_for(tx, place, &Actor::NODE)
+}
+
+fn find_for(tx: &Transaction<'_>, place: &Place, actor: &Actor) -> Option<EventView> {
     let copy = tx.event(&tx.calendars().projection().uid_at(place)?).ok()?;
     let shown = effective::of(tx.log(), tx.calendars(), &copy).event;
     Place::of(&copy.uid, shown.as_ref().unwrap_or(&copy).event.object())?;
-    let versions = effective::versions(tx.log(), tx.calendars(), copy);
+    let user = meetings::user_input(tx.log(), tx.calendars(), actor, &copy.uid);
+    let versions = effective::versions(tx.log(), tx.calendars(), copy).with_user(user);
     Some(present(versions, Audience::CalendarApp)?.into_view())
+}
+
+/// Whether this UID is a listed meeting that the actor attends.
+fn is_invitation(tx: &Transaction<'_>, uid: &str) -> bool {
+    let Some((user, copy)) = meetings::user(tx.log(), tx.actor()).zip(tx.event(uid).ok()) else {
+        return false;
+    };
+    let event = copy.event.object();
+    Place::of(uid, event).is_some()
+        && meetings::role(tx.calendars(), uid, event, &user) == Role::Attendee
+}
+
+fn as_uploaded(event: &Object) -> Result<Object, CommandError> {
+    let object = CalendarObject::parse(ical::write(std::slice::from_ref(event)).as_bytes());
+    Ok(object.map_err(|error| invalid("", error.to_string()))?.into_parts().1)
 }
 
 /// A calendar's properties. A calendar also exists without any, if it has events.
@@ -177,7 +244,11 @@ fn check_schedule_tag(
 fn precondition_failed(tx: &Transaction<'_>, existing: Option<&EventView>) -> CommandError {
     let item_etag = |view: &EventView| {
         let stored = tx.calendars().projection().item_etag(&view.uid);
-        stored.filter(|etag| etag.starts_with(&view.etag)).unwrap_or_else(|| view.etag.clone())
+        let stored = stored.as_ref().and_then(|etag| etag.split_once('-'));
+        match stored.filter(|(shared, _)| view.etag.starts_with(shared)) {
+            Some((_, responses)) => format!("{}-{responses}", view.etag),
+            None => view.etag.clone(),
+        }
     };
     CommandError::Precondition { now: existing.map(item_etag) }
 }

@@ -1,14 +1,15 @@
 //! Commands that write one event or calendar.
 
 use super::{claims, invitations};
-use crate::command::Save;
-use crate::error::{CommandError, Condition, Object, Written};
+use crate::command::{Respond, Save};
+use crate::error::{CommandError, Condition, Object, Written, invalid};
+use crate::events::address;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::policy::{PolicyEvent, name_in_payload};
 use crate::events::privacy::Privacy;
-use crate::interpret::{Change, Effect, Interpretation};
+use crate::interpret::{Change, Effect, Interpretation, Reply};
 use crate::rules::invitations::Invited;
-use crate::rules::{history, policies};
+use crate::rules::{history, meetings, policies};
 use crate::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -40,9 +41,22 @@ pub(crate) fn publish(
 
 /// Writes a calendar app's copy, and books the resources that it invites.
 pub(crate) fn save(tx: &mut Transaction<'_>, request: Save) -> Result<Written, CommandError> {
+    upload(tx, request, false)
+}
+
+/// Like [`save`]. With `merges_responses`, the copy does not overwrite other attendees' responses.
+pub(super) fn upload(
+    tx: &mut Transaction<'_>,
+    request: Save,
+    merges_responses: bool,
+) -> Result<Written, CommandError> {
     let Save { uid, event, place, condition } = request;
-    let interpretation = tx.interpret(&uid, Change::Upload { event, place }, &condition)?;
+    let change = Change::Upload { event, place, merges_responses };
+    let interpretation = tx.interpret(&uid, change, &condition)?;
     let (before, after) = match &interpretation {
+        Interpretation::Edit(edit) if edit.effect().is_own_part => {
+            return apply(tx, &uid, interpretation);
+        }
         Interpretation::Edit(edit) => (edit.effect().before.as_ref(), &edit.effect().after),
         Interpretation::Unchanged(Some(copy)) => (Some(&copy.event), &copy.event),
         Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
@@ -65,6 +79,28 @@ pub(crate) fn save(tx: &mut Transaction<'_>, request: Save) -> Result<Written, C
     let written = apply(tx, &uid, interpretation)?;
     invitations::update_bookings(tx, &uid, before.as_ref())?;
     Ok(Written { created, ..written })
+}
+
+/// Records an attendee's response. A user responds for themselves, and the node's token for anyone.
+pub(crate) fn respond(tx: &mut Transaction<'_>, request: Respond) -> Result<Written, CommandError> {
+    let Respond { uid, attendee, recurrence_id, response, condition } = request;
+    let attendee = attendee.as_deref().map(address::in_uri);
+    let address = match (meetings::user(tx.log(), tx.actor()), attendee) {
+        (Some(user), Some(other)) if other != user.address() => {
+            let problem = format!("you can respond only for yourself, as {}", user.address());
+            return Err(CommandError::NotAllowed(problem));
+        }
+        (Some(user), _) => user.address().to_owned(),
+        (None, Some(address)) => address,
+        (None, None) => {
+            return Err(invalid(
+                "attendee",
+                "expected an address, because the token is not a user",
+            ));
+        }
+    };
+    let occurrence = recurrence_id.map(|id| id.to_string());
+    write(tx, &uid, Change::Respond(Reply { address, occurrence, response }), &condition)
 }
 
 /// Changes a calendar's properties, which are stored and merged like an event. `None` deletes it.
@@ -101,16 +137,30 @@ pub(super) fn apply(
         Interpretation::Edit(edit) => edit,
         Interpretation::Unchanged(Some(copy)) => {
             let entry = history::last_entry(tx.log(), tx.calendars(), uid);
-            return Ok(note_pending(tx, Written::new(uid, entry, copy.etag, false)));
+            return Ok(note_pending(
+                tx,
+                Written::new(uid, entry, own_etag(tx, uid, copy.etag), false),
+            ));
         }
         Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
     };
-    let (entry, Effect { before, after, etag, warnings }) = tx.commit(*edit)?;
-    claims::follow_edit(tx, uid, before.as_ref(), &after)?;
+    let (entry, Effect { before, after, etag, warnings, is_own_part }) = tx.commit(*edit)?;
+    if !is_own_part {
+        claims::follow_edit(tx, uid, before.as_ref(), &after)?;
+    }
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
-    Ok(note_pending(tx, Written { warnings, ..Written::new(uid, entry, etag, before.is_none()) }))
+    let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
+    Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }) })
+}
+
+/// The ETag that the actor gets with the event.
+fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
+    match meetings::user(tx.log(), tx.actor()) {
+        Some(user) => tx.calendars().people().personal(uid, &user).etag(&shared),
+        None => shared,
+    }
 }
 
 /// Tells the writer if calendars go on showing the approved version.

@@ -12,6 +12,7 @@ use crate::log::graph::Graph;
 use crate::log::graph::bodies::Said;
 use crate::log::row::{Header, Verdict};
 use crate::log::writer::INCARNATION;
+use crate::state::people;
 use crate::state::rows::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 use crate::statement::{Found, Statement};
 
@@ -73,7 +74,7 @@ pub fn found_at_level(
     let mut numbering = [0; 8];
     numbering.copy_from_slice(&nonce[8..]);
     pages.put_as(Table::Meta, NUMBERING.as_bytes(), &u64::from_be_bytes(numbering));
-    Ok((network, [graph.save()?, pages.take()?].concat()))
+    Ok((network, [graph.save()?, pages.take()?, people::initial_rows().into()].concat()))
 }
 
 /// Checks a name for an office.

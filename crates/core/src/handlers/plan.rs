@@ -64,5 +64,5 @@ pub(super) fn add_kept(
 }
 
 fn title(tx: &Transaction<'_>, uid: &str) -> String {
-    views::title(tx.log(), tx.calendars(), uid).chars().take(TITLE_CHARS_MAX).collect()
+    views::title(tx.log(), tx.calendars(), tx.actor(), uid).chars().take(TITLE_CHARS_MAX).collect()
 }

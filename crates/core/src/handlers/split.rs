@@ -14,16 +14,18 @@ use crate::events::parsed::Event;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::policy;
 use crate::events::privacy::Privacy;
+use crate::events::responses;
 use crate::ids::ResourceId;
 use crate::interpret::{Change, Target, check_uid};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::EventView;
+use crate::person::User;
 use crate::present::{Audience, Content, Versions, present};
 use crate::retention::Kept;
 use crate::rules::bookings::{self, Times};
 use crate::rules::invitations::{Invited, times_to_book};
 use crate::rules::policies;
-use crate::rules::{holds, permissions, privacy};
+use crate::rules::{holds, meetings, permissions, privacy};
 use crate::state::working_copy::remove_derived;
 use crate::transaction::Transaction;
 use crate::views;
@@ -38,6 +40,7 @@ pub(crate) fn split(
 ) -> Result<[EventView; 2], CommandError> {
     let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
     let target = Target::load(tx.log(), tx.calendars(), &uid);
+    meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let original = target.existing(&condition)?.event.object().clone();
     check_splittable(tx, &target, &new_uid)?;
     let (preceding, mut following) =
@@ -46,7 +49,9 @@ pub(crate) fn split(
     detach(&mut following, &first_id);
     remove_derived(&mut patch);
     let fields = event::flatten(&following)?;
-    let edits = event::merge_patch(&fields, &patch)?;
+    let mut edits = event::merge_patch(&fields, &patch)?;
+    let editor = meetings::user(tx.log(), tx.actor());
+    responses::reset(&fields, &mut edits, editor.as_ref().map(User::address), true);
     let patched = event::edited(fields.clone(), &edits);
     let exclusions = exclusions::follow_move(&fields, &patched);
     let fields = event::edited(patched, &exclusions);
@@ -62,18 +67,25 @@ pub(crate) fn split(
         return Ok([preview(uid, preceding)?, preview(new_uid, following)?]);
     }
 
-    write(tx, &uid, Change::Replace(preceding), &Condition::Always)?;
-    if let Err(error) = write(tx, &new_uid, Change::Replace(following.clone()), &Condition::Absent)
-    {
+    // Both parts keep the defaults for personal data, and each user keeps their own.
+    let replace = |tx: &mut Transaction<'_>, uid: &str, mut event: Object, condition| {
+        remove_derived(&mut event);
+        let target = Target::load(tx.log(), tx.calendars(), uid);
+        let edits = event::replace(target.fields(), &event::flatten(&event)?);
+        write(tx, uid, Change::Fields(edits), condition)
+    };
+    replace(tx, &uid, preceding, &Condition::Always)?;
+    if let Err(error) = replace(tx, &new_uid, following.clone(), &Condition::Absent) {
         // Entries cannot be rolled back, so compensate within the same transaction.
-        write(tx, &uid, Change::Replace(original), &Condition::Always)?;
+        replace(tx, &uid, original, &Condition::Always)?;
         return Err(error);
     }
+    tx.continue_series(&uid, &new_uid);
     let following = Event::new(following);
     for (resource, claims) in rooms {
         transfer(tx, resource, claims, [&uid, &new_uid], &following)?;
     }
-    let view = |uid: &str| views::event(tx.log(), tx.calendars(), uid);
+    let view = |uid: &str| views::event(tx.log(), tx.calendars(), tx.actor(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
 }
 

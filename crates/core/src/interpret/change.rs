@@ -5,6 +5,7 @@
 use fasti_calendar::ical;
 use serde_json::{Value, json};
 
+use super::attendee::{self, Reply};
 use super::privacy::deleted_calendar;
 use super::target::{Resolved, Target, check_condition, check_uid};
 use super::{import, seen, terms};
@@ -33,7 +34,11 @@ pub(crate) enum Change<'a> {
     Upload {
         event: Object,
         place: Place,
+        /// The app sent a schedule tag, so it may lack the latest responses (RFC 6638, section 3.2.10).
+        merges_responses: bool,
     },
+    /// One attendee's response.
+    Respond(Reply),
     /// Cancels the event and removes it from its calendar.
     Remove,
     /// An external system's copy. `branch_log` is an unused log, in case the edit is concurrent.
@@ -78,6 +83,7 @@ pub(super) fn resolve(
         Change::Import { edit, branch_log } => {
             return import::compare(log, calendars, target, edit, branch_log);
         }
+        Change::Respond(reply) => attendee::respond(target, &reply),
         Change::Reclassify => return Ok(Resolved::Reclassify),
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
@@ -121,7 +127,7 @@ pub(super) fn resolve(
             fields,
             &Status::cancellation(target.existing(condition)?.event.kind()),
         ),
-        Change::Upload { event, place } => {
+        Change::Upload { event, place, .. } => {
             let effective = target.effective(log, calendars);
             finish(upload(target, effective.as_ref(), &event, &place, given)?)
         }

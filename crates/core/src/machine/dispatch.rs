@@ -14,7 +14,7 @@ use crate::handlers::{
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Incarnation, OfficeId};
 use crate::interpret::Change;
-use crate::model::{ClockView, ImportEdit};
+use crate::model::{ClockView, ImportEdit, PrivateVisibility};
 use crate::outbox::{self, Outbox};
 use crate::reader::Reader;
 use crate::replica::Replica;
@@ -56,7 +56,7 @@ impl Dispatcher<'_> {
         match command {
             Command::By { person, command } => {
                 let actor = Actor::user(person)?;
-                actor.require(command.right().of_people(), "do this")?;
+                actor.require(command.user_role(), "do this")?;
                 self.execute(&actor, *command)
             }
             Command::Once { key, command } => self.execute_once(actor, &key, *command),
@@ -71,6 +71,16 @@ impl Dispatcher<'_> {
             Command::SkipCatchUp(_) => {
                 self.end_catch_up();
                 Ok(Answer::Done(()))
+            }
+            Command::SetUsers(request) => request.reply(|request| {
+                self.calendars.directory_mut().set_names(request.names);
+                Ok(())
+            }),
+            Command::RemoteUsers(query) => {
+                query.reply(|_| Ok(calendars.directory().remote().iter().cloned().collect()))
+            }
+            Command::SetPrivateVisibility(request) => {
+                request.reply(|request| self.set_private_visibility(request.visibility))
             }
 
             Command::Publish(request) => {
@@ -89,6 +99,7 @@ impl Dispatcher<'_> {
                 events::write(tx, &request.uid, Change::Remove, &request.condition)
             }),
             Command::Save(request) => self.write(actor, request, events::save),
+            Command::Respond(request) => self.write(actor, request, events::respond),
             Command::EditCalendar(request) => self.write(actor, request, |tx, request| {
                 events::edit_calendar(tx, &request.calendar, request.patch)
             }),
@@ -178,13 +189,15 @@ impl Dispatcher<'_> {
                 self.write(actor, request, |tx, request| levels::activate(tx, gossip, request))
             }
 
-            Command::Event(query) => query.reply(|query| views::event(log, calendars, &query.uid)),
+            Command::Event(query) => {
+                query.reply(|query| views::event(log, calendars, actor, &query.uid))
+            }
             // These two read the last commit, without the writes of this step.
             Command::Events(query) => {
-                query.reply(|query| Ok(Reader(&*self.pages.disk()).events(&query)?))
+                query.reply(|query| self.read(actor, |reader| Ok(reader.events(&query)?)))
             }
             Command::Agenda(query) => {
-                query.reply(|query| Reader(&*self.pages.disk()).agenda(&query))
+                query.reply(|query| self.read(actor, |reader| reader.agenda(&query)))
             }
             Command::History(query) => query.reply(|query| {
                 views::history(log, calendars, &query.uid, query.limit)
@@ -249,11 +262,13 @@ impl Dispatcher<'_> {
                 request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
             }
             Command::Deliveries(query) => query.reply(|query| self.outbox.deliveries(&query)),
-            Command::Delivery(query) => {
-                query.reply(|query| self.outbox.as_tried(log, calendars, &query.system, &query.uid))
-            }
+            Command::Delivery(query) => query.reply(|query| {
+                rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
+                self.outbox.as_tried(log, calendars, &query.system, &query.uid)
+            }),
             Command::Reach(query) => query.reply(|query| {
                 let uid = rules::policies::find(log, calendars, &query.policy)?.uid;
+                rules::meetings::check_visible(log, calendars, actor, &uid)?;
                 outbox::reach::reach(log, calendars, gossip, &uid)
                     .ok_or(CommandError::UnknownPolicy(query.policy))
             }),
@@ -286,6 +301,29 @@ impl Dispatcher<'_> {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Reads the last commit as the actor sees it.
+    fn read<T>(
+        &self,
+        actor: &Actor,
+        read: impl FnOnce(Reader<'_>) -> Result<T, CommandError>,
+    ) -> Result<T, CommandError> {
+        let disk = self.pages.disk();
+        read(Reader(&Reader(&*disk).for_user(actor.user_name().unwrap_or_default())?))
+    }
+
+    fn set_private_visibility(
+        &mut self,
+        visibility: PrivateVisibility,
+    ) -> Result<(), CommandError> {
+        if self.calendars.people().backfill().is_some() {
+            let problem =
+                "it is still indexing the events of the previous release; try again in a minute";
+            return Err(CommandError::Unavailable(problem.into()));
+        }
+        self.calendars.people_mut().set_visibility(visibility);
+        Ok(())
     }
 
     fn transaction(&mut self, actor: Actor) -> Transaction<'_> {

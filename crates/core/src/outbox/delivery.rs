@@ -18,10 +18,11 @@ use crate::events::policy_terms::applies_to;
 use crate::ids::{OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::model::PolicyState;
-use crate::present::{Audience, Presented, Versions, present, tombstone};
+use crate::present::{Access, Audience, Presented, Versions, present, tombstone};
 use crate::replica::Replica;
-use crate::rules::{conflicts, effective, history, policies};
+use crate::rules::{conflicts, effective, history, meetings, policies};
 use crate::state::CalendarState;
+use crate::state::people::EventPeople;
 use crate::state::working_copy::WorkingCopy;
 use crate::systems::subscription::Facts;
 use crate::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
@@ -39,6 +40,8 @@ pub(super) struct Current<'a> {
     /// `None` inside if the event is not in this office's calendars.
     effective: OnceCell<Option<Event>>,
     tombstone: OnceCell<Event>,
+    /// For a user's private event: its people, and what others see of it.
+    restricted: Option<(EventPeople, Option<Event>)>,
     pub(super) state: DeliveryState,
     /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
@@ -61,6 +64,8 @@ pub(super) struct Current<'a> {
 pub(super) struct Interest<'a> {
     pub(super) filter: &'a Filter,
     shows_effective: bool,
+    /// `None` if only the filter is known.
+    subscription: Option<&'a Subscription>,
 }
 
 impl<'a> From<&'a Subscription> for Interest<'a> {
@@ -68,13 +73,14 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
         Self {
             filter: &subscription.filter,
             shows_effective: subscription.target.shows_effective(),
+            subscription: Some(subscription),
         }
     }
 }
 
 impl<'a> From<&'a Filter> for Interest<'a> {
     fn from(filter: &'a Filter) -> Self {
-        Self { filter, shows_effective: false }
+        Self { filter, shows_effective: false, subscription: None }
     }
 }
 
@@ -98,6 +104,12 @@ impl<'a> Current<'a> {
         let source = effective::source(calendars, uid);
         let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
         let (approval, content) = approval(log, calendars, parent.as_ref().or(copy.as_ref()));
+        let restricted = meetings::restricted(calendars, uid).map(|people| {
+            let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
+            let versions = copy.clone().map(|copy| copy.into_versions().with_access(access));
+            let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
+            (people, busy.map(|busy| Event::new(busy.into_object())))
+        });
         let event = version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
         let mut approved = Approved::new(log, calendars, &source, content);
         if source != uid {
@@ -126,6 +138,7 @@ impl<'a> Current<'a> {
             source,
             effective: OnceCell::new(),
             tombstone: OnceCell::new(),
+            restricted,
             rooms,
             rooms_left,
             event,
@@ -142,7 +155,9 @@ impl<'a> Current<'a> {
 
     pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>, decided: bool) -> Facts<'_> {
         let interest = interest.into();
-        let calendar = self.event_for(interest).named_calendar();
+        // A stand-in does not name its calendar.
+        let event = if self.restricted.is_some() { &self.event } else { self.event_for(interest) };
+        let calendar = event.named_calendar();
         // A part changes only when its policy's effective version does.
         let decided = decided || self.source != self.uid;
         Facts {
@@ -271,7 +286,14 @@ impl<'a> Current<'a> {
         applies_to(self.event.object(), origin)
     }
 
-    fn version_for(&self, Interest { filter, shows_effective }: Interest<'_>) -> Option<&Event> {
+    fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
+        let Interest { filter, shows_effective, subscription } = interest;
+        if let Some((people, stand_in)) = &self.restricted
+            && subscription.is_some_and(|subscription| !meetings::shares_with(people, subscription))
+            && !filter.approved
+        {
+            return stand_in.as_ref();
+        }
         let Self { log, calendars, uid, .. } = self;
         let effective = || {
             let versions =

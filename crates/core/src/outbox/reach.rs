@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::actor::Actor;
 use crate::error::CommandError;
 use crate::gossip::Gossip;
 use crate::ids::EntryHash;
@@ -91,7 +92,7 @@ pub(crate) fn reach(
     let all = || offices.iter().flat_map(|it| &it.systems);
     Some(ReachView {
         uid: uid.to_owned(),
-        title: title(log, calendars, uid),
+        title: title(log, calendars, &Actor::NODE, uid),
         entry: log.graph().node(concern.entry).hash,
         held_by: offices.iter().filter(|it| it.holds).count() as u64,
         confirmed_by: all().filter(|it| it.status == SystemStatus::Confirmed).count() as u64,

@@ -8,11 +8,13 @@ use serde_json::json;
 use super::Reader;
 use crate::disk::{DiskError, Table, decoded, read};
 use crate::error::Object;
+use crate::events::personal::Personal;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
 use crate::log::Entries;
 use crate::log::row::Row;
 use crate::model::Rsvp;
-use crate::present::{Audience, present};
+use crate::person::Tag;
+use crate::present::{Access, Audience, UserInput, present};
 use crate::state::rows::{
     ChangeRow, EffectiveRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored,
     change_place, departure_key, last_in, place_key, uid_key,
@@ -86,7 +88,7 @@ impl Reader<'_> {
 
     /// Numbers stand for what they stood for before as long as this is the same.
     pub fn numbering(&self) -> Result<u64, DiskError> {
-        self.fact(NUMBERING)
+        Ok(self.fact::<u64>(NUMBERING)? ^ self.selection())
     }
 
     /// Whether this office may write.
@@ -132,14 +134,18 @@ impl Reader<'_> {
             }
             failed.is_none()
         })?;
-        failed.map_or(Ok(calendars), Err)
+        let mut visible = BTreeMap::new();
+        for (id, about) in failed.map_or(Ok(calendars), Err)? {
+            visible.extend(self.own_calendar(&id, about)?.map(|about| (id, about)));
+        }
+        Ok(visible)
     }
 
     /// What is said of one of them; none if there is no such calendar.
     pub fn calendar(&self, id: &str) -> Result<Option<Object>, DiskError> {
         let uid = format!("{CALENDAR_UIDS}{id}");
         if let Some(about) = self.stored(&uid)?.and_then(|stored| told(&uid, stored)) {
-            return Ok(Some(about));
+            return self.own_calendar(id, about);
         }
         let mut is_there = id == DEFAULT_CALENDAR;
         let first = place_key(id, "");
@@ -147,11 +153,46 @@ impl Reader<'_> {
             is_there |= key.starts_with(&first);
             false
         })?;
-        Ok(is_there.then(Object::new))
+        if is_there { self.own_calendar(id, Object::new()) } else { Ok(None) }
     }
 
     /// What is in a calendar, by name, after this one; at most so many.
     pub fn items(
+        &self,
+        calendar: &str,
+        after: &str,
+        limit: usize,
+    ) -> Result<Vec<ItemHead>, DiskError> {
+        let (mut found, mut after) = (Vec::new(), after.to_owned());
+        loop {
+            let page = self.all_items(calendar, &after, limit)?;
+            let is_last = page.len() < limit;
+            after = page.last().map(|head| head.name.clone()).unwrap_or_default();
+            for head in page {
+                found.extend(self.own_head(calendar, head)?);
+            }
+            if is_last || found.len() >= limit {
+                found.truncate(limit.max(1));
+                return Ok(found);
+            }
+        }
+    }
+
+    /// An entry of a list as the user sees it. Reads the event only if that differs from the office's view.
+    fn own_head(&self, calendar: &str, head: ItemHead) -> Result<Option<ItemHead>, DiskError> {
+        Ok(match self.user_input(&head.uid, Some(calendar))? {
+            None => Some(head),
+            Some(UserInput { access: Access::None, .. }) => None,
+            Some(UserInput { access: Access::Full, personal, .. })
+                if personal == Personal::default() =>
+            {
+                Some(head)
+            }
+            Some(_) => self.item_of(&head.uid)?.map(|item| ItemHead { etag: item.etag, ..head }),
+        })
+    }
+
+    fn all_items(
         &self,
         calendar: &str,
         after: &str,
@@ -193,10 +234,16 @@ impl Reader<'_> {
 
     fn item_for(&self, uid: &str, audience: Audience) -> Result<Option<Item>, DiskError> {
         let Some(mut stored) = self.stored(uid)? else { return Ok(None) };
-        let Some((calendar, name)) = stored.place.take() else { return Ok(None) };
+        let Some((calendar, name)) = stored.place.clone() else { return Ok(None) };
         let effective = self.effective_row(uid)?;
         let (etag, rsvps) = (stored.item_etag(&effective), std::mem::take(&mut stored.rsvps));
         Ok(self.presented(uid, stored, effective, audience)?.map(|presented| {
+            // The user's version has its own ETag. A stand-in has no participants that could respond.
+            let (shared, own) = (Item::etag_of_event(&etag), presented.etag());
+            let (etag, rsvps) = match own.starts_with(shared) {
+                true => (format!("{own}{}", &etag[shared.len()..]), rsvps),
+                false => (own.to_owned(), Vec::new()),
+            };
             let (place, event) = (Place { calendar, name }, presented.into_object());
             Item { uid: uid.to_owned(), place, etag, event, rsvps }
         }))
@@ -235,16 +282,26 @@ impl Reader<'_> {
             let Some(Stored { number, place: Some((of, name)), .. }) = self.stored(&uid)? else {
                 continue;
             };
+            let number = number.max(self.personal_number(&uid)?);
             if of == calendar
                 && (after + 1..=end).contains(&number)
                 && let Some(row) = self.0.get(Table::Places, &place_key(calendar, &name))?
             {
-                news.push((number, News::Changed(head(name.as_bytes(), &row)?)));
+                match self.own_head(calendar, head(name.as_bytes(), &row)?)? {
+                    Some(head) => news.push((number, News::Changed(head))),
+                    None if self.may_have_seen(&uid)? => news.push((number, News::Departed(name))),
+                    None => {}
+                }
             }
         }
-        for (name, number) in self.departures(calendar, after, end)? {
+        for (name, (number, event)) in self.departures(calendar, after, end)? {
             // Something else may have its name now.
-            if self.0.get(Table::Places, &place_key(calendar, &name))?.is_none() {
+            let successor = self.0.get(Table::Places, &place_key(calendar, &name))?;
+            let successor =
+                successor.map(|row| self.own_head(calendar, head(name.as_bytes(), &row)?));
+            if successor.transpose()?.flatten().is_none()
+                && !event.map_or(Ok(false), |tag| self.hides_tag(tag))?
+            {
                 news.push((number, News::Departed(name)));
             }
         }
@@ -258,16 +315,16 @@ impl Reader<'_> {
         calendar: &str,
         after: u64,
         until: u64,
-    ) -> Result<BTreeMap<String, u64>, DiskError> {
+    ) -> Result<BTreeMap<String, (u64, Option<Tag>)>, DiskError> {
         let mut names = BTreeMap::new();
         let first = departure_key(calendar, after + 1);
         let of_calendar = &first[..first.len() - 8];
-        self.0.range(Table::Departures, &first, &mut |key, _| {
+        self.0.range(Table::Departures, &first, &mut |key, event| {
             let rest = key.strip_prefix(of_calendar).and_then(<[u8]>::split_first_chunk);
             let Some((number, name)) = rest else { return false };
             let number = u64::from_be_bytes(*number);
             if number <= until {
-                names.insert(text(name), number);
+                names.insert(text(name), (number, event.try_into().ok().map(Tag)));
             }
             number <= until
         })?;

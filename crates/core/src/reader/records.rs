@@ -163,7 +163,8 @@ impl Reader<'_> {
         })?;
         for uid in uids {
             let Some(own) = read::<Overlay>(self.0, Table::Own, uid.as_bytes())? else { continue };
-            let stored = self.event(&uid)?;
+            // A request by law covers every user's private events.
+            let stored = Reader(&self.for_user("")?).event(&uid)?;
             let office =
                 stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
             let event = stored.map_or_else(

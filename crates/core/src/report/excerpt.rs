@@ -31,7 +31,7 @@ pub(crate) fn receipt_proof(
     let has = |at| cut.has(graph, at);
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
     let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
-    let policy = policy_at(log, calendars, &cut, &uid).ok_or_else(unpublished)?;
+    let policy = policy_at(log, calendars, &cut, &uid, false).ok_or_else(unpublished)?;
     let versions = PolicyVersions::of(log, calendars, &uid, &has);
     let current = versions.current(graph, &policy).map(|position| &versions.listed[position]);
     let version = current.or(versions.listed.last()).ok_or_else(unpublished)?;

@@ -19,14 +19,14 @@ use crate::events::parsed::Event;
 use crate::events::policy::days;
 use crate::events::policy_terms::Policy;
 use crate::events::status::Status;
-use crate::events::text;
 use crate::events::time_fields::{self, DURATION, OF_OCCURRENCE, RULES, START};
+use crate::events::{responses, text};
 use crate::ids::{LogId, OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::conflicts::Mark;
-use crate::state::documents::Changed;
+use crate::state::documents::{Changed, edit_of};
 
 /// The decision that discards an orphaned override.
 pub(crate) const DROP: &str = "drop";
@@ -52,6 +52,24 @@ pub(crate) enum Conflict {
     Policy { uid: String },
     Booking { resource: ResourceId, key: Key },
     Fork { log: LogId, seq: u64 },
+}
+
+impl Conflict {
+    /// The event within which the conflict is.
+    pub(crate) fn event(&self) -> Option<&str> {
+        match self {
+            Self::Field { uid, .. }
+            | Self::Time { uid, .. }
+            | Self::Dropped { uid, .. }
+            | Self::Split { uid }
+            | Self::Guest { uid, .. }
+            | Self::Canceled { uid }
+            | Self::Orphan { uid, .. }
+            | Self::Moved { uid, .. }
+            | Self::Policy { uid } => Some(uid),
+            Self::Booking { .. } | Self::Fork { .. } => None,
+        }
+    }
 }
 
 pub(crate) fn open<'a>(
@@ -170,7 +188,10 @@ pub(crate) fn detect(
         || event.map(Event::schedule).is_some_and(|when| when.has_rules() || when.has_overrides());
     let mut orphans = Vec::new();
     if may_have_orphans && event.is_some() && !calendars.private().is_secret(uid) {
-        let whole = event::unflatten(&calendars.local_fields(graph, uid));
+        let mut fields = calendars.local_fields(graph, uid);
+        // A response to an occurrence that no longer exists needs no decision.
+        fields.retain(|path, _| !responses::is_response(path));
+        let whole = event::unflatten(&fields);
         orphans.extend(fasti_calendar::lost(&whole).into_iter().map(Mark::Orphan));
     }
     marks.extend(moved::replace(known_orphans, orphans));
@@ -237,7 +258,11 @@ fn is_cancellation_contested(
     if cancellations.is_empty() {
         return false;
     }
-    let is_concurrent = |at: &Index| log.is_concurrent(*at, &cancellations);
+    let is_response = |at: Index| {
+        let edit = edit_of(log.graph(), at);
+        edit.is_some_and(|edit| edit.fields.iter().all(|(path, _)| responses::is_response(path)))
+    };
+    let is_concurrent = |at: &Index| log.is_concurrent(*at, &cancellations) && !is_response(*at);
     // Only a new status can end the conflict, or make earlier edits relevant.
     if changed.is_rebuilt
         || changed.paths.iter().any(|path| Status::FIELDS.contains(&path.as_str()))
@@ -283,6 +308,8 @@ fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) ->
         Mark::Guest(path) => Some(Conflict::Guest { uid, path }),
         // The type only describes the last publication, whose effects are in other fields.
         Mark::Field(path) if path == Policy::KIND_PATH => None,
+        // An attendee replaces a response by responding again.
+        Mark::Field(path) if responses::is_response(&path) => None,
         Mark::Field(path) => Some(Conflict::Field { uid, path }),
         Mark::Moved { resource, office } => {
             let register = calendars.bookings().register(&resource)?;

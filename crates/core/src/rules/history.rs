@@ -6,6 +6,7 @@ use crate::actor;
 use crate::events::document::Written;
 use crate::events::event::Flat;
 use crate::events::overrides::without_orphans;
+use crate::events::responses;
 use crate::ids::EntryHash;
 use crate::log::graph::Index;
 use crate::model::SignatureView;
@@ -85,7 +86,8 @@ pub(crate) fn fields_at(
     includes: impl Fn(Index) -> bool,
 ) -> Option<Flat> {
     let values = values_at(log, calendars, uid, includes)?.into_iter();
-    Some(without_orphans(values.map(|(path, value)| (path, value.leaf)).collect()))
+    let fields = values.map(|(path, value)| (path, value.leaf)).collect();
+    Some(without_orphans(responses::settle(fields)))
 }
 
 /// The accepted erasures of an event, even if it was written again since.

@@ -162,6 +162,9 @@ pub(crate) fn check_decision(
     choice: &Value,
 ) -> Result<(), CommandError> {
     actor.require(PersonRole::Editor, "decide this")?;
+    if let Some(uid) = conflict.event().filter(|_| !matches!(conflict, Conflict::Moved { .. })) {
+        super::meetings::check_editable(log, calendars, actor, uid)?;
+    }
     match (conflict, choice.as_str().unwrap_or_default()) {
         (
             Conflict::Field { .. }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::{self, signature};
-use crate::approvals::{self, What, content, object, version};
+use crate::approvals::{self, What, content, is_same_substance, object, version};
 use crate::error::{CommandError, Object};
 use crate::events::parsed::Event;
 use crate::events::policy;
@@ -111,35 +111,45 @@ pub(crate) fn state(
 ) -> PolicyView {
     let none = approvals::Policy::default();
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
-    describe(log, calendars, policy, uid, event, etag, &|_| true)
+    let subject = Subject { uid, event, etag, compares_exactly: false };
+    describe(log, calendars, policy, subject, &|_| true)
+}
+
+/// A version of an event, whose approval state is wanted.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub(crate) uid: &'a str,
+    pub(crate) event: &'a Event,
+    pub(crate) etag: &'a str,
+    /// Whether responses and personal fields count as changes, as in release 0.1.
+    pub(crate) compares_exactly: bool,
 }
 
 /// Like [`state`], with only the included entries.
 pub(crate) fn state_at(
     log: &Replica,
     calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-    etag: &str,
+    subject: Subject<'_>,
     includes: &dyn Fn(Index) -> bool,
 ) -> PolicyView {
     let mut policy = approvals::Policy::default();
-    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|all| &all.said);
-    for (at, statement) in statements.filter(|(at, _)| includes(**at)) {
+    let statements = calendars.approvals().policy(subject.uid);
+    for (at, statement) in
+        statements.into_iter().flat_map(|all| &all.said).filter(|(at, _)| includes(**at))
+    {
         policy.add(log.graph(), statement.clone(), *at);
     }
-    describe(log, calendars, &policy, uid, event, etag, includes)
+    describe(log, calendars, &policy, subject, includes)
 }
 
 fn describe(
     log: &Replica,
     calendars: &CalendarState,
     policy: &approvals::Policy,
-    uid: &str,
-    event: &Event,
-    etag: &str,
+    subject: Subject<'_>,
     includes: &dyn Fn(Index) -> bool,
 ) -> PolicyView {
+    let Subject { uid, event, etag, compares_exactly } = subject;
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
         What::Approved(content) => Some(content),
         _ => None,
@@ -177,8 +187,15 @@ fn describe(
     } else {
         PolicyState::Draft
     };
-    let content = content(event.object());
-    let version = version(&content);
+    let mut content = content(event.object());
+    let mut version = version(&content);
+    if !compares_exactly && approved.iter().all(|other| other.version != version) {
+        // A response or a default reminder does not make a new version.
+        let mut candidates = approved.iter().map(|other| approvals::content(&other.content));
+        if let Some(same) = candidates.find(|other| is_same_substance(other, &content)) {
+            (version, content) = (approvals::version(&same), same);
+        }
+    }
     let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
     let changed = !approved.is_empty() && approved.iter().all(|other| other.version != version);
     let changed_by =

@@ -205,6 +205,13 @@ impl Projection {
         rows::renumber(&mut self.pages, uid, number);
     }
 
+    /// Advances the sync token of an event's calendar, for a change to one user's data.
+    pub(crate) fn touch(&mut self, uid: &str, number: u64) {
+        if let Some((calendar, _)) = self.row(uid).and_then(|row| row.place) {
+            rows::note_last(&mut self.pages, &calendar, number);
+        }
+    }
+
     pub(crate) fn note_resent(&mut self, uid: &str) {
         self.resent.insert(uid.to_owned());
     }

@@ -14,6 +14,7 @@ use crate::events::parsed::Event;
 use crate::events::place::{Place, known_as};
 use crate::ids::OfficeId;
 use crate::model::{ApprovalStatus, Rsvp, Version};
+use crate::person::Tag;
 use crate::present::{Content, Shown, Versions};
 
 /// The length of the span of what has no time of its own.
@@ -220,7 +221,7 @@ pub(super) fn show(
     if let Some(left @ (calendar, name)) = before.as_ref().and_then(|it| it.place.as_ref())
         && place != Some(left)
     {
-        note_departure(pages, calendar, name, number);
+        note_departure(pages, uid, calendar, name, number);
     }
     match after {
         Some((stored, _)) => pages.put_as(Table::Views, uid.as_bytes(), &stored),
@@ -240,16 +241,17 @@ pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
             pages.remove(table, &key);
         }
     }
-    note_departure(pages, &calendar, &name, number);
+    note_departure(pages, uid, &calendar, &name, number);
     note_last(pages, &calendar, number);
     stored.place = None;
     pages.put_as(Table::Views, uid.as_bytes(), &stored);
 }
 
-fn note_departure(pages: &mut Pages, calendar: &str, name: &str, number: u64) {
+/// The row holds the [`Tag`] of the UID, to hide the departure of a secret event. Release 0.1 left it empty.
+fn note_departure(pages: &mut Pages, uid: &str, calendar: &str, name: &str, number: u64) {
     // Several may go with one change: each has a name of its own.
     let key = [&departure_key(calendar, number)[..], name.as_bytes()].concat();
-    pages.put(Table::Departures, &key, Vec::new());
+    pages.put(Table::Departures, &key, Tag::of(uid).0.to_vec());
 }
 
 /// An event is as it was, and its last change is another one now.
@@ -262,7 +264,7 @@ pub(super) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
     }
 }
 
-fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
+pub(super) fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
     let key = last_in(calendar);
     let last: u64 = pages.read_as(Table::Meta, &key).unwrap_or_default();
     if number > last {

@@ -97,6 +97,14 @@ impl Target {
             || serde_json::from_str::<Options>(&self.options).is_ok_and(|options| options.effective)
     }
 
+    /// Whether the system gets users' private events in full: through the `private` option, or because it mails only
+    /// their invitees.
+    pub fn gets_private_details(&self) -> bool {
+        let options: serde_json::Value = serde_json::from_str(&self.options).unwrap_or_default();
+        options["private"] == true
+            || ["smtp", "smtps"].contains(&self.scheme()) && options["to"].is_null()
+    }
+
     /// The kind of system: the URL's scheme.
     pub fn scheme(&self) -> &str {
         self.url.split_once(':').map_or("", |it| it.0)

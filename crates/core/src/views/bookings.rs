@@ -219,8 +219,9 @@ fn booking(
     titles: &mut Titles,
 ) -> BookingView {
     let booked = register.book(key.book);
-    let title =
-        titles.entry(booked.uid.clone()).or_insert_with(|| title(log, calendars, &booked.uid));
+    let title = titles
+        .entry(booked.uid.clone())
+        .or_insert_with(|| title(log, calendars, actor, &booked.uid));
     let slot = register.slot(key);
     let state = state(register, key);
     let waits = state != BookingState::Cancelled && register.state(key).is_none();
@@ -316,6 +317,7 @@ fn free_view(span: &Span) -> FreeView {
 pub(crate) fn displaced(
     log: &Replica,
     calendars: &CalendarState,
+    actor: &Actor,
     register: &ResourceBookings,
     key: Key,
 ) -> ConflictView {
@@ -324,7 +326,7 @@ pub(crate) fn displaced(
         let booked = register.book(of.book);
         let span = register.span(of);
         let value = json!({
-            "title": title(log, calendars, &booked.uid), "uid": booked.uid,
+            "title": title(log, calendars, actor, &booked.uid), "uid": booked.uid,
             "start": utc(span.start), "end": utc(span.end),
         });
         let what = if of == key { "displaced" } else { "holds the time" };
@@ -352,7 +354,7 @@ pub(crate) fn displaced(
         id: id(register, key),
         kind: ConflictKind::Booking,
         problem: format!("{resource}: {}", why(log, register, key)),
-        title: title(log, calendars, &booked.uid),
+        title: title(log, calendars, actor, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),
         resource: resource.clone(),

@@ -15,7 +15,7 @@ use crate::model::{ConflictKind, ConflictView, ConflictsQuery, conflict_id};
 use crate::replica::Replica;
 use crate::rules::conflicts::{self, Conflict};
 use crate::rules::permissions::check_decision;
-use crate::rules::policies;
+use crate::rules::{meetings, policies};
 use crate::state::CalendarState;
 use crate::state::conflicts::Mark;
 
@@ -24,7 +24,7 @@ const VALUES_MAX: usize = 16;
 
 /// The number of open conflicts, and of those that the actor can decide. Bookings must be refreshed.
 pub(crate) fn count(log: &Replica, calendars: &CalendarState, actor: &Actor) -> [u64; 2] {
-    conflicts::open(log, calendars).fold([0, 0], |[open, decidable], conflict| {
+    visible(log, calendars, actor).fold([0, 0], |[open, decidable], conflict| {
         [open + 1, decidable + u64::from(can_decide(log, calendars, actor, &conflict))]
     })
 }
@@ -36,7 +36,7 @@ pub(crate) fn page(
     actor: &Actor,
     query: &ConflictsQuery,
 ) -> Vec<ConflictView> {
-    let mut selected: Vec<(String, Conflict)> = conflicts::open(log, calendars)
+    let mut selected: Vec<(String, Conflict)> = visible(log, calendars, actor)
         .filter(|conflict| {
             query
                 .to_decide
@@ -51,6 +51,19 @@ pub(crate) fn page(
         selected.iter().filter_map(|(_, conflict)| view(log, calendars, actor, conflict)).collect();
     views.sort_by(|a, b| (a.kind, &a.uid, &a.path, &a.id).cmp(&(b.kind, &b.uid, &b.path, &b.id)));
     views
+}
+
+/// The open conflicts, except those within other users' private events.
+fn visible<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    actor: &'a Actor,
+) -> impl Iterator<Item = Conflict> + 'a {
+    conflicts::open(log, calendars).filter(move |conflict| {
+        conflict
+            .event()
+            .is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())
+    })
 }
 
 pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
@@ -99,9 +112,13 @@ pub(crate) fn view(
             of_events::moved(log, calendars, uid, resource, office)?
         }
         Conflict::Policy { uid } => of_policies::contested(log, calendars, uid)?,
-        Conflict::Booking { resource, key } => {
-            bookings::displaced(log, calendars, calendars.bookings().register(resource)?, *key)
-        }
+        Conflict::Booking { resource, key } => bookings::displaced(
+            log,
+            calendars,
+            actor,
+            calendars.bookings().register(resource)?,
+            *key,
+        ),
         Conflict::Fork { log: forked, seq } => fork(log, forked, *seq),
     };
     view.id = id(log, calendars, conflict);

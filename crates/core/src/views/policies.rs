@@ -9,10 +9,10 @@ use crate::events::policy_terms::{Policy, applies_to};
 use crate::model::{Act, EventView, PolicyState, PolicyView};
 use crate::person::PersonRole;
 use crate::policy_versions::content_in_force;
-use crate::present::{Audience, present};
+use crate::present::{Access, Audience, present};
 use crate::receipts::SIGN_OFFS;
 use crate::replica::Replica;
-use crate::rules::{permissions, policies};
+use crate::rules::{meetings, permissions, policies};
 use crate::state::CalendarState;
 use crate::state::working_copy::WorkingCopy;
 
@@ -50,8 +50,12 @@ fn view(
     actor: &Actor,
     copy: WorkingCopy,
 ) -> Option<PolicyView> {
-    let EventView { uid, etag, event, .. } =
-        present(copy.into_versions(), Audience::Office)?.into_view();
+    // Any event can be named as a policy, even a private one.
+    let versions = match meetings::access(log, calendars, actor, &copy.uid) {
+        Access::Full => copy.into_versions(),
+        access => copy.into_versions().with_access(access),
+    };
+    let EventView { uid, etag, event, .. } = present(versions, Audience::Office)?.into_view();
     let view = policies::state(log, calendars, &uid, &Event::new(event), &etag);
     if actor.is_node() {
         return Some(view);

@@ -111,7 +111,7 @@ fn a_moved_event_stays_listed_while_its_merge_is_postponed() {
 }
 
 #[test]
-fn a_new_due_date_keeps_the_responses_that_the_organizer_has_not_seen() {
+fn an_organizers_upload_keeps_unseen_responses_unless_the_due_date_changes() {
     let mut apps = Apps::new();
     let denver = apps.denver;
     let upload = |due: &str, response: &str, schedule_tag: Option<String>| {
@@ -129,7 +129,12 @@ fn a_new_due_date_keeps_the_responses_that_the_organizer_has_not_seen() {
     apps.world.ask(denver, upload("20300401", "ACCEPTED", None)).unwrap();
     let stored = apps.reader(denver).item("default", "task.ics").unwrap().unwrap().event;
     let tag = fasti_core::scheduling::schedule_tag(&stored).unwrap();
-    apps.world.ask(denver, upload("20300402", "NEEDS-ACTION", Some(tag))).unwrap();
-    let text = ical::write(&[content(&apps.world.event(denver, "task").unwrap().event)]);
-    assert!(text.contains("20300402T090000Z") && text.contains("PARTSTAT=ACCEPTED"), "{text}");
+    // RFC 6638, sections 3.2.10.1 and 3.2.8.
+    for (due, sent, stored) in
+        [("20300401", "NEEDS-ACTION", "ACCEPTED"), ("20300402", "ACCEPTED", "NEEDS-ACTION")]
+    {
+        apps.world.ask(denver, upload(due, sent, Some(tag.clone()))).unwrap();
+        let text = ical::write(&[content(&apps.world.event(denver, "task").unwrap().event)]);
+        assert!(text.contains(due) && text.contains(&format!("PARTSTAT={stored}")), "{text}");
+    }
 }

@@ -1,9 +1,8 @@
 //! What an uploaded event with attendees means (RFC 6638, section 3).
 //!
-//! Users share all calendars, so a meeting is one event without copies. Invitees already have it,
-//! and respond in it.
+//! A meeting is one event without copies, so invitees already have it. `interpret` decides what each user may change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use fasti_calendar::ical::{self, Line};
 use serde_json::json;
@@ -28,44 +27,37 @@ pub(super) struct Upload<'a> {
     pub(super) context: &'a SchedulingContext,
     /// This office's name.
     pub(super) office: &'a str,
+    /// The addresses of other offices' users.
+    pub(super) remote_users: &'a BTreeSet<String>,
     /// The properties of the target calendar.
     pub(super) calendar: &'a Object,
     /// The event that the upload replaces, as the app received it.
     pub(super) existing: Option<&'a Object>,
-    /// The app sent a schedule tag, so it may not have seen the other attendees' responses.
-    pub(super) keeps_responses: bool,
     pub(super) mails_invitations: bool,
 }
 
 impl Upload<'_> {
-    /// The event to store: with delivery statuses and others' responses, and without derived parameters.
+    /// The event to store: with delivery statuses, and without derived parameters.
     pub(super) fn event(&self, object: CalendarObject) -> Object {
         let (mut calendar, uploaded) = object.into_parts();
         let user = self.address_of(&self.context.user);
         let users: BTreeSet<String> =
             self.context.users.iter().map(|name| self.address_of(name)).collect();
         let is_public = Privacy::of(&uploaded).max(Privacy::of(self.calendar)) == Privacy::Public;
-        let (responses, mut invites_resources) = (self.stored_responses(&uploaded), false);
-        let ids = ical::recurrence_ids(&uploaded, &calendar);
-        let mut is_changed = false;
+        let (mut invites_resources, mut is_changed) = (false, false);
         let mut set = |line: &mut Line, name: &str, value: &str| {
             is_changed |= line.param(name).unwrap_or_default() != value;
             line.set(name, value);
         };
-        for (component, id) in calendar.components.iter_mut().zip(ids) {
+        for component in &mut calendar.components {
             let is_organizer = organizer(component).is_some_and(|address| address == user);
             for line in attendees(component) {
                 let address = address::in_uri(&line.value);
                 if address::is_of_resource(&address) {
                     invites_resources = true;
                     RESOURCE_PARAMS.iter().for_each(|name| set(line, name, ""));
-                } else if address != user {
-                    if is_organizer && is_left_to_server(line) {
-                        set(line, STATUS, self.delivery_status(&address, &users, is_public));
-                    }
-                    if let Some(response) = responses.get(&(id.clone(), address)) {
-                        set(line, "PARTSTAT", response);
-                    }
+                } else if address != user && is_organizer && is_left_to_server(line) {
+                    set(line, STATUS, self.delivery_status(&address, &users, is_public));
                 }
             }
         }
@@ -94,7 +86,7 @@ impl Upload<'_> {
             || attendee.rsplit('@').next() == self.address_of("_").rsplit('@').next();
         if users.contains(attendee) {
             DELIVERED
-        } else if !address::is_of_network(attendee) {
+        } else if !address::is_of_network(attendee) && !self.remote_users.contains(attendee) {
             if self.mails_invitations { PENDING } else { NO_TRANSPORT }
         } else if is_at_this_office() {
             UNKNOWN_USER
@@ -103,27 +95,5 @@ impl Upload<'_> {
         } else {
             NOT_ALLOWED
         }
-    }
-
-    /// The responses to keep, by recurrence ID and address. A new start time discards them.
-    fn stored_responses(&self, uploaded: &Object) -> BTreeMap<(Option<String>, String), String> {
-        let mut responses = BTreeMap::new();
-        let start = |event: &Object| event.get("start").cloned();
-        let existing =
-            self.existing.filter(|event| self.keeps_responses && start(event) == start(uploaded));
-        let Some(existing) = existing else { return responses };
-        for calendar in ical::components_of(ical::write(std::slice::from_ref(existing)).as_bytes())
-        {
-            let ids = ical::recurrence_ids(existing, &calendar);
-            for (component, id) in calendar.components.iter().zip(ids) {
-                responses.extend(component.lines_of("ATTENDEE").filter_map(|line| {
-                    Some((
-                        (id.clone(), address::in_uri(&line.value)),
-                        line.param("PARTSTAT")?.to_owned(),
-                    ))
-                }));
-            }
-        }
-        responses
     }
 }

@@ -10,10 +10,11 @@ use fasti_calendar::Rule;
 use super::schedules::{self, WholeTime};
 use super::writes::{self, Writes};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::overrides;
+use crate::events::meeting::INVITE;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::status::Status;
 use crate::events::time_fields::{self, EXCLUDED_RULES, RULES, START};
+use crate::events::{overrides, responses};
 use crate::log::graph::Index;
 use crate::replica::Replica;
 use crate::state::CalendarState;
@@ -211,7 +212,8 @@ fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
 fn is_content(path: &str) -> bool {
     !event::is_kept(path)
         && !path.starts_with(RELATIONS)
-        && !["@type", "sequence", NAME, KNOWN_AS].contains(&path)
+        && !responses::is_response(path)
+        && !["@type", "sequence", NAME, KNOWN_AS, INVITE].contains(&path)
 }
 
 /// Whether a field belongs to an occurrence after this recurrence ID.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use fasti_calendar::Kind;
 use serde_json::Value;
 
+use crate::actor::Actor;
 use crate::error::Object;
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{self, OVERRIDES};
@@ -118,7 +119,8 @@ pub(super) fn orphan(
         overrides::recurrence_id(path) == Some(id)
     })
     .or(mover);
-    let event = presented(log, calendars, uid).map(|view| view.event).unwrap_or_default();
+    let event =
+        presented(log, calendars, &Actor::NODE, uid).map(|view| view.event).unwrap_or_default();
     let start = event.get("start").cloned().unwrap_or_default();
     let values = [
         editor.map(|at| conflict_value(log, at, Value::Object(patch), "changed this occurrence")),
@@ -182,7 +184,7 @@ pub(super) fn base(
         kind,
         problem,
         uid: uid.to_owned(),
-        title: title(log, calendars, uid),
+        title: title(log, calendars, &Actor::NODE, uid),
         path: String::new(),
         resource: String::new(),
         values: Vec::new(),

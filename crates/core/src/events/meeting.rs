@@ -1,0 +1,76 @@
+//! Who organizes a meeting and who is invited, in the series and in single occurrences.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::address;
+use super::participant::Participant;
+use crate::error::Object;
+
+/// If this member is `false`, Fasti mails nothing to the event's participants. Another program does that.
+pub const INVITE: &str = "fasti:invite";
+
+/// The participants of an event.
+pub(crate) struct Meeting {
+    organizer: Option<String>,
+    series: Vec<Participant>,
+    /// Only the occurrences that change participants, by recurrence ID.
+    occurrences: BTreeMap<String, Vec<Participant>>,
+}
+
+impl Meeting {
+    pub(crate) fn of(event: &Object) -> Self {
+        let series = Participant::all(event);
+        let reply_to = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
+        let owner = || series.iter().find(|one| one.is_owner())?.address().map(str::to_owned);
+        let occurrences = Participant::of_overrides(event).into_iter();
+        Self {
+            organizer: reply_to.map(address::in_uri).or_else(owner),
+            occurrences: occurrences.map(|(id, all)| (id.to_owned(), all)).collect(),
+            series,
+        }
+    }
+
+    /// The organizer's address.
+    pub(crate) fn organizer(&self) -> Option<&str> {
+        self.organizer.as_deref()
+    }
+
+    /// The participants of one occurrence, or of the series.
+    pub(crate) fn at(&self, occurrence: Option<&str>) -> &[Participant] {
+        occurrence.and_then(|id| self.occurrences.get(id)).unwrap_or(&self.series)
+    }
+
+    /// The participant with this address.
+    pub(crate) fn find(&self, occurrence: Option<&str>, address: &str) -> Option<&Participant> {
+        self.at(occurrence).iter().find(|one| one.address() == Some(address))
+    }
+
+    /// The participant with this ID.
+    pub(crate) fn get(&self, occurrence: Option<&str>, id: &str) -> Option<&Participant> {
+        self.at(occurrence).iter().find(|one| one.id() == id)
+    }
+
+    /// The recurrence IDs of the occurrences that change participants.
+    pub(crate) fn occurrences(&self) -> impl Iterator<Item = &str> {
+        self.occurrences.keys().map(String::as_str)
+    }
+
+    /// Whether a participant responds: it is neither the organizer nor a bookable resource.
+    pub(crate) fn is_attendee(&self, participant: &Participant) -> bool {
+        !participant.is_resource()
+            && participant.address().is_none_or(|address| Some(address) != self.organizer())
+    }
+
+    /// The addresses of the attendees of any occurrence, with repetitions.
+    pub(crate) fn attendees(&self) -> impl Iterator<Item = &str> {
+        let all = self.series.iter().chain(self.occurrences.values().flatten());
+        all.filter(|one| self.is_attendee(one)).filter_map(Participant::address)
+    }
+}
+
+/// Whether [`INVITE`] turns mail off.
+pub(crate) fn is_invited_elsewhere(event: &Object) -> bool {
+    event.get(INVITE) == Some(&Value::Bool(false))
+}

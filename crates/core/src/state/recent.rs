@@ -1,0 +1,46 @@
+//! Recent uploads that may be half of one action. Apps need two requests to move an event or to split a series.
+
+use std::collections::VecDeque;
+
+/// For how long the second half is expected, in milliseconds.
+const WINDOW: i64 = 5 * 60 * 1000;
+const UPLOADS_MAX: usize = 10_000;
+
+#[derive(Default)]
+pub(crate) struct RecentUploads(VecDeque<Upload>);
+
+/// What an upload did to an event.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Half {
+    /// It is a copy, in another calendar, of the event with this UID.
+    CopyOf(String),
+    /// The series now ends earlier.
+    Shortened,
+    /// It is a new series.
+    Created,
+}
+
+struct Upload {
+    uid: String,
+    half: Half,
+    user: String,
+    /// Unix time in milliseconds.
+    time: i64,
+}
+
+impl RecentUploads {
+    pub(crate) fn add(&mut self, uid: &str, half: Half, user: &str, time: i64) {
+        while self.0.len() >= UPLOADS_MAX
+            || self.0.front().is_some_and(|old| time - old.time > WINDOW)
+        {
+            self.0.pop_front();
+        }
+        self.0.push_back(Upload { uid: uid.to_owned(), half, user: user.to_owned(), time });
+    }
+
+    /// The UID of a user's latest upload of this kind.
+    pub(crate) fn find(&self, half: &Half, user: &str, time: i64) -> Option<&str> {
+        let mut recent = self.0.iter().rev().take_while(|upload| time - upload.time <= WINDOW);
+        recent.find(|upload| upload.half == *half && upload.user == user).map(|upload| &*upload.uid)
+    }
+}
