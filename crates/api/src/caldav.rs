@@ -33,14 +33,15 @@ use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{PersonRole, Resources};
-use fasti_core::{CommandError, DiskError};
+use fasti_core::command::{PersonRole, RemoteUsers, Resources};
+use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::Wanted;
 use self::multistatus::error;
 use self::path::Target;
 use self::request::{Asked, Refusal, prefers};
 use self::xml::{CALDAV, DAV, Element, Name};
+use crate::guard::audit::Took;
 use crate::guard::auth::Caller;
 use crate::http::body;
 use crate::http::body::{BATCH_BYTES_MAX, EVENT_BYTES_MAX};
@@ -56,12 +57,12 @@ pub(crate) const METHODS: [(&str, PersonRole); 13] = [
     ("OPTIONS", PersonRole::Reader),
     ("GET", PersonRole::Reader),
     ("HEAD", PersonRole::Reader),
-    ("PUT", PersonRole::Editor),
-    ("DELETE", PersonRole::Editor),
+    ("PUT", PersonRole::Reader),
+    ("DELETE", PersonRole::Reader),
     ("COPY", PersonRole::Editor),
     ("MOVE", PersonRole::Editor),
     ("PROPFIND", PersonRole::Reader),
-    ("PROPPATCH", PersonRole::Editor),
+    ("PROPPATCH", PersonRole::Reader),
     ("REPORT", PersonRole::Reader),
     ("POST", PersonRole::Reader),
     ("MKCALENDAR", PersonRole::Editor),
@@ -71,11 +72,22 @@ pub(crate) const METHODS: [(&str, PersonRole); 13] = [
 /// Whoever has the node's token, as a principal.
 const OPERATOR: &str = "operator";
 
-/// The role that a request takes: that of its method. But readers are invited too, and tidy their inboxes.
-pub(crate) fn role_for(method: &Method, path: &str) -> PersonRole {
-    let tidies = method == Method::DELETE && matches!(Target::of(path), Some(Target::Message(..)));
-    let known = METHODS.iter().find(|it| it.0 == method.as_str());
-    known.filter(|_| !tidies).map_or(PersonRole::Reader, |it| it.1)
+/// The role that a method takes. Readers respond and keep personal data; the core refuses their other writes.
+pub(crate) fn role_for(method: &Method) -> PersonRole {
+    METHODS.iter().find(|it| it.0 == method.as_str()).map_or(PersonRole::Reader, |it| it.1)
+}
+
+/// Gives the refusal for a missing role the form that apps understand (RFC 3744, section 7.1.1).
+pub(crate) fn as_webdav_error(role: PersonRole, response: Response) -> Response {
+    let has_passed = response.extensions().get::<Took>().is_some();
+    if has_passed || response.status() != StatusCode::FORBIDDEN || role == PersonRole::Reader {
+        return response;
+    }
+    let refusal = CommandError::Only { who: Who::People(role), what: "do this".into() };
+    let (mut parts, _) = response.into_parts();
+    let (error, body) = Refusal::from(refusal).into_response().into_parts();
+    parts.headers.extend(error.headers);
+    Response::from_parts(parts, body)
 }
 
 /// Says in every answer what is spoken here (RFC 4918, section 10.1): also to those who have to log in first, as some apps
@@ -152,6 +164,8 @@ async fn answer(
         dismissed: Arc::new(app.people.dismissed(&caller.name)),
         resources: Arc::default(),
         people: app.people.names(),
+        remote_users: Arc::default(),
+        only_mine: app.people.syncs_only_mine(&caller.name),
         is_minimal: prefers(&headers, "return=minimal")
             || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
         wanted: None,
@@ -169,9 +183,8 @@ async fn answer(
         if !is_new || matches!(target, Target::Object(..)) {
             return Err(Refusal::not_found());
         }
-        // Whoever makes it anew sees it again.
+        // It was only hidden. It reappears, and creating it fails like creating any calendar that exists.
         collections::hide(app, caller, id, false).await?;
-        return Ok(StatusCode::CREATED.into_response());
     }
     if let Target::Message(name, _) | Target::Outbox(name) = &target
         && *name != asked.person
@@ -179,8 +192,12 @@ async fn answer(
     {
         return Err(CommandError::NotAllowed(format!("this is {name}'s: use your own")).into());
     }
-    if method == Method::POST || matches!(target, Target::Principals | Target::Bookable(_)) {
-        asked.resources = asked.handle.ask(Resources).await?.into();
+    let is_of_other = matches!(&target, Target::Principal(name) if *name != asked.person);
+    if method == Method::POST
+        || is_of_other
+        || matches!(target, Target::Principals | Target::Bookable(_))
+    {
+        load_principals(&mut asked).await?;
     }
     check_if(&asked, &target, &headers).await?;
     match method.as_str() {
@@ -232,11 +249,18 @@ async fn answer(
             let data = body.child(DAV, "prop").and_then(|it| it.child(CALDAV, "calendar-data"));
             asked.wanted = data.map(Wanted::read).transpose()?;
             if body.is(DAV, "principal-property-search") && asked.resources.is_empty() {
-                asked.resources = asked.handle.ask(Resources).await?.into();
+                load_principals(&mut asked).await?;
             }
             report(&asked, target, body).await
         }
     }
+}
+
+/// Adds the principals that only the core knows.
+async fn load_principals(asked: &mut Asked) -> Result<(), CommandError> {
+    asked.resources = asked.handle.ask(Resources).await?.into();
+    asked.remote_users = asked.handle.ask(RemoteUsers).await?.into();
+    Ok(())
 }
 
 /// Deletes a message from the inbox of who asks.

@@ -75,7 +75,7 @@ impl Handle {
     }
 
     /// Reads the disk as it is now, on a thread that may take its time: whoever reads waits for no writer, and no writer for
-    /// them.
+    /// them. While a user's request is being answered, the reader sees what that user may see.
     ///
     /// # Errors
     /// Those of `read`, or [`CommandError::Unavailable`] if the disk can't be read.
@@ -88,11 +88,12 @@ impl Handle {
         E: From<CommandError> + Send + 'static,
     {
         let storage = Arc::clone(&self.services.storage);
+        let user = PERSON.try_with(|person| person.name.clone()).unwrap_or_default();
         let reading = self.aside(move || {
             let disk = storage.snapshot().map_err(|error| {
                 CommandError::Unavailable(format!("the disk can't be read: {error}"))
             })?;
-            read(Reader(&*disk))
+            read(Reader(&Reader(&*disk).for_user(&user).map_err(CommandError::from)?))
         });
         reading.await?
     }

@@ -61,28 +61,51 @@ impl Listing {
     }
 }
 
-/// A whole calendar in iCalendar, with these properties. `read` gives an event by its uid, if it is to be told.
+/// Calendars, or one user's own events in them.
+#[derive(Clone)]
+pub(crate) struct Selection {
+    pub(crate) calendars: Vec<String>,
+    pub(crate) only_of_user: Option<String>,
+}
+
+impl Selection {
+    /// Calls `read` with a reader that sees only the selected events.
+    pub(crate) fn read<T>(
+        &self,
+        reader: Reader<'_>,
+        read: impl FnOnce(Reader<'_>) -> Result<T, DiskError>,
+    ) -> Result<T, DiskError> {
+        match &self.only_of_user {
+            Some(user) => read(Reader(&Reader(&reader.for_user(user)?).with_only_mine(true))),
+            None => read(reader),
+        }
+    }
+}
+
+/// The selected events in iCalendar, with these properties. `read` gives an event by its uid, if it is to be told.
 pub(crate) async fn file(
     handle: &Handle,
-    calendar: String,
+    selection: Selection,
     properties: Vec<(&'static str, String)>,
     read: impl Fn(Reader<'_>, &str) -> Result<Option<Item>, DiskError> + Send + 'static,
 ) -> Result<Body, CommandError> {
-    let mut listing = Listing::new([calendar], String::new());
+    let mut listing = Listing::new(selection.calendars.clone(), String::new());
     let mut writer = None;
     let add = move |reader: Reader<'_>, out: &mut String| {
         let writer = writer.get_or_insert_with(|| {
             let properties: Vec<_> = properties.iter().map(|it| (it.0, it.1.as_str())).collect();
             ical::Writer::begin(&properties, out)
         });
-        let Some((_, head)) = listing.next(reader)? else {
-            writer.end(out);
-            return Ok(Rest::Nothing);
-        };
-        if let Some(item) = read(reader, &head.uid)? {
-            writer.add(&item.event, out);
-        }
-        Ok(Rest::More)
+        selection.read(reader, |reader| {
+            let Some((_, head)) = listing.next(reader)? else {
+                writer.end(out);
+                return Ok(Rest::Nothing);
+            };
+            if let Some(item) = read(reader, &head.uid)? {
+                writer.add(&item.event, out);
+            }
+            Ok(Rest::More)
+        })
     };
     piecewise::body(handle, add).await
 }

@@ -2,6 +2,7 @@
 //! reads slowly holds neither a thread, nor memory, nor an old state of the disk, which would grow for as long.
 
 use std::io;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
@@ -9,6 +10,7 @@ use fasti_core::{CommandError, DiskError, Reader};
 use futures::stream::{self, StreamExt as _};
 
 use crate::Handle;
+use crate::handle::PERSON;
 
 /// When a piece is large enough to be sent.
 pub(crate) const PIECE_BYTES: usize = 64 * 1024;
@@ -31,11 +33,18 @@ pub(crate) async fn body(
 ) -> Result<Body, CommandError> {
     let (first, add) = piece(handle, add).await?;
     let Some(add) = add else { return Ok(first.into()) };
-    let rest = stream::try_unfold((handle.clone(), Some(add)), async |(handle, add)| {
-        let Some(add) = add else { return Ok(None) };
-        let (text, add) = piece(&handle, add).await.map_err(io::Error::other)?;
-        Ok::<_, io::Error>(Some((text, (handle, add))))
-    });
+    // The later pieces are made after the handler has returned, and must be for the same user.
+    let person = PERSON.try_with(Arc::clone).ok();
+    let rest =
+        stream::try_unfold((handle.clone(), person, Some(add)), async |(handle, person, add)| {
+            let Some(add) = add else { return Ok(None) };
+            let made = match person.clone() {
+                Some(person) => PERSON.scope(person, piece(&handle, add)).await,
+                None => piece(&handle, add).await,
+            };
+            let (text, add) = made.map_err(io::Error::other)?;
+            Ok::<_, io::Error>(Some((text, (handle, person, add))))
+        });
     Ok(Body::from_stream(stream::iter([Ok(first)]).chain(rest)))
 }
 

@@ -19,8 +19,9 @@ use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
-    idempotency, level, login, members, passwords, person_erasures, policies, probes, publish,
-    records, report, retention, sign_off, sign_on, split, stream, subscriptions, undo, users,
+    idempotency, level, login, me, members, passwords, person_erasures, policies, privacy, probes,
+    publish, records, report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions,
+    undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -90,6 +91,7 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/events/{uid}/history"         events::{history, HISTORY};
         EDITOR   post   "/v1/events/{uid}/restore"         events::{restore, RESTORE};
         EDITOR   post   "/v1/events/{uid}/split"           split::{split, SPLIT};
+        READER   post   "/v1/events/{uid}/rsvp"            rsvp::{respond, RESPOND};
         EDITOR   post   "/v1/undo"                         undo::{undo, UNDO};
         READER   get    "/v1/search"                       events::{search, SEARCH};
         READER   get    "/v1/stream"                       stream::{stream, STREAM};
@@ -118,6 +120,10 @@ fn routes() -> Vec<Route> {
         EDITOR   post   "/v1/bookings"                     bookings::{book, BOOK};
         EDITOR   delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
 
+        READER   get    "/v1/me"                           me::{read, READ};
+        READER   patch  "/v1/me"                           me::{edit, EDIT};
+        READER   post   "/v1/me/feed"                      me::{add_feed, ADD_FEED};
+        READER   delete "/v1/me/feed"                      me::{remove_feed, REMOVE_FEED};
         READER   get    "/v1/passwords"                    passwords::{list, LIST};
         READER   post   "/v1/passwords"                    passwords::{add, ADD};
         READER   delete "/v1/passwords/{id}"               passwords::{remove, REMOVE};
@@ -130,6 +136,7 @@ fn routes() -> Vec<Route> {
         OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
         OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};
         OPERATOR put    "/v1/level"                        level::{activate, ACTIVATE};
+        OPERATOR put    "/v1/privacy"                      privacy::{set, SET};
         OPERATOR get    "/v1/users"                        users::{list, LIST};
         OPERATOR post   "/v1/users"                        users::{add, ADD};
         OPERATOR patch  "/v1/users/{name}"                 users::{edit, EDIT};
@@ -195,7 +202,8 @@ const APPS: [&str; 3] = ["/dav", "/dav/", "/dav/{*path}"];
 
 /// Lets those through whose role goes with the method of a calendar app.
 async fn require_for_apps(State(app): State<AppState>, request: Request, next: Next) -> Response {
-    auth::pass(&app, caldav::role_for(request.method(), request.uri().path()), request, next).await
+    let role = caldav::role_for(request.method());
+    caldav::as_webdav_error(role, auth::pass(&app, role, request, next).await)
 }
 
 pub(crate) fn router(app: AppState) -> Router {
@@ -294,11 +302,10 @@ mod tests {
             let mut answer = self.agent.run(request).unwrap();
             let status = answer.status().as_u16();
             let is_problem = status >= 400 && method != "HEAD";
-            let problem: Value = match is_problem {
-                true => json_of(&mut answer),
-                false => Value::Null,
-            };
-            (status, problem["type"].as_str().unwrap_or_default().to_owned())
+            let text =
+                is_problem.then(|| answer.body_mut().read_to_string().unwrap()).unwrap_or_default();
+            let problem: Value = serde_json::from_str(&text).unwrap_or_default();
+            (status, problem["type"].as_str().unwrap_or(&text).to_owned())
         }
     }
 
@@ -322,7 +329,7 @@ mod tests {
             format!("| {name} | {may} | {} | {} |\n", routes.join(", "), methods.join(", "))
         };
         let may = [
-            "see everything",
+            "see events, respond to invitations, and keep their own reminders",
             "edit events, book, and ask for the approval of policies",
             "approve policies",
         ];
@@ -377,14 +384,16 @@ mod tests {
                 let (status, problem) = asking.ask(&method, path, authorization, "");
                 let is_refused = ["editor", "approver", "operator"]
                     .iter()
-                    .any(|it| problem.ends_with(&format!(":{it}-only")));
+                    .any(|it| problem.ends_with(&format!(":{it}-only")))
+                    || problem.contains("need-privileges");
                 let lacks = needed.is_some_and(|needed| *role < needed);
                 assert_eq!(is_refused, lacks, "{role:?}: {method} {path}: {status} {problem}");
                 let records = asking.node.audited();
                 // Links are for who has no name, and app passwords are made by who signed on.
                 let is_turned_away =
                     lacks || path == "/v1/session/link" || path.starts_with("/v1/passwords");
-                let is_of_note = is_turned_away || needed >= APPROVER;
+                let adds_feed = (&*method, path) == ("POST", "/v1/me/feed");
+                let is_of_note = is_turned_away || needed >= APPROVER || adds_feed;
                 assert_eq!(records.len(), usize::from(is_of_note), "{method} {path}: {records:?}");
                 for record in records {
                     assert_eq!(record.refused.is_some(), is_turned_away, "{record:?}");

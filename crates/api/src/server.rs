@@ -71,7 +71,12 @@ pub async fn serve(
     let local = local.transpose()?;
     let (stop, stopping) = watch::channel(false);
     let ending = stopping.clone();
-    let router = router(AppState::new(handle, &guard, stopping)?);
+    let app = AppState::new(handle, &guard, stopping)?;
+    let people = Arc::clone(&app.people);
+    if !people.names().is_empty() {
+        tokio::spawn(async move { people.announce().await });
+    }
+    let router = router(app);
     let tls = guard.tls.map(TlsAcceptor::from);
     let places = Places::new(CONNECTIONS_MAX);
     let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));

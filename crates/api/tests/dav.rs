@@ -393,7 +393,7 @@ fn one_click_deletes_nobodys_events() {
     assert_eq!(common::json(&office.node, "POST /v1/publish", policy).status, 201);
     let (policies, team) = (office.calendar("policies"), office.calendar("team"));
     assert_eq!(team.ask("MKCALENDAR", "0", "c:mkcalendar", "").unwrap().status, 201);
-    assert_eq!(put(&team, "a.ics", &talk("a"), &[]).status, 201);
+    assert_eq!(put(&team.as_operator(TestNode::TOKEN), "a.ics", &talk("a"), &[]).status, 201);
     let status = |uid: &str| {
         let event = common::send(&office.node, &format!("GET /v1/events/{uid}"), &[], "").json();
         event["status"].clone()
@@ -412,8 +412,8 @@ fn one_click_deletes_nobodys_events() {
     assert_eq!(listed(), [false, false]);
     let as_operator = policies.as_operator(TestNode::TOKEN);
     assert_eq!(as_operator.ask("PROPFIND", "1", "d:propfind", "").unwrap().count("<d:href>"), 2);
-    // Whoever makes it again sees it again, as it is.
-    assert_eq!(team.ask("MKCALENDAR", "0", "c:mkcalendar", "").unwrap().status, 201);
+    // Creating it again fails, because it exists, and shows it again.
+    assert_eq!(team.ask("MKCALENDAR", "0", "c:mkcalendar", "").unwrap().status, 403);
     assert_eq!(team.ask("PROPFIND", "1", "d:propfind", "").unwrap().count("<d:href>"), 2);
     assert_ne!(status("policy-YSP-2024"), "cancelled");
     assert_ne!(status("a"), "cancelled");

@@ -239,14 +239,24 @@ fn callers(tour: &mut Tour) {
         assert!((200..300).contains(&got.status), "{request}: {}", got.text);
         let (method, path) = request.split_once(' ').unwrap();
         tour.seen.extend(check(method, path, &got));
-        got.json()
+        if got.status == 204 { Value::Null } else { got.json() }
     };
     ask_as_kim("PUT /v1/calendars/default/hidden", r#"{"hidden":true}"#);
+    let me = ask_as_kim("GET /v1/me", "");
+    let kim =
+        json!({ "sendTo": { "imip": format!("mailto:{}", me["address"].as_str().unwrap()) } });
+    let lunch = json!({ "start": "2024-04-02T12:00:00", "participants": { "k": kim } });
+    ask_as_kim("PUT /v1/events/lunch", &lunch.to_string());
+    ask_as_kim("POST /v1/events/lunch/rsvp", r#"{"response":"accepted"}"#);
+    ask_as_kim("PATCH /v1/me", r#"{"sync_only_mine":true}"#);
+    ask_as_kim("POST /v1/me/feed", "");
+    ask_as_kim("DELETE /v1/me/feed", "");
     ask_as_kim("POST /v1/passwords", r#"{"label":"phone"}"#);
     let passwords = ask_as_kim("GET /v1/passwords", "");
     let id = passwords["passwords"][0]["id"].as_str().unwrap();
     ask_as_kim(&format!("DELETE /v1/passwords/{id}"), "");
 
+    tour.ask("PUT /v1/privacy", json!({ "visibility": "office" }));
     let feed = tour.ask("POST /v1/feeds", json!({ "calendar": "default" })).json();
     tour.get("/v1/feeds");
     tour.get(feed["path"].as_str().unwrap());

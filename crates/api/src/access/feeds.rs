@@ -23,6 +23,9 @@ pub(crate) struct Feed {
     pub(crate) hash: String,
     /// Milliseconds since 1970.
     pub(crate) added: i64,
+    /// For a personal feed: the user whose own events it has, from all calendars.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) user: Option<String>,
 }
 
 /// All feeds, by their ids.
@@ -63,13 +66,14 @@ impl Feeds {
         Ok(done)
     }
 
-    pub(crate) fn opens(&self, calendar: &str, secret: &str) -> bool {
+    /// The feed that a URL opens.
+    pub(crate) fn find(&self, calendar: &str, secret: &str) -> Option<Feed> {
         let hash = hash(secret);
         let feeds = self.feeds.lock().unwrap_or_else(PoisonError::into_inner);
         let of_calendar = feeds.values().filter(|it| it.calendar == calendar);
         // All of them, so that how long it takes tells nothing.
-        of_calendar
-            .fold(false, |opens, it| opens | bool::from(it.hash.as_bytes().ct_eq(hash.as_bytes())))
+        let opened = of_calendar.filter(|feed| feed.hash.as_bytes().ct_eq(hash.as_bytes()).into());
+        opened.fold(None, |_, feed| Some(feed.clone()))
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use axum::http::StatusCode;
-use fasti_core::command::{Person, PersonRole};
+use fasti_core::command::{Person, PersonRole, SetUsers};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -54,6 +54,9 @@ pub(crate) struct User {
     /// Messages that they have deleted from their scheduling inbox, by id.
     #[serde(default)]
     dismissed: BTreeSet<String>,
+    /// Whether their calendar apps get only their own events and the office's policies.
+    #[serde(default)]
+    syncs_only_mine: bool,
 }
 
 impl User {
@@ -65,6 +68,7 @@ impl User {
             signs_on,
             hidden: BTreeSet::new(),
             dismissed: BTreeSet::new(),
+            syncs_only_mine: false,
         }
     }
 }
@@ -144,6 +148,7 @@ pub(crate) struct People {
     users: Mutex<BTreeMap<String, User>>,
     /// Changes whenever somebody may do less than before.
     removed: watch::Sender<()>,
+    announcing: tokio::sync::Mutex<()>,
 }
 
 impl People {
@@ -155,6 +160,7 @@ impl People {
             lapse,
             users: Mutex::new(users.unwrap_or_default()),
             removed: watch::Sender::new(()),
+            announcing: tokio::sync::Mutex::new(()),
         }))
     }
 
@@ -163,11 +169,19 @@ impl People {
         self: &Arc<Self>,
         work: impl FnOnce(&Self) -> Result<T, PeopleError> + Send + 'static,
     ) -> Result<T, Problem> {
-        let people = Arc::clone(self);
-        match tokio::task::spawn_blocking(move || work(&people)).await {
-            Ok(done) => done.map_err(Problem::from),
-            Err(_) => Err(Problem::unexpected()),
+        let (people, before) = (Arc::clone(self), self.names());
+        let done = tokio::task::spawn_blocking(move || work(&people)).await;
+        if self.names() != before {
+            self.announce().await;
         }
+        done.map_err(|_| Problem::unexpected())?.map_err(Problem::from)
+    }
+
+    /// Gives the core the current names, which it needs for scheduling.
+    pub(crate) async fn announce(&self) {
+        let _in_order = self.announcing.lock().await;
+        // This fails only while the node stops, and the next start announces them again.
+        let _ = self.handle.ask(SetUsers { names: self.names().to_vec() }).await;
     }
 
     /// All of them, by name.
@@ -328,6 +342,22 @@ impl People {
             false => hidden.remove(calendar),
         };
         if is_new { self.keep(&mut users, changed) } else { Ok(()) }
+    }
+
+    /// When a user was added. `None` if there is no such user.
+    pub(crate) fn added(&self, name: &str) -> Option<i64> {
+        self.users().get(name).map(|user| user.added)
+    }
+
+    pub(crate) fn syncs_only_mine(&self, name: &str) -> bool {
+        self.users().get(name).is_some_and(|user| user.syncs_only_mine)
+    }
+
+    pub(crate) fn set_syncs_only_mine(&self, name: &str, is_on: bool) -> Result<(), PeopleError> {
+        let mut users = self.users();
+        let mut changed = users.clone();
+        changed.get_mut(name).ok_or(PeopleError::Unknown)?.syncs_only_mine = is_on;
+        self.keep(&mut users, changed)
     }
 
     /// The messages that somebody has deleted.

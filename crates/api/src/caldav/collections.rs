@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Kind;
-use fasti_core::CommandError;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
-use fasti_core::command::{Condition, Discard, EditCalendar, Object};
+use fasti_core::command::{Condition, Discard, EditCalendar, Object, PersonRole};
 use fasti_core::policy::POLICIES;
+use fasti_core::{CommandError, Reader};
 use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED, error};
@@ -310,7 +310,7 @@ pub(crate) async fn make_calendar(
 }
 
 /// Deletes a calendar. What is in it would be gone at every office, and whoever deletes one on a phone means that phone: so
-/// one that has events is hidden from that person. Whoever runs the node can take the events out, but for what was published.
+/// one that has events is hidden from that person, unless they created it and all its events. Whoever runs the node can take the events out, but for what was published.
 pub(crate) async fn remove_calendar(
     app: &AppState,
     asked: &Asked,
@@ -323,12 +323,17 @@ pub(crate) async fn remove_calendar(
     };
     let page = async |after: String| {
         let id = id.to_owned();
-        asked.read(move |view| Ok(view.reader.items(&id, &after, PAGE)?)).await
+        asked
+            .read(move |view| Ok(Reader(&view.reader.for_user("")?).items(&id, &after, PAGE)?))
+            .await
     };
     let mut events = page(String::new()).await?;
     let stays = id == DEFAULT_CALENDAR || id == POLICIES && !events.is_empty();
     // Operators have phones too: it takes the token, which no app has.
-    if (stays || !events.is_empty()) && !caller.name.is_empty() {
+    let calendar = id.to_owned();
+    let is_own = asked.read(move |view| Ok(view.reader.owns_calendar(&calendar)?)).await?;
+    let is_shared = stays || !events.is_empty() && !is_own;
+    if (is_shared || asked.role < PersonRole::Editor) && !caller.name.is_empty() {
         hide(app, caller, id, true).await?;
         return Ok(StatusCode::NO_CONTENT.into_response());
     }

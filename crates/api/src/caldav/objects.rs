@@ -22,7 +22,7 @@ use super::request::{Asked, Refusal, prefers};
 use super::view::{Resource, View};
 use super::xml::Xml;
 use crate::http::conditions;
-use crate::listing;
+use crate::listing::{self, Selection};
 
 const SCHEDULE_TAG: HeaderName = HeaderName::from_static("schedule-tag");
 
@@ -48,7 +48,9 @@ pub(crate) async fn get(
         }
         Target::Calendar(_) if !asked.has(target).await? => Err(Refusal::not_found()),
         Target::Calendar(id) => {
-            let file = listing::file(&asked.handle, id.clone(), Vec::new(), |reader, uid| {
+            let only_of_user = asked.only_mine.then(|| asked.person.clone());
+            let selection = Selection { calendars: vec![id.clone()], only_of_user };
+            let file = listing::file(&asked.handle, selection, Vec::new(), |reader, uid| {
                 reader.item_of(uid)
             })
             .await?;
@@ -137,6 +139,9 @@ fn refused(refusal: CommandError) -> Refusal {
         }
         CommandError::Collection(CollectionError::SameAddress) => {
             (StatusCode::FORBIDDEN, "d:cannot-modify-source")
+        }
+        CommandError::Collection(CollectionError::OrganizerOnly(_)) => {
+            (StatusCode::FORBIDDEN, "c:allowed-attendee-scheduling-object-change")
         }
         other => return other.into(),
     };

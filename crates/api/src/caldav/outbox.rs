@@ -6,10 +6,11 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
-use fasti_core::address;
 use fasti_core::command::{Free, FreeView};
 use fasti_core::domain::{self, Participant};
+use fasti_core::reader::Commitments;
 use fasti_core::resource::SPAN_MAX;
+use fasti_core::{Reader, address};
 use jiff::Timestamp;
 
 use super::busy::{self, Busy};
@@ -72,28 +73,40 @@ fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
     gaps.filter(|(from, to)| from < to).map(|(from, to)| (false, from, to)).collect()
 }
 
-/// This office's people are busy with what they take part in. Of others nobody here knows the private events.
+/// A user is busy with their own appointments, and with the meetings that they have not declined.
 fn of_people(
     view: &View<'_>,
     addresses: &[String],
     range: &TimeRange,
 ) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
-    let known: Vec<String> = view.asked.people.iter().map(|it| view.address(it)).collect();
-    let people: Vec<&str> =
-        addresses.iter().filter(|it| known.contains(it)).map(String::as_str).collect();
+    let local: BTreeMap<String, &String> =
+        view.asked.people.iter().map(|name| (view.address(name), name)).collect();
+    let is_known = |address: &&String| {
+        local.contains_key(*address) || view.asked.remote_users.binary_search(address).is_ok()
+    };
+    let people: Vec<&str> = addresses.iter().filter(is_known).map(String::as_str).collect();
     if people.is_empty() {
         return Ok(Vec::new());
     }
-    let of_one = |(person, uids): (&&str, Vec<String>)| {
+    let of_one = |(person, commitments): (&&str, Commitments)| {
+        // Only times leave this function, so it can read a local user's own settings and private events.
+        let theirs = view.reader.for_user(local.get(*person).map_or("", |name| name))?;
+        let view = View::new(Reader(&theirs), view.asked)?;
         let takes_part = |event: &Object| {
-            Participant::all(event).iter().any(|participant| {
-                participant.address() == Some(*person)
-                    && participant.response() != domain::Response::Declined
-            })
+            let own =
+                Participant::all(event).into_iter().find(|one| one.address() == Some(*person));
+            let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
+            own.map_or_else(
+                || organizer.is_some_and(|uri| address::in_uri(uri) == *person),
+                |own| own.response() != domain::Response::Declined,
+            )
         };
-        Ok(((*person).to_owned(), busy::taken(view, &Target::Home, uids, range, takes_part)?))
+        let Commitments { meetings, appointments } = commitments;
+        let mut busy = busy::taken(&view, &Target::Home, meetings, range, takes_part)?;
+        busy.extend(busy::taken(&view, &Target::Home, appointments, range, |_| true)?);
+        Ok(((*person).to_owned(), busy))
     };
-    people.iter().zip(view.reader.near_naming(range, &people)?).map(of_one).collect()
+    people.iter().zip(view.reader.commitments(range, &people)?).map(of_one).collect()
 }
 
 fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<Busy>>) -> Response {

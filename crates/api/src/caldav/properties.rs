@@ -316,6 +316,15 @@ impl View<'_> {
                 "d:bind",
                 "d:unbind",
             ],
+            // Apps offer responses and reminders only in calendars whose content is writable.
+            Target::Calendar(_) | Target::Object(..) if self.may_respond => &[
+                "d:read",
+                "d:read-acl",
+                "d:read-current-user-privilege-set",
+                "c:read-free-busy",
+                "d:write-content",
+                "d:write-properties",
+            ],
             Target::Inbox(name) | Target::Message(name, _) if *name == self.asked.person => {
                 &["d:read", "d:read-current-user-privilege-set", "d:unbind", "c:schedule-deliver"]
             }
@@ -327,6 +336,9 @@ impl View<'_> {
                     "c:schedule-send-reply",
                     "c:schedule-send-freebusy",
                 ],
+                false if self.may_respond => {
+                    &["d:read", "c:schedule-send-reply", "c:schedule-send-freebusy"]
+                }
                 false => &["d:read", "c:schedule-send-freebusy"],
             },
             _ => &["d:read", "d:read-acl", "d:read-current-user-privilege-set", "c:read-free-busy"],

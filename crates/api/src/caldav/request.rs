@@ -50,12 +50,12 @@ impl From<CommandError> for Refusal {
     fn from(error: CommandError) -> Self {
         match error {
             CommandError::Only { .. } | CommandError::NotAllowed(_) => {
-                Self::Answer(Box::new(multistatus::error(
-                    StatusCode::FORBIDDEN,
-                    "d:need-privileges",
-                    "",
-                    &error.to_string(),
-                )))
+                let (status, detail) = (StatusCode::FORBIDDEN, error.to_string());
+                let mut response = multistatus::error(status, "d:need-privileges", "", &detail);
+                // The audit log records it like any other refusal.
+                let (problem, _) = Problem::from(error).into_response().into_parts();
+                *response.extensions_mut() = problem.extensions;
+                Self::Answer(Box::new(response))
             }
             error => Self::Problem(error.into()),
         }
@@ -92,6 +92,10 @@ pub(crate) struct Asked {
     pub(crate) resources: Arc<[ResourceView]>,
     /// All who may.
     pub(crate) people: Arc<[String]>,
+    /// The sorted addresses of other offices' users, if the request may be about them.
+    pub(crate) remote_users: Arc<[String]>,
+    /// Whether the user syncs only their own events and the office's policies.
+    pub(crate) only_mine: bool,
     pub(crate) is_minimal: bool,
     /// How `calendar-data` is wanted, where it was asked for.
     pub(crate) wanted: Option<Wanted>,

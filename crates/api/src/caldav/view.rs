@@ -23,6 +23,8 @@ pub(crate) struct View<'a> {
     pub(crate) asked: &'a Asked,
     /// Whether this office may write.
     pub(crate) may_write: bool,
+    /// Whether the user may at least respond and keep personal data.
+    pub(crate) may_respond: bool,
     /// What it is called.
     office: String,
 }
@@ -63,7 +65,10 @@ impl Asked {
         read: impl FnOnce(&View<'_>) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
         let asked = self.clone();
-        self.handle.read(move |reader| read(&View::new(reader, &asked)?)).await
+        let read = move |reader: Reader<'_>| {
+            read(&View::new(Reader(&reader.with_only_mine(asked.only_mine)), &asked)?)
+        };
+        self.handle.read(read).await
     }
 
     /// Answers about several resources. `next` adds one of them at a time, and says whether there are more.
@@ -74,7 +79,8 @@ impl Asked {
         let asked = self.clone();
         let mut answer = Multistatus::new(self.is_minimal);
         let add = move |reader: fasti_core::Reader<'_>, out: &mut String| {
-            let view = View::new(reader, &asked)?;
+            let selected = reader.with_only_mine(asked.only_mine);
+            let view = View::new(Reader(&selected), &asked)?;
             let (mut rest, began) = (Rest::More, Instant::now());
             while rest == Rest::More && answer.len() < PIECE_BYTES && began.elapsed() < PIECE_TIME {
                 rest = next(&view, &mut answer)?;
@@ -98,8 +104,9 @@ impl Asked {
 
 impl<'a> View<'a> {
     pub(crate) fn new(reader: Reader<'a>, asked: &'a Asked) -> Result<Self, DiskError> {
-        let may_write = reader.may_write()? && asked.role >= PersonRole::Editor;
-        Ok(Self { reader, asked, may_write, office: reader.office_name()? })
+        let may_respond = reader.may_write()?;
+        let may_write = may_respond && asked.role >= PersonRole::Editor;
+        Ok(Self { reader, asked, may_write, may_respond, office: reader.office_name()? })
     }
 
     /// By what one of the office's people is invited.
@@ -123,6 +130,9 @@ impl<'a> View<'a> {
     pub(crate) fn find(&self, target: &Target) -> Result<Option<Resource>, DiskError> {
         let what = match target {
             Target::Root | Target::Principals | Target::Home => Some(What::Plain),
+            Target::Principal(name) if self.asked.remote_users.binary_search(name).is_ok() => {
+                Some(What::Plain)
+            }
             Target::Principal(name) | Target::Inbox(name) | Target::Outbox(name)
                 if *name != self.asked.person && !self.asked.people.contains(name) =>
             {
@@ -175,7 +185,7 @@ impl<'a> View<'a> {
             Target::Root => vec![Target::Principals, Target::Home],
             Target::Principals => {
                 let own = Some(&self.asked.person).filter(|it| !self.asked.people.contains(it));
-                let all = self.asked.people.iter().chain(own);
+                let all = self.asked.people.iter().chain(own).chain(self.asked.remote_users.iter());
                 let resources =
                     self.asked.resources.iter().map(|it| Target::Bookable(it.id.to_string()));
                 all.map(|it| Target::Principal(it.clone())).chain(resources).collect()

@@ -121,7 +121,7 @@ fn invalid(detail: String) -> Problem {
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editCalendar", "Create or edit a calendar").details(
-    "Changes apply at every office. A private or secret calendar stays at this office, and a calendar that other offices \
+    "Changes apply at every office, except that a user's `color` for an existing calendar is their own. A private or secret calendar stays at this office, and a calendar that other offices \
      already know cannot become one.",
 );
 

@@ -182,8 +182,11 @@ async fn titled(
         }
     }
     let titled = |reader: Reader<'_>| {
-        let titled = deliveries.into_iter().map(|delivery| {
+        let titled = deliveries.into_iter().map(|mut delivery| {
             let event = reader.event(&delivery.uid)?.map(|it| it.event).unwrap_or_default();
+            if reader.hides(&delivery.uid)? {
+                (delivery.uid, delivery.problem) = ("(confidential)".into(), None);
+            }
             let title = text(&event, "title").unwrap_or(&delivery.uid).to_owned();
             Ok(Delivery { delivery, title })
         });

@@ -27,7 +27,7 @@ use crate::http::response::{Created, ETag, Location, NotModified, Pending, Rende
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::idempotency::KeyHeader;
-use crate::v1::report;
+use crate::v1::{me, report};
 
 /// Events on a page, unless the caller wants another number of at most [`PAGE_MAX`].
 const PAGE: usize = 100;
@@ -56,6 +56,9 @@ pub(crate) struct ListQuery {
     zone: Option<String>,
     /// The version of policies. The default is the working copy.
     version: Option<Version>,
+    /// Only the events that you created, organize or are invited to, and your office's policies.
+    #[serde(default)]
+    mine: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -81,6 +84,7 @@ pub(crate) async fn list(
     State(app): State<AppState>,
     Query(asked): Query<ListQuery>,
 ) -> Result<ListResponse, Problem> {
+    me::check_mine(asked.mine)?;
     if asked.expand {
         return expanded(&app, asked).await;
     }
@@ -99,7 +103,9 @@ pub(crate) async fn list(
     };
     // It is put into words by whoever reads the disk as well: nobody else waits for a long answer.
     let read = move |reader: Reader<'_>| {
-        let (events, more) = reader.events_in(&events, asked.version.unwrap_or_default())?;
+        let selected = reader.with_only_mine(asked.mine);
+        let (events, more) =
+            Reader(&selected).events_in(&events, asked.version.unwrap_or_default())?;
         let next = events.last().filter(|_| more).map(|event| event.uid.clone());
         Ok(ListResponse::Page(Rendered::new(Json(EventPage { events, next }))))
     };
@@ -118,8 +124,10 @@ async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Prob
         return Err(Problem::malformed(format!("limit is a number from 1 to {OCCURRENCES_MAX}")));
     }
     let version = asked.version.unwrap_or_default();
-    let read =
-        move |reader: Reader<'_>| Ok(Rendered::new(Json(reader.agenda_in(&query, version)?)));
+    let read = move |reader: Reader<'_>| {
+        let selected = reader.with_only_mine(asked.mine);
+        Ok(Rendered::new(Json(Reader(&selected).agenda_in(&query, version)?)))
+    };
     app.handle.read(read).await.map(ListResponse::Agenda)
 }
 

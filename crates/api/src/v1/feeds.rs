@@ -6,7 +6,6 @@ use axum::http::{StatusCode, header};
 use axum::{Extension, Json};
 use data_encoding::BASE64URL_NOPAD;
 use fasti_core::Reader;
-use fasti_core::command::Object;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -20,7 +19,7 @@ use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Created, Directive, ETag, ICalendar, NotModified, responses};
-use crate::listing::{self, Listing};
+use crate::listing::{self, Listing, Selection};
 use crate::state::AppState;
 use crate::v1::login::ClientAddress;
 
@@ -43,6 +42,9 @@ pub(crate) struct FeedSummary {
     calendar: String,
     /// The creation time (Unix milliseconds).
     added: i64,
+    /// For a personal feed: the user whose events it has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -67,8 +69,12 @@ pub(crate) struct RemovedFeed {
 pub(crate) const LIST: Doc = Doc::new("listFeeds", "List read-only calendar feeds");
 
 pub(crate) async fn list(State(app): State<AppState>) -> Json<FeedList> {
-    let summary =
-        |(id, feed): (String, Feed)| FeedSummary { id, calendar: feed.calendar, added: feed.added };
+    let summary = |(id, feed): (String, Feed)| FeedSummary {
+        id,
+        calendar: feed.calendar,
+        added: feed.added,
+        user: feed.user,
+    };
     Json(FeedList { feeds: app.feeds.list().into_iter().map(summary).collect() })
 }
 
@@ -79,8 +85,6 @@ pub(crate) async fn add(
     State(app): State<AppState>,
     JsonObject(AddFeedBody { calendar }): JsonObject<AddFeedBody>,
 ) -> Result<(Extension<Did>, Created<Json<AddedFeed>>), Problem> {
-    let invalid =
-        |detail: String| Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail);
     let known = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
     if !known.contains_key(&calendar) {
         let known: Vec<String> = known.keys().map(|id| format!("{id:?}")).collect();
@@ -88,16 +92,33 @@ pub(crate) async fn add(
             format!("calendar: there is no calendar {calendar:?}; there are {}", known.join(", "));
         return Err(invalid(detail));
     }
+    let added = create(&app, calendar, None).await?;
+    let done = audit::did(format!("added feed {} of calendar {:?}", added.id, added.calendar));
+    Ok((done, Created(Json(added))))
+}
+
+fn invalid(detail: String) -> Problem {
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+}
+
+/// A user's new personal feed replaces their previous one.
+pub(super) async fn create(
+    app: &AppState,
+    calendar: String,
+    user: Option<String>,
+) -> Result<AddedFeed, Problem> {
     let mut random = [0; 24];
     getrandom::fill(&mut random).map_err(|_| Problem::unexpected())?;
     let secret = BASE64URL_NOPAD.encode(&random);
     let id = hex::encode(&Sha256::digest(format!("id {secret}"))[..4]);
     let added = jiff::Timestamp::now().as_millisecond();
-    let feed = Feed { calendar: calendar.clone(), hash: hash(&secret), added };
+    let feed = Feed { calendar: calendar.clone(), hash: hash(&secret), added, user };
     let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
     let kept = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
-            if feeds.len() >= FEEDS_MAX {
+            if feed.user.is_some() {
+                feeds.retain(|_, old| old.user != feed.user);
+            } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
                 return Err(invalid(format!("a node has at most {FEEDS_MAX} feeds: remove some")));
             }
             feeds.insert(key, feed);
@@ -106,8 +127,7 @@ pub(crate) async fn add(
     });
     kept.await.map_err(|_| Problem::unexpected())??;
     let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
-    let done = audit::did(format!("added feed {id} of calendar {calendar:?}"));
-    Ok((done, Created(Json(AddedFeed { id, calendar, path }))))
+    Ok(AddedFeed { id, calendar, path })
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeFeed", "Remove a feed")
@@ -162,38 +182,51 @@ pub(crate) async fn read(
 ) -> Result<(ETag, FeedResponse), Problem> {
     let calendar = file.strip_suffix(".ics").unwrap_or(&file).to_owned();
     let secret = query.token.unwrap_or_default();
-    if !app.feeds.opens(&calendar, &secret) {
+    // A personal feed ends with its user, even if another user later gets the same name.
+    let has_user = |feed: &Feed| {
+        let added = |user: &String| app.people.added(user);
+        feed.user.as_ref().is_none_or(|user| added(user).is_some_and(|time| time <= feed.added))
+    };
+    let Some(feed) = app.feeds.find(&calendar, &secret).filter(has_user) else {
         // Guesses wait as those of tokens do; and nobody learns which calendars there are.
         return Err(auth::wrong(&app, source, || {
             let detail = "there is no feed at this address; fasti feed add CALENDAR makes one, with its token";
             Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
         }));
-    }
-    let id = calendar.clone();
-    let (about, etag) = app.handle.read(move |it| state(it, &id)).await?;
+    };
+    let (name, selection, etag) = app.handle.read(move |reader| state(reader, feed)).await?;
     if cached?.matches(&etag) {
         return Ok((typed_etag(&etag)?, FeedResponse::Cached(NotModified(()))));
     }
-    let name = listing::title(&calendar, &about).to_owned();
     let properties =
         vec![("X-WR-CALNAME", name.clone()), ("NAME", name), ("REFRESH-INTERVAL", REFRESH.into())];
     // Nobody knows who has the address.
     let read = |reader: Reader<'_>, uid: &str| reader.item_told(uid);
-    let file = listing::file(&app.handle, calendar, properties, read).await?;
+    let file = listing::file(&app.handle, selection, properties, read).await?;
     // It has a secret in its address: no cache but the reader's.
     let private = [(header::CACHE_CONTROL, "private, no-cache")];
     Ok((typed_etag(&etag)?, FeedResponse::Current((private, ICalendar(file)))))
 }
 
-/// What is said of a calendar, and a tag that changes with all that its feed says.
-fn state(reader: Reader<'_>, calendar: &str) -> Result<(Object, String), Problem> {
-    let about = reader.calendar(calendar)?.unwrap_or_default();
+/// A feed's name, its events, and a tag that changes with all that it says.
+fn state(reader: Reader<'_>, feed: Feed) -> Result<(String, Selection, String), Problem> {
+    let (name, calendars) = match &feed.user {
+        Some(_) => ("My events".to_owned(), reader.calendars()?.into_keys().collect()),
+        None => {
+            let about = reader.calendar(&feed.calendar)?.unwrap_or_default();
+            (listing::title(&feed.calendar, &about).to_owned(), vec![feed.calendar])
+        }
+    };
+    let selection = Selection { calendars, only_of_user: feed.user };
     // Another version may write the same events otherwise.
     let mut hash = Sha256::new_with_prefix(env!("CARGO_PKG_VERSION"));
-    hash.update(listing::title(calendar, &about));
-    let mut listing = Listing::new([calendar.to_owned()], String::new());
-    while let Some((_, head)) = listing.next(reader)? {
-        hash.update(format!("\0{}\0{}", head.name, head.etag));
-    }
-    Ok((about, hex::encode(&hash.finalize()[..8])))
+    hash.update(&name);
+    let mut listing = Listing::new(selection.calendars.clone(), String::new());
+    selection.read(reader, |reader| {
+        while let Some((_, head)) = listing.next(reader)? {
+            hash.update(format!("\0{}\0{}", head.name, head.etag));
+        }
+        Ok(())
+    })?;
+    Ok((name, selection, hex::encode(&hash.finalize()[..8])))
 }

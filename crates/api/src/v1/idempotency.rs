@@ -17,8 +17,14 @@ use crate::http::problem::Problem;
 use crate::state::AppState;
 
 /// POST routes that return a secret which the node cannot show again: see [`at_most_once`].
-pub(crate) const SECRET_ROUTES: [&str; 5] =
-    ["/v1/invite", "/v1/users", "/v1/feeds", "/v1/passwords", "/v1/subscriptions/{name}/rotate"];
+pub(crate) const SECRET_ROUTES: [&str; 6] = [
+    "/v1/invite",
+    "/v1/users",
+    "/v1/feeds",
+    "/v1/me/feed",
+    "/v1/passwords",
+    "/v1/subscriptions/{name}/rotate",
+];
 
 const HEADER: &str = "idempotency-key";
 const KEY_BYTES_MAX: usize = 255;

@@ -60,16 +60,20 @@ pub(crate) async fn split(
     Idempotent(key, request): Idempotent<SplitEventBody>,
 ) -> Result<SplitResponse, Problem> {
     let SplitEventBody { recurrence_id: text, uid: new_uid, patch, dry_run } = request;
-    // The parser alone would silently drop a UTC offset.
-    let parsed = text.parse::<DateTime>().ok().filter(|id| id.to_string() == text);
-    let recurrence_id = parsed.ok_or_else(|| CommandError::Invalid {
-        path: "recurrence_id".into(),
-        problem: format!("expected a local date-time such as 2024-04-01T09:00:00, found {text:?}"),
-    })?;
+    let recurrence_id = parse_recurrence_id(&text)?;
     let new_uid = new_uid.map_or_else(random_uid, Ok)?;
     let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run };
     let [preceding, following] =
         app.handle.ask(Once { key: key.filter(|_| !dry_run), request }).await?;
     let parts = Json(SeriesParts { preceding, following });
     Ok(if dry_run { SplitResponse::Preview(parts) } else { SplitResponse::Written(Created(parts)) })
+}
+
+pub(super) fn parse_recurrence_id(text: &str) -> Result<DateTime, CommandError> {
+    // The parser alone would silently drop a UTC offset.
+    let parsed = text.parse::<DateTime>().ok().filter(|id| id.to_string() == text);
+    parsed.ok_or_else(|| CommandError::Invalid {
+        path: "recurrence_id".into(),
+        problem: format!("expected a local date-time such as 2024-04-01T09:00:00, found {text:?}"),
+    })
 }

@@ -42,6 +42,7 @@ use crate::http::problem::Problem;
 use crate::http::response::unstructured;
 use crate::state::AppState;
 use crate::v1::changes::Change;
+use crate::v1::me;
 
 /// Changes that are read from the disk at a time.
 const PAGE: usize = 256;
@@ -66,6 +67,9 @@ pub(crate) struct StreamQuery {
     /// Send only `entry` messages.
     #[serde(default)]
     entries_only: bool,
+    /// Send `event` messages only for the events that you created, organize or are invited to, and your office's policies.
+    #[serde(default)]
+    mine: bool,
 }
 
 /// Extracts the `Last-Event-ID` header.
@@ -143,6 +147,7 @@ pub(crate) async fn stream(
     LastEventId(last_received): LastEventId,
     Query(asked): Query<StreamQuery>,
 ) -> Result<EventStream, Problem> {
+    me::check_mine(asked.mine)?;
     let mut removals = app.people.removals();
     let live = app.handle.follow()?;
     let end = app.handle.services().storage.last_change();
@@ -159,6 +164,7 @@ pub(crate) async fn stream(
         known,
         is_behind: known < end,
         entries_only: asked.entries_only,
+        only_mine: asked.mine,
         changes: VecDeque::new(),
         messages: VecDeque::new(),
         conflicts: BTreeMap::new(),
@@ -213,6 +219,7 @@ struct Follower {
     /// Whether further ones may have to come from the disk.
     is_behind: bool,
     entries_only: bool,
+    only_mine: bool,
     /// Changes to be told.
     changes: VecDeque<Appended>,
     /// What was made of those before.
@@ -241,11 +248,15 @@ impl Follower {
     /// Makes messages of changes. Their events come first: with the change's number the client confirms them all.
     async fn tell(&mut self) -> Result<bool, CommandError> {
         let (mut changes, entries_only) = (std::mem::take(&mut self.changes), self.entries_only);
+        let only_mine = self.only_mine;
         let make = move |reader: Reader<'_>| {
+            let selected = reader.with_only_mine(only_mine);
+            let reader = Reader(&selected);
             let (mut messages, mut bytes) = (VecDeque::new(), 0);
             while bytes < AHEAD_BYTES
-                && let Some(change) = changes.pop_front()
+                && let Some(mut change) = changes.pop_front()
             {
+                reader.hide_secrets(&mut change)?;
                 let events =
                     if entries_only { Vec::new() } else { reader.last_changed_by(&change)? };
                 for view in events {
