@@ -531,6 +531,15 @@ pub enum UserCall {
     },
     /// List users
     List,
+    /// Choose who sees the details of a user's private events at this office
+    ///
+    /// With "user", only that user and the invitees do; other users and subscriptions see what other offices see. With
+    /// "office", all users and subscriptions do. The node's token always does.
+    Privacy {
+        /// The audience
+        #[arg(value_parser = ["user", "office"])]
+        visibility: String,
+    },
     /// Remove a user and revoke their passwords and sessions immediately
     Remove {
         /// The user name

@@ -150,6 +150,24 @@ pub enum EventCall {
         #[arg(long, value_name = "ETAG")]
         if_match: Option<String>,
     },
+    /// Record an attendee's response to a meeting
+    ///
+    ///   fasti event rsvp UID accepted --attendee ann@example.org
+    ///   fasti event rsvp UID declined --attendee ann@example.org --occurrence 2024-05-20T09:00
+    #[command(verbatim_doc_comment)]
+    Rsvp {
+        /// The event UID
+        uid: String,
+        /// The response
+        #[arg(value_parser = ["accepted", "tentative", "declined", "needs-action"])]
+        response: String,
+        /// The attendee's address
+        #[arg(long, value_name = "ADDRESS")]
+        attendee: String,
+        /// The original local start of one occurrence [default: the whole series]
+        #[arg(long, value_name = "WHEN")]
+        occurrence: Option<jiff::civil::DateTime>,
+    },
     /// Show who edited an event, and when
     History {
         /// The event UID

@@ -59,6 +59,11 @@ pub(crate) fn call(
             let (event, etag) = client()?.ask("DELETE", &path(&uid), if_match.as_deref(), None)?;
             Ok(shown(&uid, &event, &etag, json))
         }
+        EventCall::Rsvp { uid, response, attendee, occurrence } => {
+            let id = occurrence.map(|id| id.to_string());
+            let body = json!({ "response": response, "attendee": attendee, "recurrence_id": id });
+            written(&client()?.post(&format!("{}/rsvp", path(&uid)), &body)?, json)
+        }
         EventCall::History { uid } => history::history(&client()?, &uid, json),
         EventCall::Restore(args) => history::restore(&client()?, &args, json),
         EventCall::Erase { person: Some(person), void_approvals, yes, dry_run, .. } => {

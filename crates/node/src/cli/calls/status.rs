@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use fasti_api::{Backups, path_segment};
 use fasti_core::command::{
-    Deliveries, OfficeReach, ReachView, StatusView, SystemReach, SystemStatus, SystemView,
+    Deliveries, OfficeReach, PrivateVisibility, ReachView, StatusView, SystemReach, SystemStatus,
+    SystemView,
 };
 use jiff::Timestamp;
 
@@ -40,6 +41,11 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         ),
     ];
     facts.extend(super::level::facts(&status.level));
+    if status.private_visibility == PrivateVisibility::Office {
+        let text = "all users and subscriptions here see private events; to limit them to their owners and \
+                    invitees: fasti user privacy user";
+        facts.push(("privacy", styled(text, YELLOW)));
+    }
     if is_catching_up {
         let text = "deliveries and booking grants wait for a sync with another office; if none is reachable: \
                     fasti restore --skip-catch-up";

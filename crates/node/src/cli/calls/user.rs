@@ -23,6 +23,19 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
             let text = format!("{} is {role} from now on\n", clean(&name));
             Ok(if json { pretty(&answer) } else { text })
         }
+        UserCall::Privacy { visibility } => {
+            let body = json!({ "visibility": visibility });
+            client.ask("PUT", "/v1/privacy", None, Some(&body))?;
+            let audience = match visibility.as_str() {
+                "user" => "only to their owners and invitees",
+                _ => "to all users and subscriptions of this office",
+            };
+            Ok(if json {
+                pretty(&body)
+            } else {
+                format!("private events are visible {audience}\n")
+            })
+        }
         UserCall::List => list(client, json),
         UserCall::Remove { name } => {
             let path = format!("/v1/users/{}", path_segment(&name));
