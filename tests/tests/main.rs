@@ -30,6 +30,7 @@ mod level_two;
 mod levels;
 mod mail;
 mod manual;
+mod meetings;
 mod members;
 mod memory;
 mod monitoring;

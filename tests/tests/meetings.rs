@@ -1,0 +1,10 @@
+//! The three layers of a meeting, with real nodes and several users: shared fields, responses and personal data.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+mod calendars;
+mod mine;
+mod network;
+mod personal;
+mod privacy;
+mod responses;
+mod splits;
