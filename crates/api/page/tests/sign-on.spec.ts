@@ -58,6 +58,9 @@ async function isIn(page: Page, name: string) {
   const headers = { authorization: `Basic ${Buffer.from(`${known}:${password}`).toString('base64')}`, depth: '0' };
   const asPhone = () => fetch(`${origin}/dav/`, { method: 'PROPFIND', headers });
   expect((await asPhone()).status).toBe(207);
+  await page.getByLabel('Sync only my events').check();
+  const settings = async () => (await (await fetch(`${origin}/v1/me`, { headers })).json()) as unknown;
+  await expect.poll(settings).toMatchObject({ sync_only_mine: true });
   await page.getByRole('button', { name: 'Take back' }).click();
   await page.getByRole('button', { name: 'Do it now' }).click();
   await expect(page.getByRole('row', { name: 'My phone' })).toBeHidden();

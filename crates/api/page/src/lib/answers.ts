@@ -632,6 +632,9 @@ export interface components {
             /** @description The policy decision, if the entry is one. */
             decision?: components["schemas"]["Decision"];
         };
+        EditMeBody: {
+            sync_only_mine: boolean;
+        };
         /** @description Changes to a resource. Absent fields keep their values. */
         EditResourceBody: {
             /** @description 1 to 200 bytes without control characters. */
@@ -961,6 +964,8 @@ export interface components {
              * @description The creation time (Unix milliseconds).
              */
             added: number;
+            /** @description For a personal feed: the user whose events it has. */
+            user?: string | null;
         };
         FeedList: {
             feeds: components["schemas"]["Feed"][];
@@ -1152,6 +1157,16 @@ export interface components {
          * @enum {string}
          */
         LoginMethod: "token" | "password" | "sign-on" | "proxy";
+        /** @description The calling user. */
+        Me: {
+            name: string;
+            /** @description The address by which meetings invite the user. */
+            address: string;
+            /** @description Whether the user's calendar apps get only their own events and the office's policies. */
+            sync_only_mine: boolean;
+            /** @description Whether the user has a personal feed. */
+            has_feed: boolean;
+        };
         /** @description A member office, as seen from this node. */
         Member: {
             /** @description The office's public key. */
@@ -1573,6 +1588,17 @@ export interface components {
          * @enum {string}
          */
         Privacy: "public" | "private" | "secret";
+        PrivacyBody: {
+            visibility: components["schemas"]["PrivateVisibility"];
+        };
+        /**
+         * @description Who sees the details of a user's private events at their own office. The node's token always does.
+         *
+         *     - `office`: All users and subscriptions. Nodes that were upgraded from release 0.1 begin with this.
+         *     - `user`: The user, and the users whom the event invites. New nodes begin with this.
+         * @enum {string}
+         */
+        PrivateVisibility: "office" | "user";
         /** @description A problem document (RFC 9457). */
         Problem: {
             /** @description A stable identifier, such as `urn:fasti:problem:unknown-event`. */
@@ -1766,6 +1792,24 @@ export interface components {
          * @enum {string}
          */
         Role: "admin" | "approver" | "office" | "auditor";
+        RsvpBody: {
+            response: components["schemas"]["RsvpResponse"];
+            /**
+             * @description The original local start of one occurrence. The default is the whole series.
+             * @example 2024-04-08T09:00:00
+             */
+            recurrence_id?: string | null;
+            /**
+             * @description The attendee's address. The node's token must give it, and a user can give only their own.
+             * @example ann@example.org
+             */
+            attendee?: string | null;
+        };
+        /**
+         * @description An attendee's response.
+         * @enum {string}
+         */
+        RsvpResponse: "accepted" | "tentative" | "declined" | "needs-action";
         SearchResults: {
             /** @description At most 50. Title matches come first, and among them upcoming events. */
             events: components["schemas"]["EventView"][];
@@ -1911,6 +1955,11 @@ export interface components {
             kept: components["schemas"]["Kept"][];
             /** @description Whether users are barred from approving policies that they wrote or proposed. */
             four_eyes: boolean;
+            /**
+             * @description Who sees the details of private events at this office.
+             * @default office
+             */
+            private_visibility: components["schemas"]["PrivateVisibility"];
             /** @description The network's feature level, and the members that hold back an upgrade. */
             level: components["schemas"]["FeatureLevel"];
             /** @description This node's clock compared with its peers' clocks. Null without peers. */
@@ -2352,6 +2401,7 @@ export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type Direction = components['schemas']['Direction'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
 export type Edit = components['schemas']['Edit'];
+export type EditMeBody = components['schemas']['EditMeBody'];
 export type EditResourceBody = components['schemas']['EditResourceBody'];
 export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody'];
 export type EditUserBody = components['schemas']['EditUserBody'];
@@ -2392,6 +2442,7 @@ export type KeptField = components['schemas']['KeptField'];
 export type Level = components['schemas']['Level'];
 export type LoginLink = components['schemas']['LoginLink'];
 export type LoginMethod = components['schemas']['LoginMethod'];
+export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MemberList = components['schemas']['MemberList'];
 export type NewSubscription = components['schemas']['NewSubscription'];
@@ -2417,6 +2468,8 @@ export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicyState = components['schemas']['PolicyState'];
 export type PolicyType = components['schemas']['PolicyType'];
 export type Privacy = components['schemas']['Privacy'];
+export type PrivacyBody = components['schemas']['PrivacyBody'];
+export type PrivateVisibility = components['schemas']['PrivateVisibility'];
 export type Problem = components['schemas']['Problem'];
 export type Publication = components['schemas']['Publication'];
 export type Reach = components['schemas']['Reach'];
@@ -2436,6 +2489,8 @@ export type ResourceKind = components['schemas']['ResourceKind'];
 export type ResourceList = components['schemas']['ResourceList'];
 export type RestoreEventBody = components['schemas']['RestoreEventBody'];
 export type Role = components['schemas']['Role'];
+export type RsvpBody = components['schemas']['RsvpBody'];
+export type RsvpResponse = components['schemas']['RsvpResponse'];
 export type SearchResults = components['schemas']['SearchResults'];
 export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];

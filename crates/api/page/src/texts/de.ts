@@ -326,6 +326,7 @@ const de: Texts = {
     sameAsHere: 'Name und Passwort sind die, mit denen Sie sich angemeldet haben.',
     operators: 'Jede Person braucht einen Namen und ein Passwort; „Erste Schritte“ macht sie.',
     hidden: 'In Ihren Apps verborgen',
+    onlyMine: 'Nur meine Termine und die Regelungen meines Amts synchronisieren',
     hiddenWhy: 'Diese Kalender haben Sie in einer App gelöscht. Andere sehen sie noch.',
     show: 'Wieder zeigen',
     shown: (name) => `Ihre Apps zeigen ${name} wieder.`,

@@ -330,6 +330,7 @@ const en = {
     sameAsHere: 'Name and password are those that you logged in with.',
     operators: 'Each person needs a name and a password, which “Get started” makes.',
     hidden: 'Hidden from your apps',
+    onlyMine: 'Sync only my events and my office’s policies',
     hiddenWhy: 'You deleted these calendars in an app. Others still see them.',
     show: 'Show again',
     shown: (name: string) => `Your apps show ${name} again.`,

@@ -326,6 +326,7 @@ const es: Texts = {
     sameAsHere: 'El nombre y la contraseña son los que usó para entrar.',
     operators: 'Cada persona necesita un nombre y una contraseña; «Primeros pasos» los crea.',
     hidden: 'Ocultos en sus apps',
+    onlyMine: 'Sincronizar solo mis eventos y las normas de mi oficina',
     hiddenWhy: 'Borró estos calendarios en una app. Los demás aún los ven.',
     show: 'Mostrar de nuevo',
     shown: (name) => `Sus apps muestran ${name} de nuevo.`,

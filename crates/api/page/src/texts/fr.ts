@@ -326,6 +326,7 @@ const fr: Texts = {
     sameAsHere: 'Le nom et le mot de passe sont ceux de votre connexion.',
     operators: 'Chaque personne a besoin d’un nom et d’un mot de passe ; « Premiers pas » les crée.',
     hidden: 'Cachés dans vos applis',
+    onlyMine: 'Synchroniser seulement mes événements et les règles de mon bureau',
     hiddenWhy: 'Vous avez supprimé ces calendriers dans une appli. Les autres les voient encore.',
     show: 'Montrer à nouveau',
     shown: (name) => `Vos applis montrent à nouveau ${name}.`,

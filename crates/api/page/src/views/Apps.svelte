@@ -35,6 +35,19 @@
     if (signedOn) look().catch((error: unknown) => (problem = explain(error)));
   });
 
+  type Me = { sync_only_mine: boolean };
+  let me = $state<Me | null>(null);
+  $effect(() => {
+    if (signedOn || login.now?.by === 'password') get<Me>('/v1/me').then((found) => (me = found), notices.fail);
+  });
+  function syncOnlyMine(box: HTMLInputElement) {
+    const isOn = box.checked;
+    ask('PATCH', '/v1/me', { sync_only_mine: isOn }).catch((error: unknown) => {
+      box.checked = !isOn;
+      notices.fail(error);
+    });
+  }
+
   async function add(event: SubmitEvent) {
     event.preventDefault();
     problem = null;
@@ -95,6 +108,9 @@
   <p>{t.apps.sameAsHere}</p>
 {:else}
   <p>{t.apps.operators} <code>fasti user add</code></p>
+{/if}
+{#if me}
+  <p><label><input type="checkbox" checked={me.sync_only_mine} onchange={({ currentTarget }) => syncOnlyMine(currentTarget)} /> {t.apps.onlyMine}</label></p>
 {/if}
 {#if hidden.length > 0}
   <section class="card" aria-labelledby="hidden-title">
