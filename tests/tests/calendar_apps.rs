@@ -190,11 +190,12 @@ impl App {
     }
 
     fn wait_to_read(&mut self, uid: &str, lines: &[&str]) {
-        wait_for("the app to see it", || {
-            let text = self.try_to(&["read", uid]).unwrap_or_default();
+        let mut text = String::new();
+        let waited = wait_for("the app to see it", || {
+            text = self.try_to(&["read", uid]).unwrap_or_default();
             Ok(lines.iter().all(|line| text.contains(line)))
-        })
-        .unwrap();
+        });
+        waited.unwrap_or_else(|error| panic!("{error}: {lines:?} in {text}"));
     }
 }
 
@@ -303,6 +304,75 @@ fn two_people_edit_one_event_apart_with_thunderbird_and_lose_nothing() {
     }
 }
 
+const ALARM_AT_END: &str = "BEGIN:VALARM\r\nACTION:DISPLAY\r\nDESCRIPTION:Mine\r\nTRIGGER:-PT30M\r\nEND:VALARM\r\nEND:VEVENT";
+
+#[test]
+#[ignore = "needs Thunderbird: apt-get install thunderbird"]
+fn an_attendees_clicks_in_thunderbird_change_only_their_own_part() {
+    if !has("/usr/bin/thunderbird", "thunderbird") {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let denver = &cluster.nodes[0];
+    denver.call(&["resource", "add", "Room 1"]).unwrap();
+    denver
+        .api()
+        .send("PATCH", "/v1/calendars/work", &serde_json::json!({ "title": "Work" }))
+        .unwrap();
+    let mut ann = App::thunderbird(folder.path(), denver, "ann");
+    let mut bob = App::thunderbird(folder.path(), &cluster.nodes[1], "bob");
+    let people = "RRULE:FREQ=WEEKLY;COUNT=4\nORGANIZER:mailto:ann@denver.fasti.invalid\n\
+        ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:bob@boston.fasti.invalid";
+    let meeting = MEETING.replace("202404", "203604").replace("RRULE:FREQ=WEEKLY", people);
+    ann.does(&["add", &meeting]);
+    // The stored event, which no attendee may cancel, and Bob's responses in it.
+    let responses = || {
+        cluster.wait_until_equal().unwrap();
+        let event = denver.api().get("/v1/events/meeting").unwrap();
+        assert!(event["status"].is_null() && event["alerts"].is_null(), "{event}");
+        assert_eq!(event["replyTo"]["imip"], "mailto:ann@denver.fasti.invalid");
+        let id = fasti_calendar::ical::participant_id("mailto:bob@boston.fasti.invalid");
+        let day = &event["recurrenceOverrides"]["2036-04-08T09:00:00"];
+        let of_day = &day[format!("participants/{id}/participationStatus")];
+        [&event["participants"][&id]["participationStatus"], of_day, &day["excluded"]]
+            .map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+    };
+    bob.wait_to_read("meeting", &["Réunion"]);
+    assert!(!bob.try_to(&["read", "meeting"]).unwrap().contains("VALARM"));
+    bob.does(&["respond", "meeting", "ACCEPTED"]);
+    assert_eq!(responses(), ["accepted", "null", "null"]);
+
+    let entries = denver.api().entries().unwrap();
+    bob.does(&["edit", "meeting", "END:VEVENT", ALARM_AT_END]);
+    bob.does(&["snooze", "meeting"]);
+    bob.wait_to_read("meeting", &["-PT30M", "X-MOZ-SNOOZE-TIME"]);
+    cluster.wait_until_equal().unwrap();
+    assert_eq!(denver.api().entries().unwrap(), entries);
+
+    ann.wait_to_read("meeting", &["ACCEPTED", "-PT15M"]);
+    ann.does(&["edit", "meeting", "20360401T100000", "20360401T103000"]);
+    assert_eq!(responses(), ["needs-action", "null", "null"]);
+    bob.wait_to_read("meeting", &["20360401T103000", "-PT30M"]);
+    bob.does(&["skip", "meeting", "20360408T150000Z"]);
+    assert_eq!(responses(), ["needs-action", "declined", "null"]);
+    bob.wait_to_read("meeting", &["EXDATE"]);
+    ann.wait_to_read("meeting", &["RECURRENCE-ID", "DECLINED"]);
+    bob.does(&["delete", "meeting"]);
+    assert_eq!(responses(), ["declined", "declined", "null"]);
+
+    let room = "ORGANIZER:mailto:ann@denver.fasti.invalid\nATTENDEE:mailto:room-1@fasti.invalid";
+    let talk = MEETING.replace("202404", "203604").replace("RRULE:FREQ=WEEKLY", room);
+    ann.does(&["add", &talk.replace("UID:meeting", "UID:talk")]);
+    ann.wait_to_read("talk", &["PARTSTAT=ACCEPTED"]);
+    let booked = || denver.api().get("/v1/bookings?state=settled").unwrap()["bookings"].take();
+    let before = booked();
+    assert_eq!(before[0]["uid"], "talk");
+    ann.does(&["move", "talk", "Work"]);
+    assert_eq!(denver.api().get("/v1/events/talk").unwrap()["fasti:calendar"], "work");
+    assert_eq!(booked(), before);
+}
+
 /// Whether the machine has an app; says so if not, past the test runner, which shows only what failed.
 fn has(program: &str, packages: &str) -> bool {
     let is_there = Path::new(program).exists();
@@ -328,13 +398,14 @@ fn edit_one_event_apart(start: fn(&Path, &Node, &str) -> App) {
     cluster.divide(&[&[0], &[1]]).unwrap();
     ann.does(&["edit", "meeting", "SUMMARY:Réunion of the teams", "SUMMARY:Réunion of all teams"]);
     bob.does(&["edit", "meeting", "LOCATION:Room 1", "LOCATION:Room 2"]);
-    bob.does(&["edit", "meeting", "TRIGGER:-PT15M", "TRIGGER:-PT30M"]);
+    bob.does(&["edit", "meeting", "END:VEVENT", ALARM_AT_END]);
     cluster.divide(&[&[0, 1]]).unwrap();
     cluster.wait_until_linked().unwrap();
     cluster.wait_until_equal().unwrap();
-    for person in [&mut ann, &mut bob] {
-        let lines = ["Réunion of all teams", "LOCATION:Room 2", "TRIGGER:-PT30M", "hopeful"];
-        person.wait_to_read("meeting", &lines);
+    for (person, own, other) in [(&mut ann, "-PT15M", "-PT30M"), (&mut bob, "-PT30M", "-PT15M")] {
+        person
+            .wait_to_read("meeting", &["Réunion of all teams", "LOCATION:Room 2", own, "hopeful"]);
+        assert!(!person.try_to(&["read", "meeting"]).unwrap().contains(other));
     }
 
     bob.does(&["delete", "meeting"]);

@@ -104,6 +104,38 @@ const commands = {
     });
     return found.map(it => it.interval.start.icalString).join();
   },
+  // A click on "Accept", "Tentative" or "Decline" in the event's window.
+  async respond(uid, response) {
+    const item = await read(uid);
+    const edited = item.clone();
+    const own = cal.itip.getInvitedAttendee(edited);
+    const answered = own.clone();
+    answered.participationStatus = response;
+    edited.removeAttendee(own);
+    edited.addAttendee(answered);
+    await find("Calendar").modifyItem(edited, item);
+  },
+  // "Delete only this occurrence".
+  async skip(uid, time) {
+    const item = await read(uid);
+    const edited = item.clone();
+    edited.recurrenceInfo.removeOccurrenceAt(cal.createDateTime(time));
+    await find("Calendar").modifyItem(edited, item);
+  },
+  // "Snooze" in the reminder's window.
+  async snooze(uid) {
+    const item = await read(uid);
+    const alarms = Cc["@mozilla.org/calendar/alarm-service;1"].getService(Ci.calIAlarmService);
+    await alarms.snoozeAlarm(item, item.getAlarms()[0], cal.createDuration("PT5M"));
+  },
+  // Choosing another calendar in the event's window.
+  async move(uid, to) {
+    const item = await read(uid);
+    const moved = item.clone();
+    moved.calendar = find(to);
+    await find(to).addItem(moved);
+    await find("Calendar").deleteItem(item);
+  },
   async delete(uid) {
     await find("Calendar").deleteItem(await read(uid));
   },

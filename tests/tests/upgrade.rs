@@ -110,6 +110,61 @@ fn a_network_of_the_previous_release_is_upgraded_node_by_node() {
     rolling_upgrade(&compat::previous());
 }
 
+#[test]
+#[ignore = "needs the previous release's binary in FASTI_PREVIOUS; run .ci/compat"]
+fn alarms_and_private_events_of_the_previous_release_keep_their_audience() {
+    let mut cluster = Cluster::found(&compat::previous(), "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    let passwords = ["ann", "cy"].map(|name| {
+        let added: Value =
+            serde_json::from_str(&does(node, &format!("user add {name} --json"))).unwrap();
+        (name, added["password"].as_str().unwrap().to_owned())
+    });
+    let apps = |node: &Node| {
+        let base = format!("{}/dav/calendars/default/", node.api().address().0);
+        passwords.each_ref().map(|(name, password)| Dav::new(&base, name, password))
+    };
+    let alarm =
+        "BEGIN:VALARM\nACTION:DISPLAY\nDESCRIPTION:Soon\nTRIGGER:-PT15M\nEND:VALARM\nEND:VEVENT";
+    let event = |uid: &str, class: &str| {
+        format!(
+            "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:{uid}\nDTSTART:20900401T090000Z\nSUMMARY:Doctor\nCLASS:{class}\n{alarm}\nEND:VCALENDAR\n"
+        )
+    };
+    let [ann, cy] = apps(node);
+    ann.write("private.ics", &event("private", "PRIVATE")).unwrap();
+    // More than one step of indexing.
+    let others =
+        (0..1200).map(|nth| json!({ "uid": format!("e{nth}"), "start": "2090-04-02T09:00:00" }));
+    for batch in others.collect::<Vec<_>>().chunks(600) {
+        node.api().send("POST", "/v1/events", &json!(batch)).unwrap();
+    }
+    node.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
+    does(node, "policy four-eyes off");
+    does(node, "policy approve YSP");
+    let policies = cy.at("/dav/calendars/policies/");
+    let (_, text) = policies.read("policy-YSP.ics").unwrap().unwrap();
+    policies.write("policy-YSP.ics", &text.replace("END:VEVENT", alarm)).unwrap();
+    assert_eq!(node.api().get("/v1/policies/YSP").unwrap()["changed"], true);
+    let bundle = node.dir().with_file_name("bundle");
+    fs::write(&bundle, node.api().bytes("/v1/report?format=bundle").unwrap()).unwrap();
+
+    node.stop().unwrap();
+    node.upgrade_to(&fasti());
+    node.start().unwrap();
+    let [ann, cy] = apps(node);
+    let seen = |app: &Dav| app.read("private.ics").unwrap().unwrap().1;
+    assert!(seen(&cy).contains("Doctor") && seen(&cy).contains("TRIGGER:-PT15M"));
+    assert!(node.api().get("/v1/events/private").unwrap()["alerts"].is_object());
+    assert!(does(node, "status").contains("fasti user privacy user"));
+    wait_for("the index", || Ok(node.call(&["user", "privacy", "user"]).is_ok())).unwrap();
+    assert!(seen(&ann).contains("Doctor") && seen(&cy).contains("SUMMARY:Busy"));
+
+    assert_eq!(node.api().get("/v1/policies/YSP").unwrap()["changed"], false);
+    assert_eq!(node.api().get("/v1/conflicts").unwrap()["conflicts"], json!([]));
+    node.call(&["report", "verify", bundle.to_str().unwrap()]).unwrap();
+}
+
 fn rolling_upgrade(previous: &Fasti) {
     let mut cluster = Cluster::of(previous, &["Denver", "Boston", "Austin"]).unwrap();
     does(&cluster.nodes[0], "resource add Hall");
