@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
@@ -76,7 +77,11 @@ pub enum Service {
 /// One of `tests/standins`, with one calendar.
 #[derive(Debug)]
 pub struct StandIn {
-    _running: Running,
+    running: Arc<Running>,
+    /// The address of the calendar's owner.
+    pub address: String,
+    /// The name of the calendar's subscription.
+    pub name: String,
     /// Whom it stands in for.
     pub service: Service,
     /// Its scheme, host and port.
@@ -93,23 +98,56 @@ impl StandIn {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("standins");
         let python =
             fasti_python::environment(&tmp.join("standins"), &folder.join("requirements.txt"));
-        let (name, calendar) = match service {
-            Service::Google => ("google", "calendar/v3/calendars/office@example.org"),
-            Service::Microsoft => ("microsoft", "v1.0/users/office@example.org/calendar"),
-        };
+        let name = format!("{service:?}");
         let mut command = Command::new(python.join("bin/python"));
-        command.arg("-B").arg(folder.join("serve.py")).args([name, "--page", &page.to_string()]);
+        command.arg("-B").arg(folder.join("serve.py")).args([
+            &name.to_lowercase(),
+            "--page",
+            &page.to_string(),
+        ]);
         let (running, port) = Running::start(&mut command)?;
         let origin = format!("http://127.0.0.1:{port}");
-        let person = Dav::new(&format!("{origin}/{calendar}/events"), "", "").as_operator("person");
-        Ok(Self { _running: running, service, origin, person })
+        Ok(Self { name, ..Self::of("office", Arc::new(running), service, origin) })
     }
 
-    /// Adds its calendar to a node, as a system that is called like the service, with further arguments.
+    /// Another user's or room's calendar at the same service.
+    pub fn calendar_of(&self, user: &str) -> Self {
+        Self::of(user, Arc::clone(&self.running), self.service, self.origin.clone())
+    }
+
+    fn of(user: &str, running: Arc<Running>, service: Service, origin: String) -> Self {
+        let address = format!("{user}@example.org");
+        let calendar = match service {
+            Service::Google => format!("calendar/v3/calendars/{address}"),
+            Service::Microsoft => format!("v1.0/users/{address}/calendar"),
+        };
+        let person = Dav::new(&format!("{origin}/{calendar}/events"), "", "").as_operator("person");
+        Self { running, address, name: user.to_owned(), service, origin, person }
+    }
+
+    /// Delivers another system's invitation to the calendar. The event is in the service's format.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn invite(&self, organizer: &str, uid: &str, event: &Value) -> anyhow::Result<()> {
+        let query = format!("?to={}&organizer={organizer}&uid={uid}", self.address);
+        ask(&self.person.at("/control/invite"), "POST", &query, event).map(drop)
+    }
+
+    /// The nodes' requests to any calendar of the service, each as its method and path.
+    ///
+    /// # Errors
+    /// If it is refused.
+    pub fn requests(&self) -> anyhow::Result<Vec<String>> {
+        let mut log = ask(&self.person.at("/control/log"), "GET", "", &Value::Null)?;
+        Ok(serde_json::from_value(log["requests"].take())?)
+    }
+
+    /// Adds its calendar to a node, with further arguments. Returns the command's output.
     ///
     /// # Errors
     /// If the node refuses that.
-    pub fn add_to(&self, node: &Node, more: &[&str]) -> anyhow::Result<()> {
+    pub fn add_to(&self, node: &Node, more: &[&str]) -> anyhow::Result<String> {
         let tokens = format!("{}/token", self.origin);
         let oauth = match self.service {
             Service::Google => self.person.at("/control/key").request("GET", "", &[], "")?.body,
@@ -119,15 +157,15 @@ impl StandIn {
         };
         let file = tempfile::NamedTempFile::new()?;
         std::fs::write(&file, oauth)?;
-        let (name, api) = (format!("{:?}", self.service), format!("api={}", self.origin));
+        let (scheme, api) = (format!("{:?}", self.service), format!("api={}", self.origin));
         let (url, file) = (
-            format!("{}://office@example.org", name.to_lowercase()),
+            format!("{}://{}", scheme.to_lowercase(), self.address),
             file.path().to_string_lossy(),
         );
         let args = [
             "system",
             "add",
-            &name,
+            &self.name,
             &url,
             "--oauth",
             &file,
@@ -136,7 +174,7 @@ impl StandIn {
             "--from",
             "beginning",
         ];
-        node.call(&[&args, more].concat()).map(drop)
+        node.call(&[&args, more].concat())
     }
 
     /// Asks as a person does, at a path below the calendar's events.

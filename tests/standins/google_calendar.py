@@ -10,6 +10,9 @@ Documented, in the discovery document or the guides:
 - Answers have the offset of the calendar's zone. Mail goes out only with `sendUpdates`.
 - Extended properties: a key over 44 characters is dropped and a value over 1024 cut, in silence.
 - The scope `calendar.events` doesn't cover `calendars.get`.
+- A rate limit gives 403 or 429, with the domain `usageLimits` and no `Retry-After` (guide "Handle API errors").
+
+`google_meetings.py` has the attendees' and rooms' copies.
 
 Assumed:
 
@@ -39,7 +42,8 @@ import google_event as events
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
-from service import Answer, Invalid, Refusal, Service, check_client, checked, number, only, parsed, present, without
+from google_meetings import Scheduler
+from service import Answer, Invalid, Refusal, Request, Service, check_client, checked, number, only, parsed, present, without
 
 ACCOUNT = "fasti@stand-in.iam.gserviceaccount.com"
 # Google's own library names this audience, whatever the key's `token_uri` says.
@@ -64,6 +68,14 @@ class Google(Service):
     def __init__(self, *options):
         super().__init__(*options)
         self.calendars = {}
+        self.scheduler = Scheduler(lambda address: self.calendars.setdefault(address, Calendar(address)))
+
+    def invite(self, request: Request) -> None:
+        query = request.query
+        self.scheduler.invite(query["to"], query["organizer"], query["uid"], present(events.read(request)))
+
+    def quota_error(self) -> Refusal:
+        return Refusal(403, "rateLimitExceeded", "Rate Limit Exceeded")
 
     def route(self, request):
         match request.segments:
@@ -149,7 +161,8 @@ class Google(Service):
     def insert(self, request, calendar):
         event = calendar.insert(present(events.read(request)))
         request.mails = recipients(request, event)
-        return self.get(request, calendar, event)
+        self.scheduler.changed(calendar, None, event)
+        return self.get(request, calendar, calendar.events[event["id"]])
 
     def change(self, request, calendar, old):
         if request.method == "DELETE" and cancelled(old):
@@ -160,7 +173,8 @@ class Google(Service):
         base = only(old, ["sequence"]) if request.method == "PUT" else old
         event = calendar.replace(old, events.merged(base, body))
         request.mails = recipients(request, old, event)
-        return self.get(request, calendar, event)
+        self.scheduler.changed(calendar, old, event)
+        return self.get(request, calendar, calendar.events[event["id"]])
 
     def error_body(self, status, code, message):
         domain = {"rateLimitExceeded": "usageLimits", "fullSyncRequired": "calendar"}.get(code, "global")
@@ -272,7 +286,7 @@ class Calendar:
         if "id" in body and ("iCalUID" in body or not re.fullmatch("[0-9a-v]{5,1024}", body["id"])):
             raise Invalid("An id is 5 to 1024 characters of base32hex, and comes without iCalUID.")
         if uid := body.get("iCalUID"):
-            key = "_" + base64.b32hexencode(uid.encode()).decode().lower().rstrip("=")
+            key = events.imported_id(uid)
         else:
             key = body.get("id", secrets.token_hex(13))
             uid = f"{key}@google.com"

@@ -1,5 +1,6 @@
 """One event of Google Calendar: its fields, times and recurrence. `google_calendar.py` says what is assumed."""
 
+import base64
 import re
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
@@ -54,6 +55,10 @@ OMITTED = {
 
 def read(request):
     return checked(request.json(), WRITABLE | FIXED)
+
+
+def imported_id(uid: str) -> str:
+    return "_" + base64.b32hexencode(uid.encode()).decode().lower().rstrip("=")
 
 
 def merged(old, patch):

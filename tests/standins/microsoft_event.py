@@ -12,6 +12,9 @@ from microsoft_time import RECURRENCE, Time, days, settled_recurrence
 from service import Invalid, Refusal, checked, only, present, without
 
 NEVER = "0001-01-01T00:00:00Z"
+JOIN_URL = "https://teams.example/l/meetup-join/1"
+RULE = f'<div style="width:100%"><span>{"_" * 80}</span></div>'
+MEETING_BLOB = f'{RULE}<div class="me-email-text"><div><a href="{JOIN_URL}">Join the meeting</a></div></div>{RULE}'
 DEFAULTS = {
     **dict.fromkeys(["isAllDay", "hideAttendees", "isOnlineMeeting"], False),
     **dict.fromkeys(["isReminderOn", "responseRequested", "allowNewTimeProposals"], True),
@@ -82,12 +85,24 @@ class Event:
     # Both by the day that the pattern gave. An exception has only the fields set on it.
     exceptions: dict = field(default_factory=dict)
     cancelled: frozenset = frozenset()
+    # Set in an attendee's or a room's copy.
+    uid: str | None = None
+    organizer: str | None = None
+    response: str = "organizer"
+    is_called_off: bool = False
 
     @staticmethod
     def create(owner, changes):
         fields = DEFAULTS | {PROPERTIES: {}} | revision()
         fields["createdDateTime"] = fields["lastModifiedDateTime"]
-        return Event(secrets.token_bytes(16), owner, settled(fields, changes))
+        fields = settled(fields, changes)
+        if fields["isOnlineMeeting"]:
+            fields["body"] = (fields["body"] or "<html><body></body></html>").replace("</body>", MEETING_BLOB + "</body>")
+        return Event(secrets.token_bytes(16), owner, fields)
+
+    @property
+    def global_id(self) -> str:
+        return self.uid or f"040000008200E00074C5B7101A82E008{'0' * 40}10000000{self.serial.hex().upper()}"
 
     @property
     def id(self):
@@ -112,7 +127,7 @@ class Event:
             raise Invalid("The transactionId can't be changed.")
         fields = settled(self.fields, without(changes, ["transactionId"])) | revision()
         if timing(fields) != timing(self.fields):
-            return Event(self.serial, self.owner, fields)
+            return replace(self, fields=fields, exceptions={}, cancelled=frozenset())
         return replace(self, fields=fields)
 
     def with_exception(self, day, changes):
@@ -167,21 +182,25 @@ class Event:
         text = plain(fields["body"])
         # Exchange's global object id, which has the day of an occurrence in it.
         stamp = f"{day.year:04X}{day.month:02X}{day.day:02X}" if day else "0" * 8
+        is_online, organizer = fields["isOnlineMeeting"] and MEETING_BLOB in fields["body"], self.organizer or self.owner
         answer = without(fields, [PROPERTIES]) | {
-            **dict.fromkeys(["hasAttachments", "isCancelled", "isDraft"], False),
-            **dict.fromkeys(["onlineMeeting", "onlineMeetingUrl"]),
+            **dict.fromkeys(["hasAttachments", "isDraft"], False),
+            "isCancelled": self.is_called_off,
+            "isOnlineMeeting": is_online,
+            "onlineMeeting": {"joinUrl": JOIN_URL} if is_online else None,
+            "onlineMeetingUrl": None,
             "@odata.etag": self.etag,
             "id": self.id,
-            "iCalUId": f"040000008200E00074C5B7101A82E008{stamp}{'0' * 32}10000000{self.serial.hex().upper()}",
+            "iCalUId": self.global_id[:32] + stamp + self.global_id[40:],
             "type": self.type,
             "seriesMasterId": master_id if day else None,
             "occurrenceId": f"OID.{master_id}.{day}" if day else None,
             "body": {"contentType": body_type, "content": text if body_type == "text" else fields["body"]},
             "bodyPreview": text.strip()[:255],
             "location": location(fields["locations"]),
-            "isOrganizer": True,
-            "organizer": {"emailAddress": {"name": self.owner.partition("@")[0], "address": self.owner}},
-            "responseStatus": {"response": "organizer", "time": NEVER},
+            "isOrganizer": not self.organizer,
+            "organizer": {"emailAddress": {"name": organizer.partition("@")[0], "address": organizer}},
+            "responseStatus": {"response": self.response, "time": NEVER},
             "webLink": f"https://outlook.example/item/{self.id}",
         }
         for side in ("start", "end"):

@@ -12,9 +12,15 @@ Documented, in the reference or the models of the SDK:
 - `startDate` is the day of `start`. Fields that a pattern ignores are still checked, and answered with fillers.
 - An occurrence can't move to or past the day of a neighbour.
 - Attendees get mail, with no way to hold it back; only those added or removed, if nothing but `attendees` is sent.
+- A body without its meeting blob disables an online meeting ("Update event").
+- `originalStartTimeZone` is `tzone://Microsoft/Custom` for a legacy zone of desktop Outlook ("event resource type").
+
+`microsoft_meetings.py` has the attendees' and rooms' copies.
 
 Reported by users:
 
+- If a series has more occurrences than `odata.maxpagesize`, delta repeats a page forever, each time with a new link
+  (msgraph-sdk-dotnet, issues 3070 and 3082). Here pages under ten items are exempt, so that tests can page cheaply.
 - A deleted occurrence gets no `@removed`: delta repeats the master and the occurrences that are left.
 - A `transactionId` used for a different event gives `ErrorDuplicateTransactionId`.
 
@@ -42,13 +48,15 @@ and what isn't built here, such as other filters and `$orderby`.
 
 import re
 import uuid
+from collections import Counter
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlencode
 
 import microsoft_event as events
 from microsoft_event import PROPERTIES, Event
+from microsoft_meetings import RESPONSES, Exchange
 from microsoft_time import zone
-from service import Answer, Invalid, Refusal, Service, check_client, number, only, parsed, without
+from service import Answer, Invalid, Refusal, Request, Service, check_client, number, only, parsed, without
 
 SCOPE = "https://graph.microsoft.com/.default"
 WINDOW = ["startdatetime", "enddatetime"]
@@ -72,6 +80,10 @@ class Microsoft(Service):
     def __init__(self, *options):
         super().__init__(*options)
         self.mailboxes = {}
+        self.exchange = Exchange(lambda address: self.locate(["v1.0", "users", address, "calendar"])[0])
+
+    def invite(self, request: Request) -> None:
+        self.exchange.invite(request.query["to"], request.query["organizer"], request.query["uid"], events.read(request))
 
     def route(self, request):
         calendar, rest = self.locate(request.segments)
@@ -90,6 +102,9 @@ class Microsoft(Service):
                 method, parameters = self.change, SHAPING
             case "GET", "events", _, "instances":
                 method, parameters = self.instances, SHAPING + PAGING + WINDOW
+            case "POST", "events", _, action if action in RESPONSES:
+                self.exchange.respond(calendar, calendar.find(rest[1]), action)
+                return Answer(202)
             case _:
                 raise Invalid("No such method.")
         request.query = {name.lower(): value for name, value in request.pairs}
@@ -147,7 +162,13 @@ class Microsoft(Service):
             span, since = self.recall(calendar, token) if token else (window(query), None)
             return [*calendar.changes(span, since)], (span, len(calendar.log))
 
-        items, following, mark = self.page((calendar, "page"), query.get("$skiptoken"), view.page_size, begin)
+        purpose = (calendar, "page")
+        token = query.get("$skiptoken") or self.remember(purpose, (*begin(), 0))
+        items, following, mark = self.page(purpose, token, view.page_size, begin)
+        state = self.recall(purpose, token)
+        occurrences = Counter(item.serial for item in state[0] if isinstance(item, Event) and item.day)
+        if any(isinstance(item, Event) and occurrences[item.serial] > view.page_size >= 10 for item in items):
+            following = self.remember(purpose, state)
         body = {"value": [TYPE | view.change(item) for item in items]}
         if following:
             return body | {"@odata.nextLink": self.link(request, {"$skiptoken": following})}
@@ -197,17 +218,25 @@ class Microsoft(Service):
         if transaction:
             calendar.transactions[transaction] = (event.serial, changes)
         request.mails = len(event.guests)
-        return view.show(event, with_properties=False)
+        self.exchange.update(calendar, None, event)
+        return view.show(calendar.events[event.serial], with_properties=False)
 
     def change(self, request, view, calendar, old):
         if not request.matches(old.etag):
             raise Refusal(412, "ErrorIrresolvableConflict", "The event has changed.")
+        master = calendar.events[old.serial]
         if request.method == "DELETE":
             calendar.delete(old)
-            request.mails = len(old.guests)
+            if not old.organizer:
+                request.mails = len(old.guests)
+                self.exchange.update(calendar, master, calendar.events.get(old.serial))
             return None
-        changes, master = events.read(request), calendar.events[old.serial]
+        changes = events.read(request)
         calendar.store(master.with_exception(old.day, changes) if old.day else master.changed(changes))
+        if old.organizer:
+            return view.show(calendar.find(old.id), with_properties=False)
+        if without(changes, PERSONAL):
+            self.exchange.update(calendar, master, calendar.events[old.serial])
         new = calendar.find(old.id)
         if changes.keys() == {"attendees"}:
             request.mails = len(old.guests ^ new.guests)

@@ -10,6 +10,9 @@ from service import Invalid, Refusal, iana_zone, only, parsed, present
 
 WINDOWS_ZONES = {
     "tzone://Microsoft/Utc": "UTC",
+    # Outlook's own definitions, whose rules Graph does not show. Here they are Denver's, and a client may send them.
+    "tzone://Microsoft/Custom": "America/Denver",
+    "British Columbia Standard Time": "America/Vancouver",
     "Pacific Standard Time": "America/Los_Angeles",
     "Mountain Standard Time": "America/Denver",
     "Central Standard Time": "America/Chicago",

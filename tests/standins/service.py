@@ -9,7 +9,11 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"revoke": true`: the access tokens issued so far give 401.
 - `"throttle": n`: the next n API requests give 429.
 - `"lose_answers": n`: the next n writes that succeed are applied, and then the connection is dropped.
+- `"over_quota": true`: API requests meet the service's rate limit, until it is set to false.
+- `"ignore_if_match": true`: writes succeed whatever their `If-Match` says, until it is set to false.
 
+`POST /control/invite?to=&organizer=&uid=` delivers the event in its body as another system's invitation.
+`GET /control/log` lists the latest API `requests`, each as its method and path.
 `GET /control` counts API `requests`, successful `writes`, and the `mails` they would have sent, one for each recipient.
 """
 
@@ -18,6 +22,7 @@ import json
 import secrets
 import threading
 import time
+from collections import deque
 from dataclasses import dataclass, field
 from functools import cache
 from urllib.parse import parse_qsl, unquote, urlsplit
@@ -67,7 +72,7 @@ class Invalid(Refusal):
 
 
 class Service:
-    """A subclass adds `grant`, `route`, `error_body`, and in `CODES` its error codes for 400, 401, 410 and 429."""
+    """A subclass adds `grant`, `route`, `invite`, `error_body`, and in `CODES` its error codes for 400, 401, 410 and 429."""
 
     def __init__(self, origin, page_max, token_lifetime):
         self.origin, self.page_max, self.token_lifetime = origin, page_max, token_lifetime
@@ -75,6 +80,8 @@ class Service:
         self.access_tokens = {}
         self.states = {}
         self.troubles = {"throttle": 0, "lose_answers": 0}
+        self.switches = {"over_quota": False, "ignore_if_match": False}
+        self.log = deque(maxlen=10_000)
         self.counts = {"writes": 0, "requests": 0, "mails": 0}
 
     def handle(self, request):
@@ -109,16 +116,22 @@ class Service:
         return Answer(200, {"access_token": token, "token_type": "Bearer", "expires_in": self.token_lifetime})
 
     def control(self, request):
+        if request.path == "/control/log":
+            return Answer(200, {"requests": list(self.log)})
+        if request.path == "/control/invite":
+            self.invite(request)
+            return Answer(204)
         if request.path != "/control":
             raise Invalid("No such control.")
         if request.method == "POST":
             shape = {"forget_sync": bool, "revoke": bool, "throttle": int, "lose_answers": int}
-            orders = checked(parsed(json.loads, request.body), shape)
+            orders = checked(parsed(json.loads, request.body), shape | dict.fromkeys(self.switches, bool))
             if orders.pop("forget_sync", False):
                 self.states.clear()
             if orders.pop("revoke", False):
                 self.access_tokens.clear()
-            self.troubles.update(orders)
+            self.switches.update(only(orders, self.switches))
+            self.troubles.update(only(orders, self.troubles))
         return Answer(200, dict(self.counts))
 
     def api(self, request):
@@ -126,11 +139,16 @@ class Service:
         if (scheme, token) == ("Bearer", "person"):
             return self.route(request)
         self.counts["requests"] += 1
+        self.log.append(f"{request.method} /{'/'.join(request.segments)}")
         expiry, scopes = self.access_tokens.get(token, (0, None))
         if scheme != "Bearer" or expiry <= time.monotonic():
             raise Refusal(401, None, "The access token is missing, unknown or expired.")
         if self.spend("throttle"):
             raise Refusal(429, None, "Too many requests.")
+        if self.switches["over_quota"]:
+            raise self.quota_error()
+        if self.switches["ignore_if_match"]:
+            del request.headers["If-Match"]
         self.permit(request, scopes)
         answer = self.route(request)
         if request.method == "GET":
@@ -138,6 +156,9 @@ class Service:
         self.counts["writes"] += 1
         self.counts["mails"] += request.mails
         return None if self.spend("lose_answers") else answer
+
+    def quota_error(self) -> Refusal:
+        return Refusal(429, None, "Too many requests.")
 
     def permit(self, request, scopes):
         """Refuses what the scopes that `grant` gave don't cover."""
