@@ -140,6 +140,7 @@ fn routes() -> Vec<Route> {
         OPERATOR delete "/v1/feeds/{id}"                   feeds::{remove, REMOVE};
         READER   get    "/v1/subscriptions"                subscriptions::{list, LIST};
         OPERATOR post   "/v1/subscriptions"                subscriptions::{add, ADD};
+        OPERATOR post   "/v1/sync-preview"                 subscriptions::{preview, PREVIEW};
         READER   get    "/v1/subscriptions/{name}"         subscriptions::{read, READ};
         OPERATOR patch  "/v1/subscriptions/{name}"         subscriptions::{edit, EDIT};
         OPERATOR delete "/v1/subscriptions/{name}"         subscriptions::{remove, REMOVE};

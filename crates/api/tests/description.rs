@@ -206,6 +206,8 @@ fn bookings(tour: &mut Tour) {
 fn systems(tour: &mut Tour) {
     let system = json!({ "name": "hr", "callback_url": "https://hr.example.org/fasti", "start": "beginning" });
     tour.ask("POST /v1/subscriptions", system);
+    let calendar = json!({ "name": "town", "callback_url": "caldavs://cloud.example.org", "start": "beginning" });
+    tour.ask("POST /v1/sync-preview", calendar);
     tour.ask("PATCH /v1/subscriptions/hr", json!({ "types": ["event_update"] }));
     tour.get("/v1/subscriptions");
     tour.get("/v1/subscriptions/hr");

@@ -30,6 +30,7 @@ pub use crate::model::{
     ResourceEdit, ResourceView, Rsvp, SignatureView, StatusView, SubscriptionView, SystemReach,
     SystemStatus, SystemView, UnconfirmedView, UndoneView, Version, WinnerView, WrittenView,
 };
+pub use crate::model::{CopyOwner, PlannedAction, PlannedChange, SyncPreview};
 pub use crate::model::{EvidenceView, OfficeEvidence, SignOffView, VersionReport, VersionTotals};
 pub use crate::person::{Person, PersonRole};
 use crate::receipt_proof::ReceiptProof;
@@ -551,6 +552,17 @@ requests! {
     Deliveries((Vec<DeliveryView>, bool)) {
         /// Deliveries that are not confirmed.
         Deliveries(DeliveriesQuery) for Anyone;
+    }
+
+    /// One page, and the UID after which the next one starts.
+    FirstDeliveries((Vec<systems::Delivery>, Option<String>)) {
+        /// The deliveries that a subscription would start with. Nothing is stored.
+        FirstDeliveries {
+            /// The subscription.
+            subscription: Box<systems::NewSubscription>,
+            /// Only events with a greater UID.
+            after: String,
+        } for Anyone;
     }
 
     /// To which subscription, and what.

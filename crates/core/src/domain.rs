@@ -19,6 +19,7 @@
 //! # Ok::<(), serde_json::Error>(())
 //! ```
 
+pub use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
 pub use crate::events::parsed::Event;
 pub use crate::events::participant::{Participant, Response};
 pub use crate::events::policy::readable::describe_term;

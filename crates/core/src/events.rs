@@ -6,6 +6,7 @@ pub(crate) mod document;
 pub mod event;
 pub(crate) mod exclusions;
 pub(crate) mod names;
+pub(crate) mod origin;
 pub(crate) mod overrides;
 pub(crate) mod parsed;
 pub(crate) mod participant;

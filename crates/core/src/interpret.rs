@@ -14,6 +14,7 @@ mod terms;
 use std::collections::BTreeSet;
 
 pub(crate) use self::change::Change;
+pub(crate) use self::import::{Responses, is_bystander};
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
 pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};

@@ -22,8 +22,9 @@ pub use conflicts::{ChoiceView, ConflictKind, ConflictValue, ConflictView, Confl
 pub use plans::{ErasurePlan, EventSample, KeepReason, PersonErasureView};
 pub use report::*;
 pub use systems::{
-    DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, OfficeReach, ReachView, Replay,
-    Replayed, SubscriptionView, SystemReach, SystemStatus, SystemView, UnconfirmedView,
+    CopyOwner, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, OfficeReach,
+    PlannedAction, PlannedChange, ReachView, Replay, Replayed, SubscriptionView, SyncPreview,
+    SystemReach, SystemStatus, SystemView, UnconfirmedView,
 };
 
 use crate::error::Object;

@@ -13,6 +13,7 @@ mod finality;
 mod keys;
 mod line;
 mod origin;
+mod preview;
 mod progress;
 pub(crate) mod reach;
 mod rows;

@@ -354,6 +354,7 @@ fn a_synced_calendar_gets_the_approved_version_back_after_each_move() {
             before,
             calendar: None,
             receipt: vec![1],
+            owner: Default::default(),
         };
         assert!(offices.world.ask(denver, edit).unwrap());
         last = confirm_all(&mut offices.world, denver).pop().unwrap();

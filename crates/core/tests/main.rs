@@ -8,6 +8,7 @@ mod approval;
 mod bookings;
 mod collection;
 mod conflicts;
+mod copies;
 mod effective;
 mod erasing;
 mod found;

@@ -322,6 +322,7 @@ fn expiry_does_not_delete_meetings_from_an_external_calendar() {
                     before: None,
                     calendar: None,
                     receipt: vec![1],
+                    owner: Default::default(),
                 },
             )
             .unwrap();

@@ -85,6 +85,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             before: None,
             calendar: None,
             receipt: Vec::new(),
+            owner: Default::default(),
         }
         .into(),
         Restore {

@@ -117,7 +117,15 @@ impl Beside {
     ) -> Result<bool, CommandError> {
         let receipt = serde_json::to_vec(&event.clone().unwrap_or_default()).unwrap();
         let (subscription, uid, calendar) = (self.system, uid.into(), Some("office".into()));
-        let said = ImportEdit { subscription, uid, event, before, calendar, receipt };
+        let said = ImportEdit {
+            subscription,
+            uid,
+            event,
+            before,
+            calendar,
+            receipt,
+            owner: Default::default(),
+        };
         self.world.ask(self.denver, said)
     }
 
@@ -267,6 +275,7 @@ fn what_is_no_event_is_refused_and_nothing_is_agreed() {
     let boston = it.boston;
     assert_eq!(it.at(boston, "new")["title"], "New");
     let unknown = ImportEdit {
+        owner: Default::default(),
         subscription: SubscriptionId(1),
         uid: "new".into(),
         event: None,

@@ -5,6 +5,8 @@ mod discovery;
 
 use std::sync::OnceLock;
 
+use fasti_core::address;
+use fasti_core::command::CopyOwner;
 use hyper::header::ETAG;
 use hyper::{Request, Response, StatusCode, Uri};
 use libdav::caldav::{GetCalendarResources, GetSupportedComponents};
@@ -19,7 +21,7 @@ use crate::http::{self, Answer};
 use crate::reach::Reach;
 use crate::remote::{
     ANSWER_BYTES_MAX, ANSWERS_MAX, Asked, Changes, Client, Fetched, Options, Remote, Resource,
-    Write, Written, hashed, is_same,
+    Write, Written, event_in, hashed, is_same,
 };
 use crate::target::TargetError;
 
@@ -37,6 +39,8 @@ pub(crate) struct CalDav {
     collection: OnceLock<String>,
     /// What the calendar is called that is to be found.
     name: Option<String>,
+    /// The mail address of the calendar's owner.
+    address: Option<String>,
     client: Client,
 }
 
@@ -85,7 +89,7 @@ impl Remote for CalDav {
             for href in hrefs {
                 let at = found.iter().position(|it| it.href == *href);
                 let there = match at.map(|at| found.swap_remove(at).content) {
-                    Some(Ok(it)) => Ok(Some(Resource { etag: it.etag, text: it.data })),
+                    Some(Ok(it)) => Ok(Some(Resource::new(it.etag, it.data))),
                     Some(Err(StatusCode::NOT_FOUND | StatusCode::GONE)) => Ok(None),
                     Some(Err(status)) => {
                         let response = ResponseSummary { status, detail: String::new() };
@@ -106,6 +110,44 @@ impl Remote for CalDav {
             let there = self.put(&href, write.etag, write.text).await?;
             Ok(Written::There(href, there))
         })
+    }
+
+    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>> {
+        Box::pin(async move {
+            let href = self.href(uid);
+            let found = self.fetch_one(&href).await?;
+            let has_uid = |found: &Resource| {
+                event_in(&found.text)
+                    .is_ok_and(|event| event.get("uid").is_some_and(|own| own == uid))
+            };
+            Ok(found.filter(has_uid).map(|found| (href, found)))
+        })
+    }
+
+    fn address(&self) -> Option<&str> {
+        self.address.as_deref()
+    }
+
+    /// RFC 6638, section 3.1: the owner's address is the organizer's, or else an attendee's.
+    fn owner_in(&self, text: &str) -> Option<CopyOwner> {
+        let own = self.address.clone()?;
+        let event = event_in(text).ok()?;
+        let organizer = event.get("replyTo").and_then(|reply_to| reply_to["imip"].as_str());
+        let attendee = address::participants(&event).find(|(address, _)| *address == own);
+        Some(match (organizer.map(address::in_uri), attendee) {
+            (Some(organizer), _) if organizer == own => CopyOwner::Organizer,
+            (Some(_), Some((_, room)))
+                if room["kind"] == "location" || room["kind"] == "resource" =>
+            {
+                CopyOwner::Room(own)
+            }
+            (Some(_), Some(_)) => CopyOwner::Attendee(own),
+            _ => CopyOwner::Shared,
+        })
+    }
+
+    fn takes_invitations(&self) -> bool {
+        true
     }
 
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
@@ -129,7 +171,13 @@ impl CalDav {
             ),
         };
         let client = Client::new(options, login, reach)?;
-        Ok(Self { base, collection, name: options.name.clone(), client })
+        Ok(Self {
+            base,
+            collection,
+            name: options.name.clone(),
+            address: options.address.clone(),
+            client,
+        })
     }
 
     fn collection(&self) -> &str {
@@ -207,7 +255,7 @@ impl CalDav {
         };
         if answer.status.is_success() {
             return match answer.etag() {
-                Some(etag) => Ok(Resource { etag, text: text.to_owned() }),
+                Some(etag) => Ok(Resource::new(etag, text.to_owned())),
                 // It is another text there than what was sent (RFC 4791, 5.3.4).
                 None => Ok(self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?),
             };
@@ -253,7 +301,7 @@ impl CalDav {
             (StatusCode::OK, Some(etag))
                 if answer.body.trim_ascii_end().ends_with(b"END:VCALENDAR") =>
             {
-                Ok(Some(Resource { etag, text: String::from_utf8_lossy(&answer.body).into() }))
+                Ok(Some(Resource::new(etag, String::from_utf8_lossy(&answer.body).into())))
             }
             (StatusCode::OK, _) => Err(CalendarError::IncompleteResource.into()),
             _ => Err(refusal(&answer)),

@@ -1,18 +1,23 @@
 //! Calendars of Microsoft 365 and of Google. Both keep an event as fields of their own, and each changed occurrence as another
-//! item: so a write reads what is there, and patches the fields that differ, each item with `If-Match`. What only they know of, such as
-//! guests and reminders, is never touched. Leaves to a [`Service`] what the fields and requests are called.
+//! item: so a write reads what is there, and patches the fields that differ, each item with `If-Match`. Attendees and
+//! reminders are never written, and neither is an invitee's copy. Leaves to a [`Service`] what the fields and requests are called.
 
 mod api;
 mod event;
 pub(crate) mod google;
+mod meeting;
 pub(crate) mod microsoft;
+mod outlook_uid;
 mod pattern;
+mod teams;
+mod throttle;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Object, Zone, ical};
+use fasti_core::command::CopyOwner;
 use fasti_core::domain::Status;
-use futures::future::try_join_all;
+use futures::future::join_all;
 use hyper::{Method, StatusCode};
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
@@ -20,13 +25,19 @@ use serde_json::{Value, json};
 use self::api::Api;
 use self::event::{Event, Fields};
 pub(crate) use self::google::Google;
+use self::meeting::Meeting;
 pub(crate) use self::microsoft::Microsoft;
-use crate::error::{CalendarError, DeliveryError, EventError, Retry};
-use crate::remote::{Asked, Changes, Fetched, Options, Remote, Resource, Write, Written, event_in};
+use crate::error::{CalendarError, CheckError, DeliveryError, EventError, Retry};
+use crate::remote::{
+    Asked, Changes, Fetched, Identity, Options, Remote, Resource, Write, Written, event_in,
+};
 
 /// In what the two differ.
 pub(crate) trait Service: Send + Sync {
     fn api(&self) -> &Api;
+
+    /// See [`Remote::address`].
+    fn address(&self) -> &str;
 
     /// See [`Remote::test`].
     fn test(&self) -> impl Future<Output = Result<String, DeliveryError>> + Send;
@@ -59,8 +70,18 @@ pub(crate) trait Service: Send + Sync {
     /// All that we write of an item. An error for what the service has no words for.
     fn body(&self, fields: &Fields) -> Result<Object, EventError>;
 
-    /// The member by which a new event has our uid.
-    fn uid(&self, uid: &str) -> (String, Value);
+    /// Adds to a patch what the item would otherwise lose.
+    fn complete(
+        &self,
+        _id: &str,
+        _there: &Fields,
+        _patch: &mut Object,
+    ) -> impl Future<Output = Result<(), DeliveryError>> + Send {
+        async { Ok(()) }
+    }
+
+    /// The member by which a new event has our uid, and names the series that it replaces.
+    fn uid(&self, uid: &str, replaces: Option<&str>) -> (String, Value);
 
     /// Whether what was deleted can be patched back to life.
     const REVIVES: bool;
@@ -72,6 +93,13 @@ pub(crate) struct Item {
     etag: String,
     /// None if it was deleted.
     fields: Option<Fields>,
+    meeting: Option<Meeting>,
+}
+
+impl Item {
+    fn into_event(self) -> Option<Event> {
+        Some(Event { meeting: self.meeting, ..Event::new(self.fields?) })
+    }
 }
 
 /// An event as a service has it.
@@ -79,7 +107,8 @@ pub(crate) struct Stored {
     id: String,
     etag: String,
     uid: String,
-    has_guests: bool,
+    identity: Identity,
+    owner: CopyOwner,
     /// None if it was deleted.
     event: Option<Event>,
     /// The ids of changed occurrences.
@@ -87,19 +116,39 @@ pub(crate) struct Stored {
 }
 
 impl Stored {
-    fn new(Item { id, etag, fields }: Item, uid: &str) -> Self {
+    fn new(item: Item, uid: &str) -> Self {
         Self {
-            id,
-            etag,
+            id: item.id.clone(),
+            etag: item.etag.clone(),
             uid: uid.to_owned(),
-            has_guests: false,
-            event: fields.map(Event::new),
+            identity: Identity::default(),
+            owner: item.meeting.as_ref().map(|meeting| meeting.owner.clone()).unwrap_or_default(),
+            event: item.into_event(),
             exceptions: BTreeMap::new(),
         }
     }
 
     fn resource(&self) -> Option<Resource> {
-        self.event.as_ref().map(|it| Resource { etag: it.tag(), text: it.text(&self.uid) })
+        let event = self.event.as_ref()?;
+        let (owner, identity) = (self.owner.clone(), self.identity.clone());
+        Some(Resource { etag: event.tag(), text: event.text(&self.uid), owner, identity })
+    }
+
+    /// Records a changed occurrence.
+    fn set(&mut self, id: DateTime, occurrence: Item) {
+        let Some(event) = &mut self.event else { return };
+        if let Some(meeting) = &mut event.meeting
+            && occurrence.fields.is_some()
+            && event.main.occurs(id)
+        {
+            meeting.note_occurrence(id, occurrence.meeting.as_ref());
+        }
+        event.set(id, occurrence.fields);
+    }
+
+    fn has_uid(&self, uid: &str) -> bool {
+        let others = self.identity.uids.iter().chain(&self.identity.if_copied);
+        others.chain([&self.uid]).any(|own| own == uid)
     }
 }
 
@@ -123,15 +172,59 @@ impl<S: Service> Remote for Cloud<S> {
     }
 
     fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>> {
-        Box::pin(try_join_all(hrefs.iter().map(|id| async {
-            let found = match self.service.get(id).await {
-                Ok(found) => found.map_err(DeliveryError::from),
-                Err(error) if matches!(error.retry(), Retry::After(_)) => return Err(error),
-                // One event keeps no other from being read.
-                Err(error) => Err(error),
+        Box::pin(async move {
+            let (mut fetched, mut limit) = (Vec::new(), None);
+            let results = join_all(hrefs.iter().map(|id| self.service.get(id))).await;
+            for (id, result) in hrefs.iter().zip(results) {
+                let found = match result {
+                    Ok(found) => found.map_err(DeliveryError::from),
+                    Err(error) if matches!(error.retry(), Retry::After(_)) => {
+                        limit = Some(error);
+                        continue;
+                    }
+                    // One event keeps no other from being read.
+                    Err(error) => Err(error),
+                };
+                fetched.push((id.clone(), found.map(|stored| stored?.resource())));
+            }
+            limit.filter(|_| fetched.is_empty()).map_or(Ok(fetched), Err)
+        })
+    }
+
+    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>> {
+        Box::pin(async move {
+            let stored = self.with_uid(uid, |_| true).await?;
+            Ok(stored.and_then(|stored| Some((stored.id.clone(), stored.resource()?))))
+        })
+    }
+
+    fn differs(&self, text: &str, there: Option<&Resource>) -> Result<bool, EventError> {
+        let there = there.map(|there| self.wanted(&there.text)).transpose()?.flatten();
+        let mut wanted = self.wanted(text)?;
+        wanted.as_ref().map(|wanted| self.service.body(&wanted.main)).transpose()?;
+        Ok(!self.is_done(wanted.as_mut(), there.as_ref())?)
+    }
+
+    fn write_stale<'a>(&'a self, href: &'a str) -> Option<Asked<'a, ()>> {
+        Some(Box::pin(async move {
+            let stored = self.service.get(href).await??.ok_or(CalendarError::MissingAfterWrite)?;
+            let there = stored.event.ok_or(CalendarError::MissingAfterWrite)?.main;
+            let rename = |place: &str| {
+                let wanted = Fields { location: place.to_owned(), ..there.clone() };
+                self.difference(Some(&there), &wanted)
             };
-            Ok((id.clone(), found.map(|it| it?.resource())))
-        })))
+            // The first write outdates the ETag. Its failure must not pass for the second one's.
+            let first = self.service.api().patch(href, &stored.etag, rename("Current")?).await;
+            first.map_err(|error| match error {
+                DeliveryError::Conflict(_) => CheckError::EtagMismatch.into(),
+                other => other,
+            })?;
+            self.service.api().patch(href, &stored.etag, rename("Stale")?).await.map(drop)
+        }))
+    }
+
+    fn address(&self) -> Option<&str> {
+        Some(self.service.address())
     }
 
     fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written> {
@@ -184,46 +277,83 @@ impl<S: Service> Cloud<S> {
         Self { service, zone: options.zone() }
     }
 
-    async fn put(&self, write: Write<'_>) -> Result<Written, DeliveryError> {
-        let event = event_in(write.text)?;
+    /// None if the service has no place for it.
+    fn wanted(&self, text: &str) -> Result<Option<Event>, EventError> {
+        let event = event_in(text)?;
         let has_place =
             !Status::has_cancellation(&event) && event.get("@type") == Some(&json!("Event"));
-        let mut wanted = has_place.then(|| Event::of(&event, &self.zone)).transpose()?;
-        let stored = match (write.href, write.etag) {
-            (Some(id), Some(_)) => self.service.get(id).await??,
-            _ => self.find(write.uid, "").await?,
-        };
-        let there = stored.as_ref().and_then(|it| it.event.as_ref());
-        let is_done = match (&mut wanted, there) {
+        has_place.then(|| Event::of(&event, &self.zone)).transpose()
+    }
+
+    /// Whether nothing needs to be written. Also applies [`Event::spell_as`].
+    fn is_done(
+        &self,
+        wanted: Option<&mut Event>,
+        there: Option<&Event>,
+    ) -> Result<bool, EventError> {
+        Ok(match (wanted, there) {
             (Some(wanted), Some(there)) => {
                 wanted.spell_as(there);
                 self.difference(Some(&there.main), &wanted.main)?.is_empty()
                     && self.occurrences_to_write(there, wanted).is_empty()
             }
             (wanted, there) => wanted.is_none() && there.is_none(),
+        })
+    }
+
+    async fn put(&self, write: Write<'_>) -> Result<Written, DeliveryError> {
+        let mut wanted = self.wanted(write.text)?;
+        let stored = match (write.href, write.etag) {
+            (Some(id), Some(_)) => self.service.get(id).await??,
+            _ => self.with_uid(write.uid, |stored| !(write.is_taken)(&stored.id)).await?,
         };
-        if !is_done && there.map(Event::tag).as_deref() != write.etag {
+        let there = stored.as_ref().and_then(|it| it.event.as_ref());
+        let owner = stored.as_ref().map(|stored| stored.owner.clone()).unwrap_or_default();
+        let expected = write.expected.filter(|_| write.etag.is_some());
+        // The caller decided that it may write by the role that it knows.
+        let is_known =
+            owner == CopyOwner::Shared || expected.is_some_and(|(_, known)| *known == owner);
+        match there {
+            None if owner.invitee().is_some() => return Ok(Written::Absent),
+            Some(_) if owner.invitee().is_some() || !is_known => return Err(changed_there()),
+            _ => {}
+        }
+        let is_done = self.is_done(wanted.as_mut(), there)?;
+        if !is_done
+            && there.map(Event::written_tag).as_deref() != write.etag.map(event::written_part)
+        {
             return Err(changed_there());
         }
         let stored = match (wanted, stored) {
-            (Some(wanted), Some(stored)) if !is_done => Some(self.update(stored, &wanted).await?),
-            (Some(wanted), None) => Some(self.create(write.uid, &wanted).await?),
+            (Some(wanted), Some(stored)) if !is_done => {
+                // A replacement must carry the UID that Fasti uses, which may be an older one.
+                Some(self.update(Stored { uid: write.uid.to_owned(), ..stored }, &wanted).await?)
+            }
+            (Some(wanted), None) => Some(self.create(write.uid, None, &wanted).await?),
             (None, Some(stored)) if !is_done => {
                 self.service.api().delete(&stored.id, Some(&stored.etag)).await?;
                 None
             }
             (_, stored) => stored,
         };
-        let there = stored.and_then(|it| Some((it.resource()?, it.id)));
-        Ok(there.map_or(Written::Absent, |(resource, id)| Written::There(id, resource)))
+        let Some(Stored { id, event: Some(event), owner, .. }) = stored else {
+            return Ok(Written::Absent);
+        };
+        let imported = expected.map(|(text, _)| event_in(text)).transpose()?.unwrap_or_default();
+        let (etag, text) = event.as_written(write.uid, write.etag.unwrap_or_default(), &imported);
+        Ok(Written::There(id, Resource { owner, ..Resource::new(etag, text) }))
     }
 
-    /// What has this uid, and not this id. It may be ours, of an attempt whose answer was lost.
-    async fn find(&self, uid: &str, but: &str) -> Result<Option<Stored>, DeliveryError> {
+    /// The first acceptable event with this uid. It may be ours, of an attempt whose answer was lost.
+    async fn with_uid(
+        &self,
+        uid: &str,
+        is_acceptable: impl Fn(&Stored) -> bool,
+    ) -> Result<Option<Stored>, DeliveryError> {
         for id in self.service.find(uid).await? {
-            if id != but
-                && let Some(stored) = self.service.get(&id).await??
-                && stored.uid == uid
+            if let Some(stored) = self.service.get(&id).await??
+                && stored.has_uid(uid)
+                && is_acceptable(&stored)
             {
                 return Ok(Some(stored));
             }
@@ -231,18 +361,37 @@ impl<S: Service> Cloud<S> {
         Ok(None)
     }
 
-    async fn create(&self, uid: &str, wanted: &Event) -> Result<Stored, DeliveryError> {
+    async fn create(
+        &self,
+        uid: &str,
+        replaces: Option<&str>,
+        wanted: &Event,
+    ) -> Result<Stored, DeliveryError> {
         let (api, mut body) = (self.service.api(), self.service.body(&wanted.main)?);
-        body.extend([self.service.uid(uid)]);
+        body.extend([self.service.uid(uid, replaces)]);
         let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
         self.write_occurrences(Stored::new(self.service.item(&made, None)?, uid), wanted).await
+    }
+
+    async fn patch(
+        &self,
+        (id, etag): (&str, &str),
+        there: Option<&Fields>,
+        mut body: Object,
+    ) -> Result<Value, DeliveryError> {
+        if let Some(there) = there {
+            self.service.complete(id, there, &mut body).await?;
+        }
+        self.service.api().patch(id, etag, body).await
     }
 
     async fn update(&self, mut stored: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
         let before = stored.event.clone();
         let body = self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?;
         if !body.is_empty() {
-            let patched = self.service.api().patch(&stored.id, &stored.etag, body).await?;
+            let patched = self
+                .patch((&stored.id, &stored.etag), before.as_ref().map(|event| &event.main), body)
+                .await?;
             let item = self.service.item(&patched, None)?;
             stored = match before {
                 Some(before) if before.changed.is_empty() => Stored::new(item, &stored.uid),
@@ -254,6 +403,7 @@ impl<S: Service> Cloud<S> {
                             && before.as_ref().is_none_or(|old| it.follows_from(old))
                     };
                     now.filter(|it| it.event.as_ref().is_some_and(is_ours))
+                        .map(|now| Stored { uid: stored.uid.clone(), ..now })
                         .ok_or_else(changed_there)?
                 }
             };
@@ -269,14 +419,15 @@ impl<S: Service> Cloud<S> {
 
     /// Makes a series anew. The new one first: if that breaks off, nothing looks deleted.
     async fn replace(&self, old: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
-        if old.has_guests {
+        if old.owner != CopyOwner::Shared || wanted.main.is_online {
             return Err(CalendarError::DeletedOccurrence.into());
         }
         let api = self.service.api();
-        if let Some(unfinished) = self.find(&old.uid, &old.id).await? {
+        let is_unfinished = |other: &Stored| other.identity.replaces.as_ref() == Some(&old.id);
+        if let Some(unfinished) = self.with_uid(&old.uid, is_unfinished).await? {
             api.delete(&unfinished.id, None).await?;
         }
-        let new = self.create(&old.uid, wanted).await?;
+        let new = self.create(&old.uid, Some(&old.id), wanted).await?;
         api.delete(&old.id, Some(&old.etag)).await?;
         Ok(new)
     }
@@ -299,7 +450,8 @@ impl<S: Service> Cloud<S> {
             let now = match wanted.occurrence(id) {
                 Some(wanted) => {
                     let body = self.difference(item.fields.as_ref(), &wanted)?;
-                    let patched = api.patch(&item.id, &item.etag, body).await?;
+                    let patched =
+                        self.patch((&item.id, &item.etag), item.fields.as_ref(), body).await?;
                     self.service.item(&patched, Some(&there.main))?.fields
                 }
                 None => api.delete(&item.id, Some(&item.etag)).await.map(|()| None)?,

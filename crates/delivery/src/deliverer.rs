@@ -5,13 +5,14 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_core::Disk;
-use fasti_core::outbox::{Attempt, Outcome, Subscription, SubscriptionId, Target, Tried};
+use fasti_core::command::SyncPreview;
+use fasti_core::outbox::{Attempt, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried};
 use futures::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
-use crate::error::DeliveryError;
+use crate::error::{CalendarError, DeliveryError};
 use crate::mail::Mail;
 use crate::mirror::Importer;
 use crate::outcome::{Confirmation, outcome};
@@ -166,6 +167,21 @@ impl Deliverer {
         match System::new(target, self.0.reach, &self.0.disk) {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
             _ => false,
+        }
+    }
+
+    /// Plans the first sync with a calendar, given its first deliveries. It only reads the calendar.
+    ///
+    /// # Errors
+    /// If the target is not a synced calendar, or cannot be read.
+    pub async fn preview_sync(
+        &self,
+        target: &Target,
+        deliveries: mpsc::Receiver<Vec<Delivery>>,
+    ) -> Result<SyncPreview, DeliveryError> {
+        match System::new(target, self.0.reach, &self.0.disk)? {
+            System::Calendar(mirror) => mirror.preview(deliveries).await,
+            _ => Err(CalendarError::NoPreview.into()),
         }
     }
 

@@ -4,13 +4,17 @@
 
 mod check;
 mod guard;
+mod identity;
 mod import;
+mod preview;
+mod roles;
 mod room;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::ical;
+use fasti_core::command::CopyOwner;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, SubscriptionId};
 use fasti_core::{Disk, EntryHash};
@@ -24,7 +28,9 @@ use crate::envelope;
 use crate::error::DeliveryError;
 use crate::import::Obstacle;
 use crate::outcome::Confirmation;
-use crate::remote::{Options, Remote, Resource, Write, Written, event_in, hashed, is_same};
+use crate::remote::{
+    Direction, Options, Remote, Resource, Write, Written, event_in, hashed, is_same,
+};
 
 pub(crate) struct Mirror {
     remote: Box<dyn Remote>,
@@ -39,6 +45,10 @@ pub(crate) struct Mirror {
     turn: RwLock<()>,
     /// A write was refused, as something else was there: it is read at once.
     conflict: Notify,
+    /// Hrefs to import even if they are unchanged.
+    rereads: Mutex<BTreeSet<String>>,
+    /// External meetings that were moved or canceled in Fasti, which their copies here cannot follow.
+    unsent: Mutex<BTreeSet<String>>,
     /// Why it can't be read, or what of it.
     obstacle: Obstacle,
 }
@@ -64,6 +74,8 @@ struct Receipt {
     /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sent: Option<String>,
+    #[serde(default, skip_serializing_if = "is_shared")]
+    owner: CopyOwner,
     #[serde(flatten)]
     trail: Trail,
 }
@@ -82,6 +94,15 @@ impl Receipt {
     /// Whether a remote change to the event awaits a decision.
     fn is_held(&self) -> bool {
         self.trail.reverted || self.etag.is_none() && !self.is_canceled()
+    }
+
+    /// Ends a hold in Fasti's favor without restoring the remote copy. `None` if nothing is held.
+    fn released(self) -> Option<Self> {
+        match (self.is_held(), &self.etag) {
+            (false, _) => None,
+            (true, None) => Some(self.deleted()),
+            (true, Some(_)) => Some(Self { trail: self.next_trail(), ..self }),
+        }
     }
 
     fn is_canceled(&self) -> bool {
@@ -107,12 +128,19 @@ impl Mirror {
             known: Mutex::default(),
             turn: RwLock::default(),
             conflict: Notify::new(),
+            rereads: Mutex::default(),
+            unsent: Mutex::default(),
             obstacle: Obstacle::default(),
         }
     }
 
     pub(crate) fn shown(&self) -> Value {
         self.options.shown()
+    }
+
+    /// Whether changes in the calendar are imported.
+    pub(crate) fn is_read(&self) -> bool {
+        self.options.direction != Direction::Send
     }
 
     /// Why it can't be read, or what of it.
@@ -135,19 +163,22 @@ impl Mirror {
         Ok(Confirmation { applied: None, receipt })
     }
 
-    /// Gives nothing if there is nothing to be written, as it never was there.
+    /// Gives nothing if nothing is written and the receipt stays as it is.
     async fn put(
         &self,
         id: SubscriptionId,
         delivery: &Delivery,
     ) -> Result<Option<Receipt>, DeliveryError> {
         self.open(id).await?;
+        if self.options.direction == Direction::Receive {
+            return Ok(self.agreed(id, &delivery.uid)?.and_then(|(receipt, _)| receipt.released()));
+        }
         let _turn = self.turn.read().await;
         let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
         let Some((mut before, _)) = self.agreed(id, uid)? else {
-            return match is_cancelled {
+            return match is_cancelled || self.awaits_invitation(&delivery.event) {
                 true => Ok(None),
-                false => self.write(uid, &written(delivery), None).await,
+                false => self.write(delivery, &written(delivery), None).await,
             };
         };
         match self.known().get(&before.href) {
@@ -155,6 +186,12 @@ impl Mirror {
             // Another event is there now.
             Some(_) => before.etag = None,
             None => {}
+        }
+        // An invitee who deleted their copy has declined.
+        let has_declined =
+            before.owner.invitee().is_some() && before.etag.is_none() && !before.is_held();
+        if has_declined || !self.may_write(&before.owner, &delivery.event) {
+            return Ok(self.withhold(before, delivery));
         }
         // Where those who wrote it don't count any more, its contents are not known.
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
@@ -173,10 +210,42 @@ impl Mirror {
             }
             return Ok(Some(before));
         }
-        self.write(uid, &text, Some(before)).await
+        self.write(delivery, &text, Some(before)).await
     }
 
     async fn write(
+        &self,
+        delivery: &Delivery,
+        text: &str,
+        before: Option<Receipt>,
+    ) -> Result<Option<Receipt>, DeliveryError> {
+        let uid = &delivery.uid;
+        let result = self.write_on(uid, text, before.clone()).await;
+        if self.is_read() || !matches!(result, Err(DeliveryError::Conflict(_))) {
+            return result;
+        }
+        // Nothing imports the remote change, so it is overwritten.
+        let mut there = None;
+        if let Some(Receipt { href, .. }) = &before {
+            let fetched = self.remote.fetch(std::slice::from_ref(href)).await?.pop();
+            there =
+                fetched.map_or(Ok(None), |(_, found)| found)?.map(|found| (href.clone(), found));
+        }
+        if there.is_none() {
+            there = self.remote.find(uid).await?;
+        }
+        let current = match there {
+            Some((href, found)) => Some(self.new_receipt(&href, found)),
+            None => before.map(|before| Receipt { etag: None, ..before }),
+        };
+        if current.as_ref().is_some_and(|current| !self.may_write(&current.owner, &delivery.event))
+        {
+            return Ok(None);
+        }
+        self.write_on(uid, text, current).await
+    }
+
+    async fn write_on(
         &self,
         uid: &str,
         text: &str,
@@ -184,7 +253,10 @@ impl Mirror {
     ) -> Result<Option<Receipt>, DeliveryError> {
         let href = before.as_ref().map(|it| it.href.as_str());
         let etag = before.as_ref().and_then(|it| it.etag.as_deref());
-        let written = self.remote.write(Write { uid, text, href, etag }).await?;
+        let expected = before.as_ref().map(|before| (before.text.as_str(), &before.owner));
+        let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
+        let written =
+            self.remote.write(Write { uid, text, href, etag, expected, is_taken }).await?;
         if let Some(href) = href {
             self.known().remove(href);
         }
@@ -211,7 +283,7 @@ impl Mirror {
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<String, KnownResource>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known)
     }
 
     fn set_known(&self, href: &str, uid: &str, etag: Option<&str>) {
@@ -226,7 +298,12 @@ impl Mirror {
         uid: &str,
     ) -> Result<Option<(Receipt, Vec<EntryHash>)>, DeliveryError> {
         let agreed = outbox::agreed(&*self.disk, id, uid)?;
-        Ok(agreed.and_then(|it| Some((self.receipt(&it.receipt)?, it.heads))))
+        Ok(agreed.and_then(|agreed| {
+            let mut receipt = self.receipt(&agreed.receipt)?;
+            // The owner's address may have been configured since.
+            receipt.owner = self.remote.owner_in(&receipt.text).unwrap_or(receipt.owner);
+            Some((receipt, agreed.heads))
+        }))
     }
 
     /// Unless it is of another calendar, where the subscription led before.
@@ -235,17 +312,26 @@ impl Mirror {
         (Some(&receipt.calendar) == self.name.get()).then_some(receipt)
     }
 
-    fn new_receipt(&self, href: &str, Resource { etag, text }: Resource) -> Receipt {
+    fn new_receipt(&self, href: &str, Resource { etag, text, owner, .. }: Resource) -> Receipt {
         let calendar = self.name.get().cloned().unwrap_or_default();
         Receipt {
             calendar,
             href: href.to_owned(),
             etag: Some(etag),
+            owner: self.remote.owner_in(&text).unwrap_or(owner),
             text,
             sent: None,
             trail: Trail::default(),
         }
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn is_shared(owner: &CopyOwner) -> bool {
+    *owner == CopyOwner::Shared
 }
 
 /// An event for calendar programs: without what they have no place for, and could lose.

@@ -334,6 +334,7 @@ impl Follower {
             before: known.map(|it| (it.event.clone(), it.heads.clone())),
             calendar: None,
             receipt: serde_json::to_vec(&receipt).unwrap_or_default(),
+            owner: Default::default(),
         };
         import(&self.reports, said).await
     }

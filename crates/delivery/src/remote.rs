@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use fasti_calendar::{Object, Zone, ical};
+use fasti_core::command::CopyOwner;
 use fasti_core::entry::BODY_BYTES_MAX;
 use fasti_core::outbox::Target;
 use futures::future::BoxFuture;
@@ -13,7 +14,7 @@ use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, HeaderValue, USER_AGENT};
 use hyper::{Request, StatusCode};
 use jiff::tz::TimeZone;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -47,12 +48,38 @@ pub(crate) trait Remote: Send + Sync {
     /// What has changed since a list ended with this token; all that is there without one, or if it is forgotten.
     fn changes<'a>(&'a self, token: Option<&'a str>) -> Asked<'a, Changes>;
 
-    /// What is there of each of these.
+    /// What is there of each of these. A rate limit may leave out some, but never all.
     fn fetch<'a>(&'a self, hrefs: &'a [String]) -> Asked<'a, Vec<Fetched>>;
 
     /// Writes an event, unless something else is there than is expected. It is no failure if that is what was to be written: an
     /// earlier answer was lost.
     fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written>;
+
+    /// The event with this UID, and its href.
+    fn find<'a>(&'a self, uid: &'a str) -> Asked<'a, Option<(String, Resource)>>;
+
+    /// Whether writing this text would change what is there.
+    fn differs(&self, text: &str, there: Option<&Resource>) -> Result<bool, EventError> {
+        Ok(there.is_none_or(|there| !is_same(&there.text, text)))
+    }
+
+    /// Sends the server a write with an outdated ETag, if [`Remote::write`] would refuse that itself.
+    fn write_stale<'a>(&'a self, _href: &'a str) -> Option<Asked<'a, ()>> {
+        None
+    }
+
+    /// The mail address of the calendar's owner, if it is known.
+    fn address(&self) -> Option<&str>;
+
+    /// The owner's role, for servers that do not report it in [`Resource::owner`].
+    fn owner_in(&self, _text: &str) -> Option<CopyOwner> {
+        None
+    }
+
+    /// Whether a written meeting keeps its organizer, so that Fasti can write an attendee's copy.
+    fn takes_invitations(&self) -> bool {
+        false
+    }
 
     /// Deletes an event, whatever it says.
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()>;
@@ -75,6 +102,8 @@ pub(crate) struct Changes {
     pub(crate) token: Option<String>,
     /// All that is there is among what changed.
     pub(crate) whole: bool,
+    /// Changed events that the list had in full, by href.
+    pub(crate) listed: BTreeMap<String, Resource>,
 }
 
 impl Changes {
@@ -82,6 +111,7 @@ impl Changes {
     pub(crate) fn note(&mut self, href: String, etag: Option<String>) -> Result<(), DeliveryError> {
         self.changed.remove(&href);
         self.deleted.remove(&href);
+        self.listed.remove(&href);
         match etag {
             Some(etag) => drop(self.changed.insert(href, etag)),
             None => drop(self.deleted.insert(href)),
@@ -97,6 +127,25 @@ impl Changes {
 pub(crate) struct Resource {
     pub(crate) etag: String,
     pub(crate) text: String,
+    pub(crate) owner: CopyOwner,
+    pub(crate) identity: Identity,
+}
+
+impl Resource {
+    pub(crate) fn new(etag: String, text: String) -> Self {
+        Self { etag, text, owner: CopyOwner::Shared, identity: Identity::default() }
+    }
+}
+
+/// The UIDs that Fasti may know a resource by. Empty if the one in its text is certain.
+#[derive(Clone, Default)]
+pub(crate) struct Identity {
+    /// In order of preference.
+    pub(crate) uids: Vec<String>,
+    /// Its UID if it turns out to be a user's copy of an event that Fasti created.
+    pub(crate) if_copied: Option<String>,
+    /// The href of the series that Fasti created it to replace.
+    pub(crate) replaces: Option<String>,
 }
 
 /// An href, and what is there, or why that can't be read.
@@ -111,6 +160,10 @@ pub(crate) struct Write<'a> {
     pub(crate) href: Option<&'a str>,
     /// What is expected there; none for nothing.
     pub(crate) etag: Option<&'a str>,
+    /// The text and the owner that go with that ETag.
+    pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
+    /// Whether an href belongs to another of Fasti's events.
+    pub(crate) is_taken: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
 /// What came of it.
@@ -119,6 +172,16 @@ pub(crate) enum Written {
     There(String, Resource),
     /// The server has no place for it: it is cancelled, or no event.
     Absent,
+}
+
+/// The directions in which events flow, seen from this node.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Direction {
+    #[default]
+    Both,
+    Send,
+    Receive,
 }
 
 /// How a calendar is kept in step, as the subscription says it.
@@ -139,6 +202,9 @@ pub(crate) struct Options {
     pub(crate) api: Option<String>,
     pub(crate) oauth: Option<Credentials>,
     zone: Option<String>,
+    pub(crate) direction: Direction,
+    /// The mail address of the calendar's owner, in lowercase.
+    pub(crate) address: Option<String>,
 }
 
 impl Default for Options {
@@ -152,13 +218,15 @@ impl Default for Options {
             api: None,
             oauth: None,
             zone: None,
+            direction: Direction::Both,
+            address: None,
         }
     }
 }
 
 impl Options {
     pub(crate) fn of(target: &Target) -> Result<Self, TargetError> {
-        let options: Self = serde_json::from_str(&target.options)
+        let mut options: Self = serde_json::from_str(&target.options)
             .map_err(|error| TargetError::new("options", error.to_string()))?;
         if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
@@ -166,6 +234,13 @@ impl Options {
         }
         if options.zone.as_deref().is_some_and(|it| Zone::iana(it).is_none()) {
             return Err(TargetError::new("zone", "expected a time zone such as America/Denver"));
+        }
+        if let Some(address) = &mut options.address {
+            if !address.contains('@') || address.contains([' ', ':']) {
+                let problem = "expected a mail address such as room1@example.org";
+                return Err(TargetError::new("address", problem));
+            }
+            *address = address.to_lowercase();
         }
         Ok(options)
     }
@@ -178,10 +253,22 @@ impl Options {
 
     /// Without what is secret.
     pub(crate) fn shown(&self) -> Value {
-        let Self { timeout_s, ca, look_every_s, calendar, name, api, oauth, zone: _ } = self;
+        let Self {
+            timeout_s,
+            ca,
+            look_every_s,
+            calendar,
+            name,
+            api,
+            oauth,
+            zone: _,
+            direction,
+            address,
+        } = self;
         json!({
             "timeout_s": timeout_s, "ca": ca, "look_every_s": look_every_s, "calendar": calendar, "name": name,
             "api": api, "oauth": oauth.as_ref().map(Credentials::shown), "zone": self.zone().name(),
+            "direction": direction, "address": address,
         })
     }
 }

@@ -162,6 +162,7 @@ impl System {
     ) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         let (subscription, reports) = (Arc::clone(subscription), reports.clone());
         match self {
+            Self::Calendar(it) if !it.is_read() => None,
             Self::Calendar(it) => {
                 Some(Box::pin(Importer::new(Arc::clone(it), subscription, reports).run()))
             }

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_core::command::ReportView;
+use fasti_core::command::{PlannedAction, SyncPreview};
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
 use fasti_core::{Disk, OfficeId};
@@ -261,6 +262,21 @@ impl Targets for Adapter {
         Box::pin(async {
             let steps = check.await.into_iter();
             steps.map(|(step, result)| (step, result.map_err(ServiceError::from))).collect()
+        })
+    }
+
+    // `Node` predates previews and cannot read a calendar, so every event counts as new there.
+    fn preview_sync(
+        &self,
+        _: Target,
+        mut deliveries: tokio::sync::mpsc::Receiver<Vec<Delivery>>,
+    ) -> Pending<Result<SyncPreview, ServiceError>> {
+        Box::pin(async move {
+            let mut preview = SyncPreview::default();
+            while let Some(page) = deliveries.recv().await {
+                *preview.counts.entry(PlannedAction::Create).or_default() += page.len() as u64;
+            }
+            Ok(preview)
         })
     }
 

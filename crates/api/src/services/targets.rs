@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use serde_json::Value;
+use tokio::sync::mpsc;
 
 use super::{Pending, ServiceError};
 
@@ -35,6 +37,13 @@ pub trait Targets: Send + Sync + 'static {
 
     /// Tries every operation that Fasti needs from a system, and cleans up afterward.
     fn check(&self, subscription: Arc<Subscription>) -> Pending<Vec<CheckStep>>;
+
+    /// Plans the first sync with a calendar, given its first deliveries. It writes nothing.
+    fn preview_sync(
+        &self,
+        target: Target,
+        deliveries: mpsc::Receiver<Vec<Delivery>>,
+    ) -> Pending<Result<SyncPreview, ServiceError>>;
 
     /// The UIDs of a synced calendar's held changes. With `accept`, they are imported first.
     fn resolve_held(

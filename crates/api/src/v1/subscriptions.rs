@@ -1,6 +1,7 @@
 //! Manages the subscriptions of external systems.
 
 mod kind;
+mod preview;
 pub(super) mod redact;
 
 use std::collections::BTreeSet;
@@ -26,6 +27,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use self::kind::{Direction, Kind};
+pub(crate) use self::preview::{PREVIEW, preview};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
 use crate::http::json::JsonObject;
@@ -53,6 +55,8 @@ pub(crate) struct SubscribeBody {
     /// If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets a GET, which follows
     /// redirects, and is refused if it returns iCalendar.
     kind: Option<Kind>,
+    /// For a synced calendar. `send` imports nothing, and `receive` never writes to the calendar. The default is `both`.
+    direction: Option<Direction>,
     /// Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
     /// system's) and `headers`.
     #[serde(default)]
@@ -88,6 +92,7 @@ pub(crate) struct EditSubscriptionBody {
     name: Option<String>,
     callback_url: Option<String>,
     kind: Option<Kind>,
+    direction: Option<Direction>,
     options: Option<Map<String, Value>>,
     types: Option<BTreeSet<String>>,
     calendars: Option<BTreeSet<String>>,
@@ -229,10 +234,21 @@ pub(crate) async fn add(
     State(app): State<AppState>,
     Idempotent(key, wanted): Idempotent<SubscribeBody>,
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
+    let new = parse(&app, wanted).await?;
+    let done = audit::did(format!("added system {:?}", new.name));
+    let view = app.handle.ask(Once { key, request: new }).await?;
+    // On a retry, the stored secret is not the one that was just generated.
+    let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
+    let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
+    Ok((done, Created(Json(Subscription { secret: text, ..shown(&app, view) }))))
+}
+
+async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription, Problem> {
     let SubscribeBody {
         name,
         callback_url,
         kind,
+        direction,
         options,
         types,
         calendars,
@@ -243,33 +259,32 @@ pub(crate) async fn add(
         start,
         secret,
     } = wanted;
-    let target = target(&app, callback_url, options, format, kind)?;
+    let target = target(app, callback_url, options, format, kind, direction)?;
     if kind.is_none() {
-        kind::probe(&app, &target).await?;
+        kind::probe(app, &target).await?;
     }
     let room = match room {
-        Some(named) => Some(resource(&app, named).await?),
+        Some(named) => Some(resource(app, named).await?),
         None => None,
     };
-    let is_read_only = app.handle.services().targets.is_read_only(&target);
+    let is_read_only = is_read_only(app, &target);
     let types = if is_read_only { BTreeSet::from([NO_CHANGES.to_owned()]) } else { types };
     let secret = match secret {
         Some(text) => Key::from_text(&text).map_err(|it| invalid("secret", it.to_string()))?,
         None => new_secret()?,
     };
-    let done = audit::did(format!("added system {name:?}"));
-    let new = NewSubscription {
+    Ok(NewSubscription {
         name,
         target,
         filter: Filter { types, calendars, offices, approved, room },
         start: start.map_or(Ok(Start::Now), |text| begin(&text))?,
         secret: Secret(secret.into_bytes()),
-    };
-    let view = app.handle.ask(Once { key, request: new }).await?;
-    // On a retry, the stored secret is not the one generated above.
-    let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
-    let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
-    Ok((done, Created(Json(Subscription { secret: text, ..shown(&app, view) }))))
+    })
+}
+
+/// Whether the target gets no deliveries.
+fn is_read_only(app: &AppState, target: &Target) -> bool {
+    kind::direction(Kind::of(app, target), target) == Direction::Receive
 }
 
 /// The resource that has this name or id.
@@ -289,7 +304,11 @@ fn target(
     mut options: Map<String, Value>,
     format: Option<Format>,
     kind: Option<Kind>,
+    direction: Option<Direction>,
 ) -> Result<Target, Problem> {
+    if let Some(direction) = direction {
+        direction.declare(&url, &mut options)?;
+    }
     if options.contains_key("kind") {
         return Err(invalid("options", "kind is not an option: use the kind field, or --kind"));
     }
@@ -343,7 +362,7 @@ pub(crate) async fn edit(
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
     let old_kind = Kind::of(&app, &before.target);
     let target = match (asked.callback_url, asked.options, asked.format) {
-        (None, None, None) if asked.kind.is_none() => None,
+        (None, None, None) if asked.kind.is_none() && asked.direction.is_none() => None,
         (url, options, format) => {
             let url = url.unwrap_or_else(|| before.target.url.clone());
             let mut options = match options {
@@ -351,7 +370,7 @@ pub(crate) async fn edit(
                 None => {
                     let mut stored: Map<String, Value> =
                         serde_json::from_str(&before.target.options).unwrap_or_default();
-                    stored.retain(|name, _| name != "kind");
+                    stored.retain(|name, _| name != "kind" && name != "direction");
                     stored
                 }
             };
@@ -360,16 +379,23 @@ pub(crate) async fn edit(
             let keeps_kind =
                 url == before.target.url || old_kind == Some(Kind::Feed) && kind::is_http(&url);
             let kind = asked.kind.or(old_kind.filter(|_| keeps_kind));
-            let target = target(&app, url, options, format, kind)?;
+            // New options must not silently make a one-way sync two-way.
+            let keeps_direction = kind::is_calendar(&url)
+                && kind::is_calendar(&before.target.url)
+                && !options.contains_key("direction");
+            let old_direction = keeps_direction.then(|| kind::direction(None, &before.target));
+            let target =
+                target(&app, url, options, format, kind, asked.direction.or(old_direction))?;
             if kind.is_none() {
                 kind::probe(&app, &target).await?;
             }
             Some(target)
         }
     };
-    let types = match (old_kind, asked.kind) {
-        (_, Some(Kind::Feed)) => BTreeSet::from([NO_CHANGES.to_owned()]),
-        (Some(Kind::Feed), Some(Kind::Webhook)) => BTreeSet::new(),
+    let was_read_only = is_read_only(&app, &before.target);
+    let types = match target.as_ref().map(|target| is_read_only(&app, target)) {
+        Some(true) => BTreeSet::from([NO_CHANGES.to_owned()]),
+        Some(false) if was_read_only => BTreeSet::new(),
         _ => before.filter.types.clone(),
     };
     let filter = Filter {

@@ -4,6 +4,7 @@ use fasti_calendar::ADDED;
 use serde_json::Value;
 
 use super::event::{self, Flat, Leaf};
+use super::origin::{EXTERNAL, INVITE};
 use super::overrides::{self, OVERRIDES};
 use super::place::says_when;
 use crate::error::Object;
@@ -12,7 +13,7 @@ use crate::error::Object;
 const BUSY: &str = "Busy";
 
 /// The shared fields of a private event, besides its times.
-const SHARED: [&str; 2] = ["@type", "freeBusyStatus"];
+const SHARED: [&str; 4] = ["@type", "freeBusyStatus", EXTERNAL, INVITE];
 
 /// The shared fields of a single occurrence.
 const SHARED_OF_OCCURRENCE: [&str; 8] =

@@ -3,13 +3,20 @@
 //! If the event has also changed here since then, the two changes are concurrent. They merge, or
 //! conflict, like the edits of two offices.
 
+mod invitee;
+mod organizer;
+mod responses;
+
 use fasti_calendar::ical;
 use serde_json::json;
 
+pub(crate) use self::responses::Responses;
+use self::responses::is_response;
 use super::target::{Resolved, Target, check_uid};
 use super::{privacy, seen};
-use crate::error::{CommandError, Condition, invalid};
+use crate::error::{CommandError, Condition, Object, invalid};
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::origin::{INVITE, is_external_meeting, is_invited_elsewhere};
 use crate::events::parsed::Event;
 use crate::events::place::CALENDAR;
 use crate::events::privacy::Privacy;
@@ -17,7 +24,7 @@ use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::ids::{EntryHash, Incarnation, LogId};
 use crate::log::graph::Index;
-use crate::model::ImportEdit;
+use crate::model::{CopyOwner, ImportEdit};
 use crate::replica::erasures::is_erased;
 use crate::replica::{Branch, Replica};
 use crate::rules::history;
@@ -35,6 +42,18 @@ pub(super) fn compare(
     let (uid, graph) = (target.uid(), log.graph());
     check_uid(uid)?;
     let Some(current) = target.current() else { return create(log, calendars, target, import) };
+    if let Some(address) = import.owner.invitee() {
+        let edits = invitee::edits(calendars, target, current.event.object(), import, address)?;
+        return Ok(Resolved::Current(edits));
+    }
+    if import.owner == CopyOwner::Organizer && is_external_meeting(current.event.object()) {
+        let (current, copy) = (current.event.object(), import.event.as_ref());
+        return organizer::replace_external(calendars, target, current, copy)
+            .map(Resolved::Current);
+    }
+    if is_bystander(current.event.object(), import) {
+        return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
+    }
     let effective = target.effective(log, calendars);
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
@@ -50,6 +69,7 @@ pub(super) fn compare(
     {
         keep_private_details(calendars, target, &mut wanted)?;
     }
+    organizer::complete(target.fields(), import, &mut wanted);
     let seen = import.before.iter().flat_map(|(_, heads)| heads);
     let seen: Vec<Index> = seen.filter_map(|hash| graph.index(hash)).collect();
     let seen_hashes: Vec<EntryHash> = seen.iter().map(|at| graph.node(*at).hash).collect();
@@ -58,13 +78,29 @@ pub(super) fn compare(
     }
     privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
     let heads = history::heads(log, calendars, uid);
+    let was_seen = |at: Index| graph.is_ancestor(at, &seen);
+    let unseen = || {
+        let edits = history::edits(log, calendars, uid).into_iter().filter(|at| !was_seen(*at));
+        edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields)
+    };
+    let mut is_sequential = seen_hashes == heads;
+    // Responses conflict with nothing. One that came from the attendee is newer than this copy's.
+    if !is_sequential && !seen.is_empty() && unseen().next().is_some() {
+        is_sequential = unseen().all(|(path, _)| is_response(&path));
+        if is_sequential && import.owner == CopyOwner::Organizer {
+            for (path, _) in unseen() {
+                if wanted.get(&path).is_some_and(Option::is_some) {
+                    wanted.remove(&path);
+                }
+            }
+        }
+    }
     // Private details have no history, and so no concurrent values.
-    if seen_hashes == heads || has_private_part(calendars, uid, target.fields(), &wanted) {
+    if is_sequential || has_private_part(calendars, uid, target.fields(), &wanted) {
         return target
             .complete(event::carried_over(target.fields(), &wanted))
             .map(Resolved::Current);
     }
-    let was_seen = |at: Index| graph.is_ancestor(at, &seen);
     let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
     let mut edits = event::carried_over(&base, &wanted);
     edits.retain(|path, leaf| target.fields().get(path) != leaf.as_ref());
@@ -72,8 +108,7 @@ pub(super) fn compare(
         return Ok(Resolved::Outdated(if import.before.is_some() { seen_hashes } else { heads }));
     }
     // A value written here since then reached the system in a delivery whose response was lost.
-    let unseen = history::edits(log, calendars, uid).into_iter().filter(|at| !was_seen(*at));
-    for (path, leaf) in unseen.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields) {
+    for (path, leaf) in unseen() {
         if edits.get(&path) == Some(&leaf) {
             edits.remove(&path);
         }
@@ -91,6 +126,15 @@ pub(super) fn compare(
     })
 }
 
+/// Whether this is Fasti's plain copy of a meeting that another calendar organizes. Deleting or
+/// editing such a copy must not cancel or change the real meeting.
+pub(crate) fn is_bystander(current: &Object, import: &ImportEdit) -> bool {
+    let mut versions = import.event.iter().chain(import.before.iter().map(|(before, _)| before));
+    import.owner == CopyOwner::Shared
+        && is_invited_elsewhere(current)
+        && !versions.any(|copy| copy.contains_key("participants"))
+}
+
 fn create(
     log: &Replica,
     calendars: &CalendarState,
@@ -100,9 +144,14 @@ fn create(
     // The system's copy of an erased event is about to be deleted.
     let is_leftover = import.before.is_some() && history::was_erased(log, calendars, target.uid());
     let event = import.event.as_ref().filter(|event| Status::of(event) != Status::Canceled);
-    let Some(mut event) = event.filter(|_| !is_leftover).cloned() else {
-        return Ok(Resolved::Absent);
-    };
+    let mut event = event.filter(|_| !is_leftover).cloned();
+    if let Some(address) = import.owner.invitee() {
+        event = event.and_then(|copy| invitee::external_meeting(copy, address));
+    }
+    let Some(mut event) = event else { return Ok(Resolved::Absent) };
+    if event.contains_key("participants") {
+        event.insert(INVITE.into(), json!(false));
+    }
     if let Some(calendar) = &import.calendar {
         event.entry(CALENDAR).or_insert_with(|| json!(calendar));
     }

@@ -249,6 +249,9 @@ impl Dispatcher<'_> {
                 request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
             }
             Command::Deliveries(query) => query.reply(|query| self.outbox.deliveries(&query)),
+            Command::FirstDeliveries(query) => query.reply(|query| {
+                self.outbox.preview(log, calendars, now.wall, *query.subscription, &query.after)
+            }),
             Command::Delivery(query) => {
                 query.reply(|query| self.outbox.as_tried(log, calendars, &query.system, &query.uid))
             }
@@ -347,7 +350,7 @@ impl Dispatcher<'_> {
         };
         // The system's copy can differ from the result even if nothing changed here.
         let is_behind = edit.before.is_none()
-            || room.is_some()
+            || room.is_some() && edit.owner.invitee().is_none()
             || heads != history::heads(self.log, self.calendars, uid);
         if existed && is_behind {
             self.refresh_bookings();

@@ -1,5 +1,7 @@
 //! External systems and what is owed to them, as people see it.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -107,6 +109,75 @@ pub struct ImportEdit {
     pub calendar: Option<String>,
     /// See [`Agreed::receipt`](crate::systems::Agreed::receipt).
     pub receipt: Vec<u8>,
+    /// Whose copy this is, which decides the fields that it may write.
+    pub owner: CopyOwner,
+}
+
+/// The role of a calendar's owner in an event.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CopyOwner {
+    /// The event has no organizer, or the owner is unknown. The copy writes any field.
+    #[default]
+    Shared,
+    /// The organizer, whose copy writes any field and overrules invitees' copies.
+    Organizer,
+    /// The attendee with this mail address, whose copy writes only their responses.
+    Attendee(String),
+    /// The room with this mail address. Its copy is like an attendee's, but may lack the real title.
+    Room(String),
+}
+
+impl CopyOwner {
+    /// The address of an attendee or a room.
+    pub fn invitee(&self) -> Option<&str> {
+        match self {
+            Self::Attendee(address) | Self::Room(address) => Some(address),
+            Self::Shared | Self::Organizer => None,
+        }
+    }
+}
+
+/// The changes that the first sync with a calendar would make.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SyncPreview {
+    /// The number of events for each action that occurs.
+    pub counts: BTreeMap<PlannedAction, u64>,
+    /// Up to 1,000 events for each action.
+    pub changes: Vec<PlannedChange>,
+}
+
+/// A change to one event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PlannedChange {
+    /// What would happen.
+    pub action: PlannedAction,
+    /// The event's UID, or the calendar's own ID if it is unreadable.
+    pub uid: String,
+    /// The event's title.
+    pub title: String,
+    /// Whether the calendar organizes this meeting, so that its server may notify the attendees.
+    pub has_attendees: bool,
+    /// Why the event is skipped.
+    pub problem: Option<String>,
+}
+
+/// The kind of a planned change.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum PlannedAction {
+    /// The calendar's copy is deleted or marked as canceled.
+    Delete,
+    /// The two versions differ. A two-way sync merges them first, and may then write the result.
+    Update,
+    /// The event is added to the calendar.
+    Create,
+    /// The calendar's event is added to Fasti, or merged into Fasti's version.
+    Import,
+    /// The event cannot be read or written.
+    Skip,
 }
 
 /// Which deliveries that are not confirmed to list.

@@ -1,10 +1,14 @@
 //! Requests to one calendar of a service, in JSON.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use fasti_calendar::Object;
 use hyper::{Method, Request, StatusCode};
 use serde_json::Value;
 use tokio::sync::Semaphore;
+use tokio::time::Instant;
 
+use super::throttle::Throttle;
 use crate::error::{CalendarError, DeliveryError};
 use crate::http::{self, Answer};
 use crate::reach::Reach;
@@ -22,6 +26,7 @@ pub(crate) struct Api {
     calendar: String,
     prefer: Option<&'static str>,
     places: Semaphore,
+    throttle: Mutex<Throttle>,
 }
 
 impl Api {
@@ -41,7 +46,14 @@ impl Api {
         let origin = format!("{}/", options.api.as_deref().unwrap_or(origin).trim_end_matches('/'));
         http::parse(&origin).map_err(|it| TargetError::new("api", it.problem))?;
         let client = Client::new(options, None, reach)?;
-        Ok(Self { client, origin, calendar, prefer, places: Semaphore::new(AT_ONCE) })
+        Ok(Self {
+            client,
+            origin,
+            calendar,
+            prefer,
+            places: Semaphore::new(AT_ONCE),
+            throttle: Mutex::default(),
+        })
     }
 
     /// Of something in the calendar.
@@ -52,7 +64,16 @@ impl Api {
 
     /// None if it is not there, or no more.
     pub(super) async fn get(&self, url: String) -> Result<Option<Value>, DeliveryError> {
-        let answer = self.send(Method::GET, url, None, String::new()).await?;
+        self.get_as(url, self.prefer).await
+    }
+
+    /// Like [`Self::get`], with another `Prefer` header.
+    pub(super) async fn get_as(
+        &self,
+        url: String,
+        prefer: Option<&str>,
+    ) -> Result<Option<Value>, DeliveryError> {
+        let answer = self.send(Method::GET, url, None, prefer, String::new()).await?;
         match answer.status {
             StatusCode::NOT_FOUND | StatusCode::GONE => Ok(None),
             _ => read(&answer).map(Some),
@@ -75,12 +96,13 @@ impl Api {
         etag: Option<&str>,
         body: Object,
     ) -> Result<Value, DeliveryError> {
-        read(&self.send(method, url, etag, Value::Object(body).to_string()).await?)
+        read(&self.send(method, url, etag, self.prefer, Value::Object(body).to_string()).await?)
     }
 
     pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), DeliveryError> {
-        let answer =
-            self.send(Method::DELETE, self.url(&path_of(id), &[]), etag, String::new()).await?;
+        let answer = self
+            .send(Method::DELETE, self.url(&path_of(id), &[]), etag, self.prefer, String::new())
+            .await?;
         match answer.status {
             StatusCode::NO_CONTENT | StatusCode::NOT_FOUND | StatusCode::GONE => Ok(()),
             _ => read(&answer).map(drop),
@@ -92,6 +114,7 @@ impl Api {
         method: Method,
         url: String,
         etag: Option<&str>,
+        prefer: Option<&str>,
         body: String,
     ) -> Result<Answer, DeliveryError> {
         // Links come in answers, and our token would go with them.
@@ -100,15 +123,21 @@ impl Api {
         }
         let mut request = Request::builder().method(method).uri(url);
         let kind = (!body.is_empty()).then_some("application/json");
-        for (name, value) in [("content-type", kind), ("if-match", etag), ("prefer", self.prefer)] {
+        for (name, value) in [("content-type", kind), ("if-match", etag), ("prefer", prefer)] {
             if let Some(value) = value {
                 request = request.header(name, value);
             }
         }
         let _place = self.places.acquire().await;
-        self.client
-            .send(request.body(body).map_err(DeliveryError::request)?, ANSWER_BYTES_MAX)
-            .await
+        self.throttle().check(Instant::now())?;
+        let request = request.body(body).map_err(DeliveryError::request)?;
+        let answer = self.client.send(request, ANSWER_BYTES_MAX).await?;
+        self.throttle().note(&answer, Instant::now())?;
+        Ok(answer)
+    }
+
+    fn throttle(&self) -> MutexGuard<'_, Throttle> {
+        self.throttle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

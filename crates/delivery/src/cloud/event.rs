@@ -11,12 +11,22 @@ use serde_json::{Value, json};
 use windows_timezones::WindowsTimezone;
 
 use super::api::{list, text};
+use super::meeting::{self, Meeting};
 use crate::error::EventError;
 use crate::remote::hashed;
 
 /// The id that the one place of an event is read with.
 pub(super) const LOCATION: &str = "1";
 const OVERRIDES: &str = "recurrenceOverrides";
+/// Separates the two parts of a meeting's tag.
+const TAG_SEPARATOR: char = '.';
+/// Names that the `windows-timezones` crate lacks: Graph's for UTC, and the zones that Windows added in 2026.
+const MORE_ZONES: [(&str, &str); 4] = [
+    ("tzone://Microsoft/Utc", "Etc/UTC"),
+    ("Alberta Standard Time", "America/Edmonton"),
+    ("British Columbia Standard Time", "America/Vancouver"),
+    ("Manitoba Standard Time", "America/Winnipeg"),
+];
 
 /// An event, a series, or an occurrence.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -33,6 +43,8 @@ pub(crate) struct Fields {
     /// `private` or `secret`.
     pub(super) privacy: Option<&'static str>,
     pub(super) recurrence: Recurrence,
+    /// Whether the description holds an online meeting's joining instructions.
+    pub(super) is_online: bool,
 }
 
 /// When a series takes place.
@@ -51,11 +63,12 @@ pub(super) struct Event {
     pub(super) main: Fields,
     /// By recurrence id; none if it was deleted.
     pub(super) changed: BTreeMap<DateTime, Option<Fields>>,
+    pub(super) meeting: Option<Meeting>,
 }
 
 impl Event {
     pub(super) fn new(main: Fields) -> Self {
-        Self { main, changed: BTreeMap::new() }
+        Self { main, changed: BTreeMap::new(), meeting: None }
     }
 
     /// From JSCalendar; in the office's zone if it has none that others know.
@@ -101,6 +114,12 @@ impl Event {
 
     /// Says in another one's words what means the same: a service drops changed occurrences when a series is given another time.
     pub(super) fn spell_as(&mut self, other: &Self) {
+        self.main.is_online = other.main.is_online;
+        for (id, fields) in &mut self.changed {
+            let Some(fields) = fields else { continue };
+            fields.is_online =
+                other.occurrence(*id).map_or(other.main.is_online, |one| one.is_online);
+        }
         let excluded = other.main.recurrence.excluded.iter().copied();
         self.main.recurrence.excluded =
             excluded.filter(|it| self.occurrence(*it).is_none()).collect();
@@ -129,14 +148,38 @@ impl Event {
 
     /// Changes with what we read of it, and with nothing else. The services' own tags are of single items.
     pub(super) fn tag(&self) -> String {
+        let Some(meeting) = &self.meeting else { return self.written_tag() };
+        let mut people = Object::new();
+        meeting.add_to(&mut people);
+        let people = hashed(&Value::Object(people).to_string());
+        format!("{}{TAG_SEPARATOR}{people}", self.written_tag())
+    }
+
+    /// The part of the tag that covers the fields that Fasti writes.
+    pub(super) fn written_tag(&self) -> String {
         hashed(&Value::Object(self.object()).to_string())
     }
 
     /// As iCalendar.
     pub(super) fn text(&self, uid: &str) -> String {
         let mut event = self.object();
+        if let Some(meeting) = &self.meeting {
+            meeting.add_to(&mut event);
+        }
         event.insert("uid".into(), json!(uid));
         ical::write(&[event])
+    }
+
+    /// The tag and text after a write. The people stay as they were imported last, so that the next
+    /// import sees every response that has arrived since.
+    pub(super) fn as_written(&self, uid: &str, tag: &str, imported: &Object) -> (String, String) {
+        let mut event = self.object();
+        event.insert("uid".into(), json!(uid));
+        let people = &tag[written_part(tag).len()..];
+        for name in meeting::MEMBERS {
+            event.extend(imported.get(name).map(|value| (name.to_owned(), value.clone())));
+        }
+        (self.written_tag() + people, ical::write(&[event]))
     }
 
     fn object(&self) -> Object {
@@ -192,6 +235,7 @@ impl Fields {
             is_tentative: event["status"] == "tentative",
             privacy: ["private", "secret"].into_iter().find(|it| event["privacy"] == *it),
             recurrence: Recurrence::default(),
+            is_online: false,
         })
     }
 
@@ -199,7 +243,7 @@ impl Fields {
         Zone::iana(self.zone.as_deref()?)
     }
 
-    fn occurs(&self, id: DateTime) -> bool {
+    pub(super) fn occurs(&self, id: DateTime) -> bool {
         let Recurrence { rules, added, excluded } = &self.recurrence;
         let mut rules = rules.iter().filter_map(|it| Rule::from_json(it, "").ok());
         let gives = |it: Rule| {
@@ -243,8 +287,14 @@ impl Fields {
     }
 }
 
+/// The [`Event::written_tag`] in an [`Event::tag`].
+pub(super) fn written_part(tag: &str) -> &str {
+    tag.split_once(TAG_SEPARATOR).map_or(tag, |(written, _)| written)
+}
+
 /// By the IANA's name for it, or by that of Windows.
 pub(super) fn zone(name: &str) -> Option<Zone> {
+    let name = MORE_ZONES.iter().find(|(other, _)| *other == name).map_or(name, |(_, iana)| iana);
     Zone::iana(name.parse::<WindowsTimezone>().map_or(name, |it| it.tzdb_id()))
 }
 

@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 
 use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Event, Fields, Recurrence, object, tidy, zone};
-use super::{Item, Service, Stored};
+use super::meeting::{Meeting, Person};
+use super::{Item, Service, Stored, outlook_uid};
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
-use crate::remote::{ANSWERS_MAX, Changes, Options, event_in};
+use crate::remote::{ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, Direction, Options, event_in};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "google://office@example.org";
@@ -25,6 +26,9 @@ const EXCEPTIONS_MAX: usize = 5000;
 
 pub(crate) struct Google {
     api: Api,
+    /// The calendar's ID, which is its address in invitations.
+    address: String,
+    direction: Direction,
     /// For events that name none.
     zone: Zone,
 }
@@ -36,14 +40,20 @@ impl Service for Google {
         &self.api
     }
 
+    fn address(&self) -> &str {
+        &self.address
+    }
+
     async fn test(&self) -> Result<String, DeliveryError> {
         let page = self
             .api
             .get(self.api.url("/events", &[("maxResults", "1")]))
             .await?
             .ok_or_else(no_calendar)?;
-        match text(&page["accessRole"]) {
-            "owner" | "writer" => Ok(format!("{} is a calendar", page["summary"])),
+        match (text(&page["accessRole"]), self.direction) {
+            ("owner" | "writer", _) | ("reader", Direction::Receive) => {
+                Ok(format!("{} is a calendar", page["summary"]))
+            }
             _ => Err(CalendarError::ReadOnly.into()),
         }
     }
@@ -71,8 +81,12 @@ impl Service for Google {
     }
 
     async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
-        let all =
-            self.with_uid(uid).await?.into_iter().filter(|it| it["recurringEventId"].is_null());
+        let mut all = self.with_uid(uid).await?;
+        let global_id = outlook_uid::global_id(uid);
+        if all.is_empty() && outlook_uid::legacy(&global_id) == uid {
+            all = self.with_uid(&global_id).await?;
+        }
+        let all = all.into_iter().filter(|it| it["recurringEventId"].is_null());
         Ok(all.map(|it| text(&it["id"]).to_owned()).collect())
     }
 
@@ -93,11 +107,21 @@ impl Service for Google {
 
     fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["etag"]).to_owned());
+        let meeting = self.meeting(said);
         if said["status"] == "cancelled" {
-            return Ok(Item { id, etag, fields: None });
+            return Ok(Item { id, etag, fields: None, meeting });
         }
-        let clock =
-            series.and_then(Fields::clock).or_else(|| zone(text(&said["start"]["timeZone"])));
+        let named = text(&said["start"]["timeZone"]);
+        let clock = series.and_then(Fields::clock).or_else(|| zone(named));
+        if clock.is_none()
+            && !named.is_empty()
+            && !said["recurrence"].is_null()
+            && said["start"]["date"].is_null()
+        {
+            return Err(EventError::UnknownZone(named.to_owned()));
+        }
+        let is_invitation =
+            meeting.as_ref().is_some_and(|meeting| meeting.owner.invitee().is_some());
         let clock = clock.unwrap_or_else(|| self.zone.clone());
         let mut fields = Fields {
             title: tidy(&said["summary"]),
@@ -106,7 +130,7 @@ impl Service for Google {
             start: local(&said["start"], &clock)?,
             end: local(&said["end"], &clock)?,
             zone: said["start"]["date"].is_null().then(|| clock.name().to_owned()),
-            is_free: said["transparency"] == "transparent",
+            is_free: said["transparency"] == "transparent" && !is_invitation,
             is_tentative: said["status"] == "tentative",
             privacy: match text(&said["visibility"]) {
                 "" | "default" | "public" => None,
@@ -114,11 +138,12 @@ impl Service for Google {
                 _ => Some("private"),
             },
             recurrence: Recurrence::default(),
+            is_online: false,
         };
         if let lines @ [_, ..] = list(&said["recurrence"]) {
             fields.recurrence = recurrence(&fields, lines)?;
         }
-        Ok(Item { id, etag, fields: Some(fields) })
+        Ok(Item { id, etag, fields: Some(fields), meeting })
     }
 
     fn body(&self, it: &Fields) -> Result<Object, EventError> {
@@ -147,7 +172,7 @@ impl Service for Google {
         Ok(object(body))
     }
 
-    fn uid(&self, uid: &str) -> (String, Value) {
+    fn uid(&self, uid: &str, _: Option<&str>) -> (String, Value) {
         ("iCalUID".into(), json!(uid))
     }
 }
@@ -159,25 +184,44 @@ impl Google {
         let id = id.ok_or_else(|| {
             TargetError::url(format!("expected a calendar's id, as in {EXAMPLE}"))
         })?;
-        let path = format!(
-            "calendar/v3/calendars/{}",
-            escaped(&percent_decode_str(id).decode_utf8_lossy())
-        );
+        let id = percent_decode_str(id).decode_utf8_lossy();
+        let path = format!("calendar/v3/calendars/{}", escaped(&id));
         let api = Api::new("https://www.googleapis.com", path, None, options, reach)?;
-        Ok(Self { api, zone: options.zone() })
+        let address = options.address.clone().unwrap_or_else(|| id.to_lowercase());
+        Ok(Self { api, address, direction: options.direction, zone: options.zone() })
+    }
+
+    /// `self` marks the calendar that holds this copy, and is omitted when false.
+    fn meeting(&self, event: &Value) -> Option<Meeting> {
+        let (organizer, attendees) = (&event["organizer"], list(&event["attendees"]));
+        let people = attendees.iter().map(person).collect();
+        if organizer.is_null() || organizer["self"] == true {
+            return Meeting::organized(person(organizer), people);
+        }
+        let own = attendees.iter().find(|attendee| attendee["self"] == true).map(person);
+        let own =
+            own.unwrap_or_else(|| Person { address: self.address.clone(), ..Person::default() });
+        let mut meeting = Meeting::received(person(organizer), people, own);
+        meeting.sequence = event["sequence"].as_u64();
+        Some(meeting)
     }
 
     /// None if the calendar or the token is not known.
     async fn listed(&self, query: &[(&str, &str)]) -> Result<Option<Changes>, DeliveryError> {
-        let mut changes = Changes::default();
-        let note = |it: &Value| match it["recurringEventId"].as_str() {
-            Some(series) => changes.note(series.to_owned(), Some(String::new())),
-            None => {
-                let alone = self.item(it, None).ok().filter(|_| it["recurrence"].is_null());
-                let tag =
-                    alone.map_or(Some(String::new()), |it| Some(Event::new(it.fields?).tag()));
-                changes.note(text(&it["id"]).to_owned(), tag)
+        let (mut changes, mut bytes) = (Changes::default(), 0);
+        let note = |item: &Value| {
+            let id = item["recurringEventId"].as_str().unwrap_or(text(&item["id"])).to_owned();
+            let is_single = item["recurringEventId"].is_null() && item["recurrence"].is_null();
+            let Some(Ok(stored)) = is_single.then(|| self.stored(item, &[])) else {
+                return changes.note(id, Some(String::new()));
+            };
+            let Some(resource) = stored.resource() else { return changes.note(id, None) };
+            changes.note(id.clone(), Some(resource.etag.clone()))?;
+            bytes += resource.text.len();
+            if bytes <= ANSWER_BYTES_MAX {
+                changes.listed.insert(id, resource);
             }
+            Ok(())
         };
         let last = self.each(query, note).await?;
         Ok(last.map(|it| Changes {
@@ -216,15 +260,29 @@ impl Google {
     }
 
     fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, EventError> {
-        let mut stored = Stored::new(self.item(main, None)?, text(&main["iCalUID"]));
-        if let Some(event) = &mut stored.event {
-            let clock = event.main.clock().unwrap_or_else(Zone::utc);
+        let uid = text(&main["iCalUID"]);
+        let mut stored = Stored::new(self.item(main, None)?, uid);
+        if outlook_uid::is_global_id(uid) {
+            stored.identity.uids = vec![uid.to_owned(), outlook_uid::legacy(uid)];
+        }
+        if let Some(series) = stored.event.as_ref().map(|event| event.main.clone()) {
+            let clock = series.clock().unwrap_or_else(Zone::utc);
             for one in others.iter().filter(|it| it["recurringEventId"] == main["id"]) {
-                let fields = self.item(one, Some(&event.main))?.fields;
-                event.set(local(&one["originalStartTime"], &clock)?, fields);
+                stored
+                    .set(local(&one["originalStartTime"], &clock)?, self.item(one, Some(&series))?);
             }
         }
         Ok(stored)
+    }
+}
+
+fn person(entry: &Value) -> Person {
+    let responses = ["accepted", "declined", "tentative"];
+    Person {
+        address: text(&entry["email"]).to_lowercase(),
+        name: tidy(&entry["displayName"]),
+        is_room: entry["resource"] == true,
+        response: responses.into_iter().find(|response| entry["responseStatus"] == *response),
     }
 }
 

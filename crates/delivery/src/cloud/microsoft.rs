@@ -1,40 +1,53 @@
 //! A calendar of Microsoft 365, by Graph v1.0. Our uid is in an extended property: `iCalUId` is Exchange's to make, and
 //! `transactionId` is for a retry alone. What changed is asked for by a delta query, which covers a window of time and leaves
-//! extended properties out: so it only says what to fetch, and once a day all events are listed.
+//! extended properties out: so it only says what to fetch, and once a day all events are listed. If the delta query repeats
+//! its pages, every poll of that day lists all events instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError};
 
 use fasti_calendar::{Object, Zone};
-use fasti_core::event::UID_BYTES_MAX;
 use jiff::civil::{Date, DateTime};
 use jiff::{Timestamp, ToSpan as _};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use super::api::{Api, list, no_calendar, path_of, text};
-use super::event::{Event, Fields, Recurrence, is_midnight, object, tidy, zone};
-use super::{Item, Service, Stored, pattern};
+use super::event::{Fields, Recurrence, is_midnight, object, tidy, zone};
+use super::meeting::{Meeting, Person};
+use super::{Item, Service, Stored, outlook_uid, pattern, teams};
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
-use crate::remote::{ANSWERS_MAX, Changes, Options, hashed};
+use crate::remote::{ANSWERS_MAX, Changes, Identity, Options, hashed};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "microsoft://room1@example.org";
 
 /// Ours. It stands in people's calendars, and can never be another.
 const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
-/// Events that people made there are called by their `iCalUId`, and this: writing ours into them would change their meetings.
-const MADE_THERE: &str = "@outlook";
+/// The ID of the series that this one was created to replace. It tells an interrupted replacement from a user's copy.
+const REPLACES: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiReplaces";
 const PROPERTIES: &str = "singleValueExtendedProperties";
 /// Times come in UTC, as no zone is asked for.
 const PREFER: &str =
     "IdType=\"ImmutableId\", outlook.body-content-type=\"text\", odata.maxpagesize=500";
+const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"html\"";
 const FIELDS: &str = "subject,body,location,start,end,isAllDay,isCancelled,showAs,sensitivity,recurrence,type,\
-                      originalStartTimeZone,occurrenceId,iCalUId,attendees";
+                      originalStartTimeZone,occurrenceId,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting";
 /// Days before and after today in which changes are heard of at once. Each occurrence in them is a line of the day's first list.
 const WINDOW: (i32, i32) = (31, 731);
+/// Stands for the link in a token while the delta query is unusable. The hash of the last list follows.
+const LISTING: &str = "list:";
+/// Days around a series' start whose occurrences confirm an assumed time zone.
+const ZONE_SAMPLE: (i32, i32) = (1, 370);
 
 pub(crate) struct Microsoft {
     api: Api,
+    /// The mailbox's address.
+    address: String,
+    /// While the delta query is unusable: the hash of the last list, and each event's ETag in it.
+    last_list: Mutex<(String, BTreeMap<String, String>)>,
     /// For events whose own is not known.
     zone: Zone,
 }
@@ -46,6 +59,10 @@ impl Service for Microsoft {
         &self.api
     }
 
+    fn address(&self) -> &str {
+        &self.address
+    }
+
     async fn test(&self) -> Result<String, DeliveryError> {
         let calendar = self.api.get(self.api.url("", &[])).await?.ok_or_else(no_calendar)?;
         Ok(format!("{} is a calendar", calendar["name"]))
@@ -55,40 +72,59 @@ impl Service for Microsoft {
     async fn changes(&self, token: Option<&str>) -> Result<Changes, DeliveryError> {
         let today = Zone::utc().to_local(Timestamp::now()).date();
         let token_of = |last: Value| Some(format!("{today}{}", last["@odata.deltaLink"].as_str()?));
-        if let Some(link) = token.and_then(|it| it.strip_prefix(&today.to_string())) {
+        let link = token.and_then(|token| token.strip_prefix(&today.to_string()));
+        if let Some(previous) = link.and_then(|link| link.strip_prefix(LISTING)) {
+            return self.changes_by_list(today, previous).await;
+        }
+        let is_loop = |error: &DeliveryError| {
+            matches!(
+                error,
+                DeliveryError::Calendar(CalendarError::RepeatedPage | CalendarError::EndlessList)
+            )
+        };
+        if let Some(link) = link {
             let mut changes = Changes::default();
-            if let Some(last) = self.each(link.to_owned(), |it| self.note(&mut changes, it)).await?
-            {
-                return Ok(Changes { token: token_of(last), ..changes });
+            match self.each(link.to_owned(), |item| self.note(&mut changes, item)).await {
+                Ok(Some(last)) => return Ok(Changes { token: token_of(last), ..changes }),
+                Ok(None) => {}
+                Err(error) if is_loop(&error) => return self.changes_by_list(today, "").await,
+                Err(error) => return Err(error),
             }
         }
         // The token first, so that nothing falls between it and the list.
-        let last = self.each(self.around("/calendarView/delta", today, WINDOW), |_| Ok(())).await?;
-        let mut changes = Changes {
-            token: token_of(last.ok_or_else(no_calendar)?),
-            whole: true,
-            ..Changes::default()
-        };
-        let all = self.api.url("/events", &[("$select", FIELDS), ("$top", "500")]);
-        self.each(all, |it| self.note(&mut changes, it)).await?.ok_or_else(no_calendar)?;
-        Ok(changes)
+        let last =
+            match self.each(self.around("/calendarView/delta", today, WINDOW), |_| Ok(())).await {
+                Err(error) if is_loop(&error) => return self.changes_by_list(today, "").await,
+                last => last?.ok_or_else(no_calendar)?,
+            };
+        Ok(Changes { token: token_of(last), ..self.list_all().await?.0 })
     }
 
     async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
         let select = format!("{FIELDS},exceptionOccurrences,cancelledOccurrences");
-        let expand = format!("exceptionOccurrences,{PROPERTIES}($filter=id eq '{UID}')");
+        let expand = format!(
+            "exceptionOccurrences,{PROPERTIES}($filter=id eq '{UID}' or id eq '{REPLACES}')"
+        );
         let url = self.api.url(&path_of(id), &[("$select", &select), ("$expand", &expand)]);
         // A meeting that its organizer has called off can't be made to take place.
-        let found = self.api.get(url).await?.filter(|it| it["isCancelled"] != true);
-        Ok(found.map(|it| self.stored(&it)).transpose())
+        let Some(found) = self.api.get(url).await?.filter(|it| it["isCancelled"] != true) else {
+            return Ok(Ok(None));
+        };
+        let stored = self.stored(&found);
+        if let Some(name) = unknown_zone(&found)
+            && let Ok(Stored { event: Some(event), .. }) = &stored
+            && !self.has_same_instances(id, &event.main).await?
+        {
+            return Ok(Err(EventError::UnknownZone(name.to_owned())));
+        }
+        Ok(stored.map(Some))
     }
 
     async fn find(&self, uid: &str) -> Result<Vec<String>, DeliveryError> {
-        let uid = uid.replace('\'', "''");
+        let [uid, global_id] = [uid, &outlook_uid::global_id(uid)].map(|id| id.replace('\'', "''"));
         let ours = format!("{PROPERTIES}/Any(ep: ep/id eq '{UID}' and ep/value eq '{uid}')");
-        let theirs = uid.strip_suffix(MADE_THERE).map(|it| format!("iCalUId eq '{it}'"));
         let mut ids = Vec::new();
-        for filter in [ours].into_iter().chain(theirs) {
+        for filter in [ours, format!("iCalUId eq '{global_id}'")] {
             let url = self.api.url("/events", &[("$filter", &filter), ("$select", "id")]);
             let page = self.api.get(url).await?.ok_or_else(no_calendar)?;
             ids.extend(list(&page["value"]).iter().map(|it| text(&it["id"]).to_owned()));
@@ -118,9 +154,12 @@ impl Service for Microsoft {
 
     fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["@odata.etag"]).to_owned());
+        let meeting = self.meeting(said);
         if said["isCancelled"] == true {
-            return Ok(Item { id, etag, fields: None });
+            return Ok(Item { id, etag, fields: None, meeting });
         }
+        // In an invitee's copy this is personal: Outlook shows unanswered invitations as tentative.
+        let show_as = if said["isOrganizer"] == false { "" } else { text(&said["showAs"]) };
         let named =
             [&said["recurrence"]["range"]["recurrenceTimeZone"], &said["originalStartTimeZone"]];
         let clock =
@@ -141,20 +180,21 @@ impl Service for Microsoft {
             start: local(&said["start"]).ok_or(EventError::NoStartOrEnd)?,
             end: local(&said["end"]).ok_or(EventError::NoStartOrEnd)?,
             zone: (!is_days).then(|| clock.name().to_owned()),
-            is_free: said["showAs"] == "free",
-            is_tentative: said["showAs"] == "tentative",
+            is_free: show_as == "free",
+            is_tentative: show_as == "tentative",
             privacy: match text(&said["sensitivity"]) {
                 "" | "normal" => None,
                 "confidential" => Some("secret"),
                 _ => Some("private"),
             },
             recurrence: Recurrence::default(),
+            is_online: said["isOnlineMeeting"] == true,
         };
         if !said["recurrence"].is_null() {
             let rule = pattern::rule(&said["recurrence"], fields.start);
             fields.recurrence.rules.push(rule.ok_or(EventError::UnknownPattern)?);
         }
-        Ok(Item { id, etag, fields: Some(fields) })
+        Ok(Item { id, etag, fields: Some(fields), meeting })
     }
 
     fn body(&self, it: &Fields) -> Result<Object, EventError> {
@@ -162,9 +202,13 @@ impl Service for Microsoft {
             "Etc/UTC" => "UTC",
             other => other,
         };
+        let description = match it.is_online {
+            true => teams::without_instructions(&it.description),
+            false => it.description.clone(),
+        };
         let mut body = json!({
             "subject": it.title,
-            "body": { "contentType": "text", "content": it.description },
+            "body": { "contentType": "text", "content": description },
             "location": { "displayName": it.location },
             "start": { "dateTime": it.start.to_string(), "timeZone": zone },
             "end": { "dateTime": it.end.to_string(), "timeZone": zone },
@@ -181,8 +225,25 @@ impl Service for Microsoft {
         Ok(object(body))
     }
 
-    fn uid(&self, uid: &str) -> (String, Value) {
-        (PROPERTIES.into(), json!([{ "id": UID, "value": uid }]))
+    async fn complete(
+        &self,
+        id: &str,
+        there: &Fields,
+        patch: &mut Object,
+    ) -> Result<(), DeliveryError> {
+        let Some(body) = patch.get_mut("body").filter(|_| there.is_online) else { return Ok(()) };
+        let url = self.api.url(&path_of(id), &[("$select", "body")]);
+        let current =
+            self.api.get_as(url, Some(PREFER_HTML)).await?.ok_or_else(super::changed_there)?;
+        let html =
+            teams::with_instructions(text(&body["content"]), text(&current["body"]["content"]))?;
+        *body = json!({ "contentType": "html", "content": html });
+        Ok(())
+    }
+
+    fn uid(&self, uid: &str, replaces: Option<&str>) -> (String, Value) {
+        let values = [(UID, uid)].into_iter().chain(replaces.map(|id| (REPLACES, id)));
+        (PROPERTIES.into(), values.map(|(id, value)| json!({ "id": id, "value": value })).collect())
     }
 }
 
@@ -200,7 +261,71 @@ impl Microsoft {
             None => format!("v1.0/users/{}/calendar", part(rest)),
         };
         let api = Api::new("https://graph.microsoft.com", path, Some(PREFER), options, reach)?;
-        Ok(Self { api, zone: options.zone() })
+        let mailbox =
+            percent_decode_str(rest.split('/').next().unwrap_or(rest)).decode_utf8_lossy();
+        let address = options.address.clone().unwrap_or_else(|| mailbox.to_lowercase());
+        Ok(Self { api, address, last_list: Mutex::default(), zone: options.zone() })
+    }
+
+    fn meeting(&self, event: &Value) -> Option<Meeting> {
+        let organizer = person(&event["organizer"]);
+        let attendees: Vec<Person> = list(&event["attendees"]).iter().map(person).collect();
+        if event["isOrganizer"] != false {
+            return Meeting::organized(organizer, attendees);
+        }
+        let listed = attendees.iter().find(|attendee| attendee.address == self.address);
+        let own = Person {
+            address: self.address.clone(),
+            response: response(&event["responseStatus"]),
+            ..listed.cloned().unwrap_or_default()
+        };
+        Some(Meeting::received(organizer, attendees, own))
+    }
+
+    /// All events, and the service's ETag of each.
+    async fn list_all(&self) -> Result<(Changes, BTreeMap<String, String>), DeliveryError> {
+        let (mut changes, mut etags) =
+            (Changes { whole: true, ..Changes::default() }, BTreeMap::new());
+        let note = |item: &Value| {
+            etags.insert(text(&item["id"]).to_owned(), text(&item["@odata.etag"]).to_owned());
+            self.note(&mut changes, item)
+        };
+        let all = self.api.url("/events", &[("$select", FIELDS), ("$top", "500")]);
+        self.each(all, note).await?.ok_or_else(no_calendar)?;
+        Ok((changes, etags))
+    }
+
+    /// Compares the list with the previous one, so that unchanged series are not fetched on every poll.
+    async fn changes_by_list(&self, today: Date, previous: &str) -> Result<Changes, DeliveryError> {
+        let (mut changes, etags) = self.list_all().await?;
+        let hash = hashed(&json!(etags).to_string());
+        changes.token = Some(format!("{today}{LISTING}{hash}"));
+        let mut last_list = self.last_list.lock().unwrap_or_else(PoisonError::into_inner);
+        let (last_hash, before) = &*last_list;
+        if !previous.is_empty() && last_hash == previous {
+            changes.whole = false;
+            changes.changed.retain(|id, _| before.get(id) != etags.get(id));
+            changes.deleted.extend(before.keys().filter(|id| !etags.contains_key(*id)).cloned());
+        }
+        *last_list = (hash, etags);
+        Ok(changes)
+    }
+
+    /// Whether the service expands a series to the times that it has in the assumed zone.
+    async fn has_same_instances(&self, id: &str, series: &Fields) -> Result<bool, DeliveryError> {
+        let url =
+            self.around(&format!("{}/instances", path_of(id)), series.start.date(), ZONE_SAMPLE);
+        let (mut same, mut different) = (0, 0);
+        let compare = |instance: &Value| {
+            if instance["type"] == "occurrence" {
+                let expected = day_of(&instance["occurrenceId"])?.to_datetime(series.start.time());
+                let found = self.item(instance, Some(series))?.fields.map(|fields| fields.start);
+                *(if found == Some(expected) { &mut same } else { &mut different }) += 1;
+            }
+            Ok(())
+        };
+        self.each(format!("{url}&$select={FIELDS}"), compare).await?;
+        Ok(same > 0 && different == 0)
     }
 
     /// The URL of a list that goes from some days before a day to some after it.
@@ -216,10 +341,16 @@ impl Microsoft {
         mut url: String,
         mut take: impl FnMut(&Value) -> Result<(), DeliveryError>,
     ) -> Result<Option<Value>, DeliveryError> {
+        let mut pages = BTreeSet::new();
         for _ in 0..ANSWERS_MAX {
             let Some(page) = self.api.get(url).await? else { return Ok(None) };
             list(&page["value"]).iter().try_for_each(&mut take)?;
             let Some(next) = page["@odata.nextLink"].as_str() else { return Ok(Some(page)) };
+            // The links of a looping delta query differ, so only the contents show the loop.
+            let ids: String = list(&page["value"]).iter().map(|item| text(&item["id"])).collect();
+            if !ids.is_empty() && !pages.insert(hashed(&ids)) {
+                return Err(CalendarError::RepeatedPage.into());
+            }
             url = next.to_owned();
         }
         Err(CalendarError::EndlessList.into())
@@ -228,33 +359,78 @@ impl Microsoft {
     /// What is `@removed` may only have left the window, or never have been in it: like a series, it is fetched to see.
     fn note(&self, changes: &mut Changes, it: &Value) -> Result<(), DeliveryError> {
         let id = it["seriesMasterId"].as_str().unwrap_or(text(&it["id"]));
-        let alone =
-            (it["type"] == "singleInstance").then(|| self.item(it, None).ok()?.fields).flatten();
-        changes.note(id.to_owned(), Some(alone.map(|it| Event::new(it).tag()).unwrap_or_default()))
+        let alone = (it["type"] == "singleInstance")
+            .then(|| self.item(it, None).ok()?.into_event())
+            .flatten();
+        changes.note(id.to_owned(), Some(alone.map(|event| event.tag()).unwrap_or_default()))
     }
 
     fn stored(&self, said: &Value) -> Result<Stored, EventError> {
-        let ours = list(&said[PROPERTIES]).first().and_then(|it| it["value"].as_str());
-        let theirs = said["iCalUId"].as_str().unwrap_or(text(&said["id"]));
-        let fits = theirs.len() + MADE_THERE.len() <= UID_BYTES_MAX;
-        let theirs = if fits { theirs.to_owned() } else { hashed(theirs) } + MADE_THERE;
-        let mut stored = Stored::new(self.item(said, None)?, ours.unwrap_or(&theirs));
-        stored.has_guests = !list(&said["attendees"]).is_empty();
-        if let Some(event) = &mut stored.event {
-            let time = event.main.start.time();
-            for one in list(&said["exceptionOccurrences"]) {
-                let (id, item) = (
-                    day_of(&one["occurrenceId"])?.to_datetime(time),
-                    self.item(one, Some(&event.main))?,
-                );
-                stored.exceptions.insert(id, item.id);
-                event.set(id, item.fields);
+        let property = |id: &str| {
+            let found = list(&said[PROPERTIES])
+                .iter()
+                .find(|one| text(&one["id"]).eq_ignore_ascii_case(id));
+            found.and_then(|one| one["value"].as_str())
+        };
+        let global_id = said["iCalUId"].as_str().unwrap_or(text(&said["id"]));
+        let own = outlook_uid::of(global_id);
+        let mut stored = Stored::new(self.item(said, None)?, property(UID).unwrap_or(&own));
+        stored.identity = match property(UID) {
+            // Outlook's copies of an event keep its extended properties.
+            Some(uid) => Identity {
+                uids: vec![uid.to_owned()],
+                if_copied: Some(own),
+                replaces: property(REPLACES).map(str::to_owned),
+            },
+            None => {
+                Identity { uids: vec![outlook_uid::legacy(global_id), own], ..Identity::default() }
             }
+        };
+        let Some(series) = stored.event.as_ref().map(|event| event.main.clone()) else {
+            return Ok(stored);
+        };
+        let time = series.start.time();
+        for one in list(&said["exceptionOccurrences"]) {
+            let id = day_of(&one["occurrenceId"])?.to_datetime(time);
+            let item = self.item(one, Some(&series))?;
+            stored.exceptions.insert(id, item.id.clone());
+            stored.set(id, item);
+        }
+        if let Some(event) = &mut stored.event {
             for one in list(&said["cancelledOccurrences"]) {
                 event.set(day_of(one)?.to_datetime(time), None);
             }
         }
         Ok(stored)
+    }
+}
+
+/// The zone of a series with times, if it is not a known one. A single event's time is right in any zone.
+fn unknown_zone(event: &Value) -> Option<&str> {
+    if event["recurrence"].is_null() || event["isAllDay"] == true {
+        return None;
+    }
+    let names =
+        [&event["recurrence"]["range"]["recurrenceTimeZone"], &event["originalStartTimeZone"]];
+    let name = names.into_iter().map(text).find(|name| !name.is_empty()).unwrap_or_default();
+    zone(name).is_none().then_some(name)
+}
+
+fn person(entry: &Value) -> Person {
+    Person {
+        address: text(&entry["emailAddress"]["address"]).to_lowercase(),
+        name: tidy(&entry["emailAddress"]["name"]),
+        is_room: entry["type"] == "resource",
+        response: response(&entry["status"]),
+    }
+}
+
+fn response(status: &Value) -> Option<&'static str> {
+    match text(&status["response"]) {
+        "accepted" => Some("accepted"),
+        "tentativelyAccepted" => Some("tentative"),
+        "declined" => Some("declined"),
+        _ => None,
     }
 }
 

@@ -38,6 +38,10 @@ pub enum CalendarError {
     TooManyEvents { max: usize },
     #[error("the server's list has no end")]
     EndlessList,
+    #[error("the server's list repeats its pages")]
+    RepeatedPage,
+    #[error("only a synced calendar has a preview")]
+    NoPreview,
     #[error("the answer is no whole calendar with an etag")]
     IncompleteResource,
     #[error("the answer is no whole object of JSON")]
@@ -97,6 +101,14 @@ pub enum EventError {
     ExceptionRule,
     #[error("Outlook has no pattern for how it repeats: make simpler series of it")]
     NoOutlookPattern,
+    #[error(
+        "it repeats in the unknown time zone {0:?}: choose a standard zone there, or set the zone option to one with the same rules"
+    )]
+    UnknownZone(String),
+    #[error(
+        "the online meeting's joining instructions were not recognized and could be lost: edit its description in Outlook"
+    )]
+    UnknownMeetingBody,
 }
 
 impl EventError {

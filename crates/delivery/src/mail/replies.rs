@@ -267,6 +267,7 @@ impl Replies {
             before: Some((before, agreed.heads)),
             calendar: None,
             receipt: agreed.receipt,
+            owner: Default::default(),
         };
         match import(&self.reports, said).await {
             Ok(true) => Ok(Fate::Done),

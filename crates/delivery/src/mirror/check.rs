@@ -12,13 +12,15 @@ use tokio::time::Instant;
 
 use super::Mirror;
 use crate::error::{CalendarError, CheckError, DeliveryError, EventError};
-use crate::remote::{Remote, Write, Written, event_in};
+use crate::remote::{Direction, Remote, Write, Written, event_in};
 
 /// How the uids of such events begin.
 pub(super) const UIDS: &str = "fasti-check-";
 /// How long a change may take to come into the server's list.
 const LISTED_WITHIN: Duration = Duration::from_secs(15);
 const LOOK_PAUSE: Duration = Duration::from_millis(500);
+
+const LISTED: &str = "its events are listed";
 
 type Steps = Vec<(String, Result<(), DeliveryError>)>;
 
@@ -34,6 +36,9 @@ struct Check<'a> {
 impl Mirror {
     /// Each step and what came of it, up to the first that fails.
     pub(crate) async fn check(&self) -> Steps {
+        if self.options.direction == Direction::Receive {
+            return vec![(LISTED.to_owned(), self.remote.changes(None).await.map(drop))];
+        }
         let uid = format!("{UIDS}{}", Timestamp::now().as_microsecond());
         let first = Zone::utc().to_local(Timestamp::now()).date().saturating_add(7.days());
         let event = json!({
@@ -54,7 +59,7 @@ impl Mirror {
 impl Check<'_> {
     async fn edit(&mut self, first: Date, steps: &mut Steps) -> Option<()> {
         let listed = self.remote.changes(None).await.map(|it| self.token = it.token);
-        note(steps, "its events are listed", listed)?;
+        note(steps, LISTED, listed)?;
         note(
             steps,
             "a series is written, read back the same, and listed as changed",
@@ -67,8 +72,15 @@ impl Check<'_> {
         note(steps, "one occurrence is moved", self.write().await)?;
         self.event["recurrenceOverrides"][at(first, 2, 3)] = json!({ "excluded": true });
         note(steps, "another one is left out", self.write().await)?;
-        (self.there, self.event["title"]) = (stale, json!("Fasti wrote over this"));
-        let refused = match self.write().await {
+        let (href, _) = self.there.clone()?;
+        let outcome = match self.remote.write_stale(&href) {
+            Some(request) => request.await,
+            None => {
+                (self.there, self.event["title"]) = (stale, json!("Fasti wrote over this"));
+                self.write().await
+            }
+        };
+        let refused = match outcome {
             Err(DeliveryError::Conflict(_)) => Ok(()),
             Err(failure) => Err(failure),
             Ok(()) => Err(CheckError::StaleWriteAccepted.into()),
@@ -79,7 +91,8 @@ impl Check<'_> {
     async fn write(&mut self) -> Result<(), DeliveryError> {
         let text = ical::write(&[self.event.as_object().cloned().unwrap_or_default()]);
         let (href, etag) = self.there.as_ref().map(|it| (it.0.as_str(), it.1.as_str())).unzip();
-        let write = Write { uid: &self.uid, text: &text, href, etag };
+        let write =
+            Write { uid: &self.uid, text: &text, href, etag, expected: None, is_taken: &|_| false };
         let Written::There(href, written) = self.remote.write(write).await? else {
             return Err(CheckError::NotStored.into());
         };

@@ -3,10 +3,14 @@
 //! The guard's state is part of each event's receipt, so it is saved with the import and survives
 //! restarts.
 
-use fasti_calendar::ical;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fasti_calendar::{Object, ical};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::time::Instant;
 
 use crate::remote::{Resource, event_in, hashed};
 
@@ -16,6 +20,9 @@ const FINGERPRINTS_MAX: usize = 64;
 const FINGERPRINT_LENGTH: usize = 8;
 const DAY_MS: i64 = 86_400_000;
 pub(super) const LONGEST_WINDOW_MS: i64 = 7 * DAY_MS;
+
+/// The longest that deletions wait for a pause between them.
+const BURST_MAX: Duration = Duration::from_secs(600);
 
 /// Deletions are held once a window has `count` of them and they exceed `percent` of the calendar.
 struct Limit {
@@ -74,6 +81,52 @@ impl Trail {
     }
 }
 
+/// Deletions that wait until no more follow, so that the limits judge them together.
+#[derive(Default)]
+pub(super) struct Burst {
+    pub(super) hrefs: BTreeSet<String>,
+    /// When the first and the latest of them were seen.
+    span: Option<(Instant, Instant)>,
+}
+
+impl Burst {
+    /// Takes the deletions that are not applied yet, and returns whether they have to wait.
+    pub(super) fn continues(
+        &mut self,
+        hrefs: BTreeSet<String>,
+        quiet: Duration,
+        now: Instant,
+    ) -> bool {
+        let (first, mut latest) = self.span.unwrap_or((now, now));
+        if !hrefs.is_subset(&self.hrefs) {
+            latest = now;
+        }
+        self.span = (!hrefs.is_empty()).then_some((first, latest));
+        self.hrefs = hrefs;
+        self.span.is_some() && now - latest < quiet && now - first < BURST_MAX
+    }
+}
+
+/// Whether two versions differ in more than their attendees, who may change their minds at any time.
+pub(super) fn differs_beyond_attendees(one: &str, other: &str) -> bool {
+    let content = |text: &str| {
+        let mut event: Object = event_in(text).ok()?;
+        event.retain(|name, _| !["participants", "updated", ical::KEPT].contains(&name.as_str()));
+        if let Some(Value::Object(mut overrides)) = event.shift_remove("recurrenceOverrides") {
+            overrides.retain(|_, patch| {
+                let Some(patch) = patch.as_object_mut().filter(|patch| !patch.is_empty()) else {
+                    return true;
+                };
+                patch.retain(|path, _| !path.starts_with("participants"));
+                !patch.is_empty()
+            });
+            event.extend(overrides);
+        }
+        Some(event)
+    };
+    !one.contains("ATTENDEE") || content(one) != content(other)
+}
+
 /// Whether one poll looks like a rollback. A lone reverted event is a user's undo, and deleted
 /// events that return without any reverted one came out of the trash.
 pub(super) fn is_rollback(reverted: usize, deleted_or_revived: usize) -> bool {
@@ -130,6 +183,19 @@ mod tests {
     fn gradual_deletion_is_held() {
         assert_eq!(passed((1..=60).rev(), 60_000), 12);
         assert_eq!(passed((1..=8).rev(), DAY_MS), 4);
+    }
+
+    #[test]
+    fn deletions_wait_until_they_stop() {
+        let (mut burst, start) = (Burst::default(), Instant::now());
+        let mut poll = |second: u64, count: u64| {
+            let hrefs = (0..count).map(|number| number.to_string()).collect();
+            burst.continues(hrefs, Duration::from_secs(10), start + Duration::from_secs(second))
+        };
+        assert_eq!([poll(0, 1), poll(10, 5), poll(11, 5), poll(20, 5)], [true, true, true, false]);
+        assert!(!poll(30, 0));
+        let endless = (1..).find(|count| !poll(30 + 10 * count, *count));
+        assert_eq!(endless, Some(61), "ten minutes after the first");
     }
 
     #[test]

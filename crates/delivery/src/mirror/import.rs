@@ -6,25 +6,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_calendar::Object;
-use fasti_core::command::{ImportEdit, Version};
+use fasti_core::command::{CopyOwner, ImportEdit, Version};
+use fasti_core::domain::Status;
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::{EntryHash, Reader};
 use futures::future::join_all;
+use serde_json::json;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
-use super::guard::{self, Deletion};
-use super::{KnownResource, Mirror, Receipt, check, room};
+use super::guard::{self, Burst, Deletion};
+use super::{KnownResource, Mirror, Receipt, check, lock, room};
 use crate::Report;
 use crate::error::{DeliveryError, ImportError, Retry};
 use crate::import::{Refusal, import};
-use crate::remote::{Changes, Resource, is_same};
+use crate::remote::{Changes, Direction, Fetched, Resource, is_same};
 
 /// Resources that are asked for at a time, and taken over in one step of the core.
-const FETCHED_MAX: usize = 100;
+pub(super) const FETCHED_MAX: usize = 100;
 /// After events were left out that a delivery was under way for.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// A server that wants to be left alone for longer is asked all the same.
 const REST_MAX: Duration = Duration::from_secs(600);
+/// Deletions wait until half the polling interval passes without new ones, or this long.
+const QUIET_MAX: Duration = Duration::from_secs(30);
 /// Held events that the warning names.
 const EXAMPLES_MAX: usize = 5;
 
@@ -64,6 +69,13 @@ pub(crate) struct Importer {
     holding: BTreeSet<String>,
     /// What the server didn't give, which it may the next time.
     unread: Vec<String>,
+    /// Events that came in full with this poll's list.
+    listed: BTreeMap<String, Resource>,
+    /// Pending hrefs to import even if they are unchanged.
+    rereads: BTreeSet<String>,
+    burst: Burst,
+    /// Whether only the burst's deletions are pending.
+    is_waiting: bool,
 }
 
 impl Importer {
@@ -85,6 +97,10 @@ impl Importer {
             deletions: Vec::new(),
             holding: BTreeSet::new(),
             unread: Vec::new(),
+            listed: BTreeMap::new(),
+            rereads: BTreeSet::new(),
+            burst: Burst::default(),
+            is_waiting: false,
         }
     }
 
@@ -92,9 +108,9 @@ impl Importer {
         let every = Duration::from_secs(self.mirror.options.look_every_s);
         loop {
             let (pause, problem) = match self.poll().await {
-                Ok(()) => {
-                    (if self.pending.is_empty() { every } else { RETRY_PAUSE }, self.refusals())
-                }
+                Ok(()) if self.pending.is_empty() => (every, self.refusals()),
+                Ok(()) if self.is_waiting => (self.quiet(), self.refusals()),
+                Ok(()) => (RETRY_PAUSE, self.refusals()),
                 Err(error) => {
                     let pause = match error.retry() {
                         Retry::After(delay) => every.max(delay.min(REST_MAX)),
@@ -103,12 +119,17 @@ impl Importer {
                     (pause, Some(error.to_string()))
                 }
             };
+            self.listed.clear();
             self.mirror.obstacle.set(&self.subscription.name, problem);
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
                 () = self.mirror.conflict.notified() => {}
             }
         }
+    }
+
+    fn quiet(&self) -> Duration {
+        (Duration::from_secs(self.mirror.options.look_every_s) / 2).min(QUIET_MAX)
     }
 
     /// See [`crate::Deliverer::resolve_held`].
@@ -144,7 +165,7 @@ impl Importer {
         let fetched = fetched.map_err(Refusal::Temporary)?.pop();
         let Some((_, found)) = fetched else { return Ok(false) };
         if let Some(found) = found.map_err(Refusal::Permanent)? {
-            let event = self.event_in(&found.text).map_err(Refusal::Permanent)?;
+            let event = self.identified(&href, &found).map_err(Refusal::Permanent)?;
             if uid_of(&event) == uid {
                 return self.take(href, found, event).await;
             }
@@ -188,6 +209,7 @@ impl Importer {
         Ok(receipt.filter(|receipt| {
             (receipt.trail.reverted || receipt.trail.contains(found))
                 && !is_same(&receipt.text, &found.text)
+                && guard::differs_beyond_attendees(&receipt.text, &found.text)
         }))
     }
 
@@ -217,7 +239,12 @@ impl Importer {
             }
             return Some(warning);
         }
-        let (href, (_, reason)) = self.refused.first_key_value()?;
+        let Some((href, (_, reason))) = self.refused.first_key_value() else {
+            let uid = lock(&self.mirror.unsent).first()?.clone();
+            return Some(format!(
+                "{uid} has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting"
+            ));
+        };
         let more = match self.refused.len() - 1 {
             0 => String::new(),
             more => format!(" (and {more} more)"),
@@ -264,6 +291,10 @@ impl Importer {
             let _turn = mirror.turn.write().await;
             self.note(changes);
         }
+        self.rereads.append(&mut lock(&mirror.rereads));
+        for href in &self.rereads {
+            self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
+        }
         // What is not in a list is asked for as well: it may have been written since.
         let (pending, mut gone) = (self.pending.keys().cloned().collect::<Vec<_>>(), Vec::new());
         self.holding.retain(|href| self.pending.contains_key(href));
@@ -294,7 +325,8 @@ impl Importer {
 
     /// Keeps in mind what of a list is news.
     fn note(&mut self, changes: Changes) {
-        let Changes { changed, mut deleted, token, whole } = changes;
+        let Changes { changed, mut deleted, token, whole, listed } = changes;
+        self.listed = listed;
         let known = self.mirror.known();
         let etag_of = |href: &String| known.get(href).and_then(|it| it.etag.as_ref());
         self.pending.extend(self.unread.drain(..).map(|href| (href, Some(String::new()))));
@@ -326,7 +358,7 @@ impl Importer {
         mut suspects: Option<&mut Suspects>,
     ) -> Result<Vec<(String, KnownResource)>, DeliveryError> {
         let (mut read, mut gone) = (BTreeMap::new(), Vec::new());
-        for (href, found) in self.mirror.remote.fetch(hrefs).await? {
+        for (href, found) in self.fetch(hrefs).await? {
             let known = self.mirror.known().get(&href).filter(|it| it.etag.is_some()).cloned();
             let event = match (found, known) {
                 (Ok(None), Some(known)) => {
@@ -336,10 +368,17 @@ impl Importer {
                 }
                 // It came and went unseen.
                 (Ok(None), None) => Ok(None),
-                (Ok(Some(it)), Some(known)) if known.etag.as_ref() == Some(&it.etag) => Ok(None),
-                (Ok(Some(it)), _) => self.event_in(&it.text).map(|event| Some((it, event))),
+                (Ok(Some(it)), Some(known))
+                    if known.etag.as_ref() == Some(&it.etag) && !self.rereads.contains(&href) =>
+                {
+                    Ok(None)
+                }
+                (Ok(Some(it)), _) => self.identified(&href, &it).map(|event| Some((it, event))),
                 (Err(reason), _) => {
-                    self.unread.push(href.clone());
+                    // An event that is not understood stays so until it changes.
+                    if !matches!(reason, DeliveryError::Event(_)) {
+                        self.unread.push(href.clone());
+                    }
                     Err(reason)
                 }
             };
@@ -376,6 +415,55 @@ impl Importer {
         Ok(gone)
     }
 
+    /// Fetches what the list did not have. A listed event is current unless Fasti has ever written it.
+    async fn fetch(&mut self, hrefs: &[String]) -> Result<Vec<Fetched>, DeliveryError> {
+        let (mut fetched, mut rest) = (Vec::new(), Vec::new());
+        for href in hrefs {
+            if let Some(found) = self.listed.remove(href)
+                && !self.mirror.known().contains_key(href)
+                && let Ok(event) = self.identified(href, &found)
+                && self.mirror.agreed(self.subscription.id, uid_of(&event))?.is_none()
+            {
+                fetched.push((href.clone(), Ok(Some(found))));
+            } else {
+                rest.push(href.clone());
+            }
+        }
+        if !rest.is_empty() {
+            fetched.extend(self.mirror.remote.fetch(&rest).await?);
+        }
+        Ok(fetched)
+    }
+
+    /// The resource's event, with the UID that Fasti has or will have for it.
+    fn identified(&self, href: &str, found: &Resource) -> Result<Object, DeliveryError> {
+        let (mut event, identity) = (self.event_in(&found.text)?, &found.identity);
+        let established = self.mirror.established_uid(href, identity)?;
+        let mut uid = established.unwrap_or_else(|| uid_of(&event).to_owned());
+        if let Some(own) = &identity.if_copied
+            && let Some((Receipt { href: original, .. }, _)) = self.mirror.agreed(self.subscription.id, &uid)?
+            && original != href
+            && self.is_live(&original, &uid)
+            && identity.replaces.as_ref() != Some(&original)
+            // Fasti has just created it, and its receipt is not stored yet.
+            && !self.is_live(href, &uid)
+        {
+            uid.clone_from(own);
+        }
+        event.insert("uid".into(), json!(uid));
+        Ok(event)
+    }
+
+    /// Whether this href holds this event, and was not found deleted.
+    fn is_live(&self, href: &str, uid: &str) -> bool {
+        self.pending.get(href) != Some(&None)
+            && self
+                .mirror
+                .known()
+                .get(href)
+                .is_some_and(|known| known.uid == uid && known.etag.is_some())
+    }
+
     async fn take_gone(
         &mut self,
         mut gone: Vec<(String, KnownResource)>,
@@ -386,21 +474,34 @@ impl Importer {
             gone.retain(|(href, it)| known.get(href) == Some(it));
             known.values().filter(|it| it.etag.is_some()).count()
         };
-        let mut active = 0;
-        for (_, known) in &gone {
-            let agreed = self.mirror.agreed(self.subscription.id, &known.uid)?;
+        let (mut active, mut called_off) = (BTreeSet::new(), BTreeSet::new());
+        for (href, KnownResource { uid, .. }) in &gone {
             // Clearing out canceled events loses nothing.
-            active += usize::from(agreed.is_none_or(|(receipt, _)| !receipt.is_canceled()));
+            match self.mirror.agreed(self.subscription.id, uid)? {
+                Some((receipt, _)) if receipt.is_canceled() => false,
+                Some((receipt, _))
+                    if receipt.owner.invitee().is_some() && self.is_canceled_here(uid)? =>
+                {
+                    called_off.insert(href.clone())
+                }
+                _ => active.insert(href.clone()),
+            };
         }
         let at = guard::now();
-        if active > 0 {
+        if !active.is_empty() {
             self.load_deletions()?;
-            if guard::is_emptying(&self.deletions, active, live, at) {
+            if guard::is_emptying(&self.deletions, active.len(), live, at) {
                 self.holding.extend(gone.iter().map(|(href, _)| href.clone()));
             }
         }
+        active.retain(|href| !self.holding.contains(href));
+        let must_wait = self.burst.continues(active, self.quiet(), Instant::now());
         for (href, KnownResource { uid, .. }) in gone {
-            let removal = if self.holding.contains(&href) {
+            let removal = if must_wait && self.burst.hrefs.contains(&href) {
+                continue;
+            } else if called_off.contains(&href) {
+                Removal::Cancel(None)
+            } else if self.holding.contains(&href) {
                 self.held.insert(uid.clone());
                 Removal::Hold
             } else {
@@ -409,7 +510,14 @@ impl Importer {
             let outcome = self.remove(&href, &uid, removal).await;
             self.settle(href, outcome)?;
         }
+        self.is_waiting =
+            must_wait && self.pending.keys().all(|href| self.burst.hrefs.contains(href));
         Ok(())
+    }
+
+    fn is_canceled_here(&self, uid: &str) -> Result<bool, DeliveryError> {
+        let here = Reader(&*self.mirror.disk).event(uid)?;
+        Ok(here.is_none_or(|here| Status::has_cancellation(&here.event)))
     }
 
     /// Keeps in mind what came of a resource: it stays pending if it has to wait.
@@ -424,8 +532,10 @@ impl Importer {
                 self.pending.remove(&href);
                 self.refused.remove(&href);
                 self.holding.remove(&href);
+                self.rereads.remove(&href);
             }
             Err(Refusal::Permanent(reason)) => {
+                self.rereads.remove(&href);
                 let etag = self.pending.remove(&href).flatten();
                 self.refused.insert(href, (etag, reason));
             }
@@ -448,13 +558,17 @@ impl Importer {
         let agreed = mirror.agreed(self.subscription.id, &uid).map_err(Refusal::Temporary)?;
         let old = agreed.as_ref().map(|it| it.0.href.clone());
         let moved_from = old.filter(|old| *old != href && uid_at(old).as_ref() == Some(&uid));
-        if let Some(old) = &moved_from
-            && self.pending.get(old) != Some(&None)
-        {
+        let duplicate = moved_from.as_ref().filter(|old| self.pending.get(*old) != Some(&None));
+        // An invitation has arrived beside the copy that Fasti created, and takes its place.
+        let supersedes = found.owner.invitee().is_some()
+            && mirror.options.direction == Direction::Both
+            && agreed.as_ref().is_some_and(|(last, _)| last.owner == CopyOwner::Shared);
+        if let Some(old) = duplicate.filter(|_| !supersedes) {
             return Err(Refusal::Permanent(
                 ImportError::DuplicateUid { href: old.clone(), uid }.into(),
             ));
         }
+        let superseded = duplicate.cloned();
         // It came in the place of another one.
         if let Some(other) = uid_at(&href).filter(|it| *it != uid)
             && !self.remove(&href, &other, Removal::Cancel(None)).await?
@@ -484,6 +598,9 @@ impl Importer {
         let is_taken = self.import(&uid, Some(event), before, receipt).await?;
         if let (true, Some(old)) = (is_taken, moved_from) {
             mirror.known().remove(&old);
+        }
+        if let (true, Some(old)) = (is_taken, superseded) {
+            mirror.remote.delete(&old).await.map_err(Refusal::Temporary)?;
         }
         Ok(is_taken)
     }
@@ -515,7 +632,15 @@ impl Importer {
         receipt: Receipt,
     ) -> Result<bool, Refusal> {
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
+        let owner = match receipt.owner.clone() {
+            // A room can be invited like a person.
+            CopyOwner::Attendee(address) if self.subscription.filter.room.is_some() => {
+                CopyOwner::Room(address)
+            }
+            owner => owner,
+        };
         let said = ImportEdit {
+            owner,
             subscription,
             uid: uid.to_owned(),
             event,
@@ -526,6 +651,7 @@ impl Importer {
         let is_taken = import(&self.reports, said).await?;
         if is_taken {
             self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
+            lock(&self.mirror.unsent).remove(uid);
         }
         Ok(is_taken)
     }

@@ -35,6 +35,9 @@ pub struct FilterArgs {
     /// What an HTTP URL is: webhook (events are sent to it) or feed (events are imported from it)
     #[arg(long, value_name = "KIND", value_parser = ["webhook", "feed"], hide_possible_values = true)]
     pub kind: Option<String>,
+    /// For a synced calendar: both (the default), send (import nothing) or receive (never write to it)
+    #[arg(long, value_name = "DIRECTION", value_parser = ["both", "send", "receive"], hide_possible_values = true)]
+    pub direction: Option<String>,
 }
 
 /// `fasti system add`
@@ -61,6 +64,9 @@ pub struct SystemArgs {
     /// Sign with this secret (whsec_...) instead of a generated one; - reads it from standard input
     #[arg(long, value_name = "SECRET")]
     pub secret: Option<Secret>,
+    /// For a synced calendar: list the changes that the first sync would make, and add nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// `fasti system`

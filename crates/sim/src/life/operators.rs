@@ -177,7 +177,15 @@ impl Life {
         event.insert(changed.0.into(), changed.1);
         let event = Some(event).filter(|_| !self.world.rng.chance(0.1));
         let receipt = serde_json::to_vec(&event.clone().unwrap_or_default()).unwrap_or_default();
-        Some(ImportEdit { subscription, uid, event, before, calendar: None, receipt })
+        Some(ImportEdit {
+            subscription,
+            uid,
+            event,
+            before,
+            calendar: None,
+            receipt,
+            owner: Default::default(),
+        })
     }
 
     /// Somebody puts an event into a room's calendar, at an hour that others want too; or moves one, or deletes it.
@@ -199,7 +207,15 @@ impl Life {
         let uid = format!("meeting-{}", self.world.rng.below(24));
         let event = json!({ "@type": "Event", "uid": uid, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
         let (receipt, event) = (event.to_string().into_bytes(), event.as_object().cloned());
-        ImportEdit { subscription, uid, event, before: None, calendar: None, receipt }
+        ImportEdit {
+            subscription,
+            uid,
+            event,
+            before: None,
+            calendar: None,
+            receipt,
+            owner: Default::default(),
+        }
     }
 
     /// Before everything, or lately.

@@ -21,12 +21,28 @@ pub(super) enum Kind {
 }
 
 /// The direction in which events flow, seen from this node.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Direction {
     Send,
     Receive,
     Both,
+}
+
+impl Direction {
+    /// Stores a calendar's one-way direction as an option.
+    pub(super) fn declare(
+        self,
+        url: &str,
+        options: &mut Map<String, Value>,
+    ) -> Result<(), Problem> {
+        if !is_calendar(url) {
+            return Err(invalid("direction", "only a synced calendar has a choice of direction"));
+        }
+        options.shift_remove("direction");
+        options.extend((self != Self::Both).then(|| ("direction".to_owned(), json!(self))));
+        Ok(())
+    }
 }
 
 impl Kind {
@@ -60,12 +76,16 @@ pub(super) fn is_http(url: &str) -> bool {
     url.starts_with("http:") || url.starts_with("https:")
 }
 
+pub(super) fn is_calendar(url: &str) -> bool {
+    ["caldav:", "caldavs:", "google:", "microsoft:"].iter().any(|scheme| url.starts_with(scheme))
+}
+
 pub(super) fn direction(kind: Option<Kind>, target: &Target) -> Direction {
-    match target.scheme() {
-        _ if kind == Some(Kind::Feed) => Direction::Receive,
-        "caldav" | "caldavs" | "google" | "microsoft" => Direction::Both,
-        _ => Direction::Send,
+    if !is_calendar(&target.url) {
+        return if kind == Some(Kind::Feed) { Direction::Receive } else { Direction::Send };
     }
+    let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
+    Direction::deserialize(&options["direction"]).unwrap_or(Direction::Both)
 }
 
 /// Refuses a presumed webhook that serves a calendar.

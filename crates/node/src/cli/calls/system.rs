@@ -4,7 +4,10 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
-use fasti_core::command::{DeliveryStatus, DeliveryView, SubscriptionView, UnconfirmedView};
+use fasti_core::command::{
+    DeliveryStatus, DeliveryView, PlannedAction, PlannedChange, SubscriptionView, SyncPreview,
+    UnconfirmedView,
+};
 use fasti_core::outbox::{Filter, SystemState};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -31,8 +34,40 @@ fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> 
         let secret = if secret == "-" { ask::line()?.trim().to_owned() } else { secret };
         body.insert("secret".into(), json!(secret));
     }
+    if args.dry_run {
+        let answer = client.post("/v1/sync-preview", &Value::Object(body))?;
+        return Ok(if json { pretty(&answer) } else { previewed(&read(&answer)?) });
+    }
     let answer = client.post("/v1/subscriptions", &Value::Object(body))?;
     if json { Ok(pretty(&answer)) } else { with_secret(&answer) }
+}
+
+fn previewed(preview: &SyncPreview) -> String {
+    let label = |action| match action {
+        PlannedAction::Delete => "delete there",
+        PlannedAction::Update => "update there",
+        PlannedAction::Create => "create there",
+        PlannedAction::Import => "import",
+        PlannedAction::Skip => "skip",
+    };
+    let row = |change: &PlannedChange| {
+        let attendees = if change.has_attendees { "its attendees may be notified" } else { "" };
+        let note = styled(change.problem.as_deref().unwrap_or(attendees), YELLOW);
+        [cell(label(change.action)), cell(&change.title), cell(&change.uid), note]
+    };
+    if preview.counts.is_empty() {
+        return "dry run: the first sync would change nothing\n".into();
+    }
+    let mut out = table(["ACTION", "TITLE", "UID", ""], preview.changes.iter().map(row).collect());
+    let counts =
+        preview.counts.iter().map(|(action, count)| format!("{count} to {}", label(*action)));
+    let _ = writeln!(out, "dry run: {}", counts.collect::<Vec<_>>().join(", "));
+    let unlisted =
+        preview.counts.values().sum::<u64>().saturating_sub(preview.changes.len() as u64);
+    if unlisted > 0 {
+        let _ = writeln!(out, "{DIM}{unlisted} of them are not listed{DIM:#}");
+    }
+    out
 }
 
 /// What filters and options come to in a request.
@@ -50,6 +85,7 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
     }
     body.extend(args.format.as_ref().map(|format| ("format".to_owned(), json!(format))));
     body.extend(args.kind.as_ref().map(|kind| ("kind".to_owned(), json!(kind))));
+    body.extend(args.direction.as_ref().map(|way| ("direction".to_owned(), json!(way))));
     let mut options = args.options().map_err(|error| anyhow!(error))?;
     if let Some(file) = &args.ca {
         let pem = std::fs::read_to_string(file);

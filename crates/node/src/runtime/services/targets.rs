@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use fasti_api::services::{CheckStep, InvalidTarget, Pending, ServiceError, Targets};
+use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_delivery::Deliverer;
 use serde_json::Value;
+use tokio::sync::mpsc;
 
 pub(super) struct TargetService(pub(super) Deliverer);
 
@@ -47,6 +49,15 @@ impl Targets for TargetService {
             let steps = deliverer.run_checks(subscription).await.into_iter();
             steps.map(|(step, result)| (step, result.map_err(ServiceError::from))).collect()
         })
+    }
+
+    fn preview_sync(
+        &self,
+        target: Target,
+        deliveries: mpsc::Receiver<Vec<Delivery>>,
+    ) -> Pending<Result<SyncPreview, ServiceError>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { Ok(deliverer.preview_sync(&target, deliveries).await?) })
     }
 
     fn resolve_held(

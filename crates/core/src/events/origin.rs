@@ -1,0 +1,22 @@
+//! The members that record that a meeting is organized in another calendar system.
+
+use crate::error::Object;
+
+/// `false` on a meeting whose invitations are sent by another system.
+pub(crate) const INVITE: &str = "fasti:invite";
+/// `true` while the shared fields come from attendees' or rooms' copies. Every such edit writes it
+/// again, so it survives a concurrent import of the organizer's copy.
+pub(crate) const EXTERNAL: &str = "fasti:external";
+/// The connected copies of an external meeting, by participant ID: `false` once a copy is gone.
+pub(crate) const COPIES: &str = "fasti:copies";
+
+/// Whether Fasti knows the meeting only from attendees' or rooms' copies. Such a version must never
+/// be written to the organizer's calendar.
+pub fn is_external_meeting(event: &Object) -> bool {
+    event.get(EXTERNAL).is_some_and(|value| value == true)
+}
+
+/// Whether another calendar system sends the meeting's invitations.
+pub fn is_invited_elsewhere(event: &Object) -> bool {
+    event.get(INVITE).is_some_and(|value| value == false)
+}

@@ -1,0 +1,56 @@
+//! The deliveries that a subscription would start with, computed without adding it.
+
+use super::{BACKLOG_STEP, Current, Outbox, Selector};
+use crate::error::CommandError;
+use crate::replica::Replica;
+use crate::state::CalendarState;
+use crate::systems::subscription::check;
+use crate::systems::{
+    Delivery, DeliveryState, NewSubscription, Owed, Start, Subscription, SubscriptionId,
+};
+
+/// Real IDs have 48 bits, so no stored row belongs to this one.
+const UNUSED_ID: SubscriptionId = SubscriptionId(u64::MAX);
+
+impl Outbox {
+    /// The deliveries for the next events after a UID, and the UID at which to continue.
+    pub(crate) fn preview(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        wall: i64,
+        new: NewSubscription,
+        after: &str,
+    ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
+        check(&new.name, &new.filter)?;
+        let since = match new.start {
+            Start::Now => return Ok((Vec::new(), None)),
+            Start::Beginning => i64::MIN,
+            Start::Time(since) => since,
+        };
+        let subscription = Subscription {
+            id: UNUSED_ID,
+            name: new.name,
+            filter: new.filter.with_defaults_for(&new.target),
+            target: new.target,
+            secrets: Vec::new(),
+            rotation_ends: 0,
+            created: wall,
+            since,
+            backlog: None,
+            pause: None,
+        };
+        let uids = calendars.projection().events_after(after, BACKLOG_STEP);
+        let deliveries = uids.iter().filter_map(|uid| {
+            let current = Current::of(log, calendars, uid, DeliveryState::Settled);
+            if current.changed_at(&subscription.filter) < since {
+                return None;
+            }
+            let cursor = || current.cursor_at(since);
+            let kind =
+                Selector::new(&current, true).select_from(&self.pages, &subscription, cursor)?;
+            Some(current.delivery(&subscription, &Owed::new(0, kind, wall), Some(kind)))
+        });
+        Ok((deliveries.collect(), uids.last().cloned()))
+    }
+}

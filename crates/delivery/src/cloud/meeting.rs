@@ -1,0 +1,131 @@
+//! A meeting's organizer and attendees, which are read from a service and never written to it.
+
+use std::collections::BTreeMap;
+
+use fasti_calendar::{Object, ical};
+use fasti_core::command::CopyOwner;
+use jiff::civil::DateTime;
+use serde_json::{Value, json};
+
+use super::event::object;
+
+/// The members of JSCalendar that describe the people.
+pub(super) const MEMBERS: [&str; 2] = ["participants", "replyTo"];
+/// An event has a limited number of fields. Larger meetings list only their rooms and the calendar's owner.
+const ATTENDEES_MAX: usize = 200;
+
+/// The people of one copy of a meeting.
+#[derive(Clone, Debug)]
+pub(super) struct Meeting {
+    pub(super) owner: CopyOwner,
+    organizer: Person,
+    attendees: Vec<Person>,
+    /// The revision of an invitee's copy, if the service has one.
+    pub(super) sequence: Option<u64>,
+    /// An invitee's responses to single occurrences, where they differ from the series.
+    responses: BTreeMap<DateTime, Option<&'static str>>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Person {
+    /// In lowercase.
+    pub(super) address: String,
+    pub(super) name: String,
+    pub(super) is_room: bool,
+    /// A `participationStatus`, or `None` without a response.
+    pub(super) response: Option<&'static str>,
+}
+
+impl Meeting {
+    /// The organizer's copy, unless nobody else is invited.
+    pub(super) fn organized(organizer: Person, attendees: Vec<Person>) -> Option<Self> {
+        let has_guests = attendees.iter().any(|attendee| attendee.address != organizer.address);
+        has_guests.then(|| Self::new(CopyOwner::Organizer, organizer, attendees))
+    }
+
+    /// An invitee's copy. Its owner is added to the attendees, because a mailing list may stand for them.
+    pub(super) fn received(organizer: Person, mut attendees: Vec<Person>, own: Person) -> Self {
+        attendees.retain(|attendee| attendee.address != own.address);
+        // Only the organizer's copy has reliable responses of others.
+        attendees.iter_mut().for_each(|attendee| attendee.response = None);
+        let owner = if own.is_room { CopyOwner::Room } else { CopyOwner::Attendee };
+        let mut meeting = Self::new(owner(own.address.clone()), organizer, attendees);
+        meeting.attendees.push(own);
+        meeting
+    }
+
+    fn new(owner: CopyOwner, organizer: Person, mut attendees: Vec<Person>) -> Self {
+        attendees
+            .retain(|attendee| attendee.has_address() && attendee.address != organizer.address);
+        if attendees.len() > ATTENDEES_MAX {
+            attendees.retain(|attendee| attendee.is_room);
+            attendees.truncate(ATTENDEES_MAX);
+        }
+        Self { owner, organizer, attendees, sequence: None, responses: BTreeMap::new() }
+    }
+
+    /// Records the owner's response in the copy of one occurrence.
+    pub(super) fn note_occurrence(&mut self, id: DateTime, occurrence: Option<&Self>) {
+        if let Some((series, one)) = self.own().zip(occurrence.and_then(Self::own))
+            && series.response != one.response
+        {
+            self.responses.insert(id, one.response);
+        }
+    }
+
+    /// Adds the people to an event of JSCalendar.
+    pub(super) fn add_to(&self, event: &mut Object) {
+        let mut participants = Object::new();
+        for attendee in &self.attendees {
+            participants.insert(attendee.id(), attendee.participant("attendee"));
+        }
+        if self.organizer.has_address() {
+            let owner = self.organizer.participant("owner");
+            participants.entry(self.organizer.id()).or_insert(owner);
+            event.insert("replyTo".into(), json!({ "imip": self.organizer.uri() }));
+        }
+        participants.sort_keys();
+        event.insert("participants".into(), Value::Object(participants));
+        event.extend(self.sequence.map(|number| ("sequence".to_owned(), json!(number))));
+        let Some(own) = self.own() else { return };
+        let path = format!("participants/{}/participationStatus", own.id());
+        for (id, response) in &self.responses {
+            let overrides = event.entry("recurrenceOverrides").or_insert_with(|| json!({}));
+            let patch = &mut overrides[id.to_string()];
+            if patch["excluded"] != true {
+                patch[&path] = json!(response.unwrap_or("needs-action"));
+            }
+        }
+    }
+
+    fn own(&self) -> Option<&Person> {
+        self.attendees.last().filter(|_| self.owner.invitee().is_some())
+    }
+}
+
+impl Person {
+    fn has_address(&self) -> bool {
+        !self.address.is_empty() && !self.address.contains(char::is_control)
+    }
+
+    fn uri(&self) -> String {
+        format!("mailto:{}", self.address)
+    }
+
+    fn id(&self) -> String {
+        ical::participant_id(&self.uri())
+    }
+
+    fn participant(&self, role: &str) -> Value {
+        let mut participant = object(json!({
+            "@type": "Participant",
+            "sendTo": { "imip": self.uri() },
+            "roles": { role: true },
+            "name": (!self.name.is_empty()).then_some(&self.name),
+            "kind": self.is_room.then_some("location"),
+            "participationStatus": self.response,
+        }));
+        participant.retain(|_, value| !value.is_null());
+        Value::Object(participant)
+    }
+}
