@@ -452,3 +452,56 @@ fn slow_emptying_is_held_across_a_restart() {
     world.denver().call(&["undo", "--person", "system:Calendar", "--since", "2020-01-01"]).unwrap();
     assert_eq!(world.policies::<8>(), ["Old"; 8]);
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn steady_emptying_cancels_nothing_at_the_default_polling_interval() {
+    let world = World::with_policies(60);
+    world.denver().call(&["system", "edit", "Calendar", "--option", "calendar=office"]).unwrap();
+    // The first poll after this sees too few deletions for any limit.
+    std::thread::sleep(std::time::Duration::from_secs(8));
+    for at in 0..60 {
+        world.radicale.delete(&format!("policy-P{at}.ics")).unwrap();
+        std::thread::sleep(std::time::Duration::from_millis(500));
+    }
+    world.wait_for_problem("60 events were gone");
+    assert_eq!(world.policies::<60>(), ["Old"; 60]);
+    world.resolve("fasti");
+    assert!(world.there("policy-P0.ics").contains("SUMMARY:Old"));
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn an_attendees_calendar_only_responds() {
+    let world = World::new();
+    let (target, options) =
+        (world.radicale.target(), ["look_every_s=1", "address=Bob@example.org"]);
+    let add =
+        ["system", "add", "Calendar", &target, "--option", options[0], "--option", options[1]];
+    world.denver().call(&add).unwrap();
+    let person = |name: &str, role: &str| json!({ "sendTo": { "imip": format!("mailto:{name}@example.org") }, "roles": { role: true } });
+    let meeting = json!({
+        "title": "Budget", "start": "2036-03-10T09:00:00", "timeZone": "Etc/UTC", "duration": "PT1H",
+        "replyTo": { "imip": "mailto:ann@example.org" },
+        "participants": { "ann": person("ann", "owner"), "bob": person("bob", "attendee") },
+    });
+    world.core().api().send("PUT", "/v1/events/m", &meeting).unwrap();
+    world.wait_there("the meeting", "m.ics", |text| text.contains("SUMMARY:Budget"));
+    world.wait_until_delivered();
+    let response = || event(world.core(), "m")["participants"]["bob"]["participationStatus"].take();
+
+    let edited = world.there("m.ics").replace("SUMMARY:Budget", "SUMMARY:Mine");
+    world
+        .radicale
+        .write("m.ics", &edited.replace("ATTENDEE;", "ATTENDEE;PARTSTAT=ACCEPTED;"))
+        .unwrap();
+    world.wait_for("the response", || response() == "accepted");
+    world.wait_there("the organizer's title", "m.ics", |text| text.contains("SUMMARY:Budget"));
+    world.wait_until_delivered();
+    world.radicale.delete("m.ics").unwrap();
+    world.wait_for("the decline", || response() == "declined");
+    world.wait_until_delivered();
+    let after = event(world.core(), "m");
+    assert_eq!((&after["title"], &after["status"]), (&json!("Budget"), &Value::Null));
+    assert_eq!(world.there("m.ics"), "");
+}

@@ -1,8 +1,31 @@
 //! The calendars that offices already have, in step with real nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+/// Runs each of these functions as two tests, one for each service.
+macro_rules! for_both_services {
+    ($($test:ident)*) => {$(
+        mod $test {
+            #[test]
+            #[ignore = "needs packages from PyPI: .ci/test has them"]
+            fn google() {
+                super::$test(fasti_tests::Service::Google);
+            }
+
+            #[test]
+            #[ignore = "needs packages from PyPI: .ci/test has them"]
+            fn microsoft() {
+                super::$test(fasti_tests::Service::Microsoft);
+            }
+        }
+    )*};
+}
+
 mod cloud;
+mod meeting_model;
+mod meetings;
 mod model;
+mod one_way;
+mod quirks;
 mod rooms;
 mod servers;
 mod sides;

@@ -193,6 +193,23 @@ fn times(at: Timestamp) -> Value {
     json!({ "start": start, "end": end })
 }
 
+/// An event in a service's format.
+pub(crate) fn body(service: Service, title: &str, start: Timestamp, is_series: bool) -> Value {
+    let range = json!({ "type": "numbered", "startDate": local(start)[..10], "numberOfOccurrences": COUNT });
+    let (name, recurrence) = match service {
+        Service::Google => ("summary", json!([format!("RRULE:FREQ=DAILY;COUNT={COUNT}")])),
+        Service::Microsoft => {
+            ("subject", json!({ "pattern": { "type": "daily", "interval": 1 }, "range": range }))
+        }
+    };
+    let mut event = times(start);
+    event[name] = json!(title);
+    if is_series {
+        event["recurrence"] = recurrence;
+    }
+    event
+}
+
 impl Side for StandIn {
     fn titles(&self) -> Vec<(String, String)> {
         let all =
@@ -219,20 +236,7 @@ impl Side for StandIn {
     }
 
     fn add(&self, title: &str, start: Timestamp, is_series: bool) {
-        let range = json!({ "type": "numbered", "startDate": local(start)[..10], "numberOfOccurrences": COUNT });
-        let (name, recurrence) = match self.service {
-            Service::Google => ("summary", json!([format!("RRULE:FREQ=DAILY;COUNT={COUNT}")])),
-            Service::Microsoft => (
-                "subject",
-                json!({ "pattern": { "type": "daily", "interval": 1 }, "range": range }),
-            ),
-        };
-        let mut event = times(start);
-        event[name] = json!(title);
-        if is_series {
-            event["recurrence"] = recurrence;
-        }
-        self.ask("POST", "", &event).unwrap();
+        self.ask("POST", "", &body(self.service, title, start, is_series)).unwrap();
     }
 
     fn edit(&self, id: &str, edit: &Edit) -> bool {

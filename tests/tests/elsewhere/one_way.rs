@@ -1,0 +1,113 @@
+//! One-way sync, and the preview of a first sync.
+
+use fasti_tests::mocks::CalendarServer;
+use fasti_tests::{Cluster, Service, StandIn, fasti, refuses};
+use serde_json::{Value, json};
+
+use super::meetings::{meeting, organize, writes};
+use super::sides::{Edit, Side, text};
+use super::{OFTEN, becomes, day, delivers_all, hour, tmp, write};
+
+for_both_services! {
+    a_preview_lists_the_writes_and_receiving_makes_none
+    sending_imports_nothing_and_overwrites_remote_edits
+}
+
+fn titles(side: &dyn Side) -> Vec<String> {
+    let mut titles: Vec<String> = side.titles().into_iter().map(|(_, title)| title).collect();
+    titles.sort();
+    titles
+}
+
+fn a_preview_lists_the_writes_and_receiving_makes_none(service: Service) {
+    let there = StandIn::start(service, 3, tmp()).unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    node.add("Ours", hour(0, 9), true);
+    there.add("Theirs", hour(0, 9), true);
+    for (title, here, status) in [
+        ("Same", "Same", "confirmed"),
+        ("Renamed", "Other", "confirmed"),
+        ("Off", "Off", "cancelled"),
+    ] {
+        let (_, uid) =
+            organize(&there, &meeting(title, hour(0, 9), false, &[&there.calendar_of("bob")]));
+        let start = format!("{}T09:00:00", day(0));
+        let event = json!({ "title": here, "status": status, "start": start, "timeZone": "UTC", "duration": "PT1H" });
+        write(node, "PUT", &uid, event);
+    }
+    let plan = |more: &[&str]| {
+        let preview = there.add_to(node, &[&["--dry-run", "--json"], more].concat()).unwrap();
+        let preview: Value = serde_json::from_str(&preview).unwrap();
+        let line =
+            |change: &Value| format!("{} {}", text(&change["action"]), text(&change["title"]));
+        preview["changes"].as_array().unwrap().iter().map(line).collect::<Vec<_>>()
+    };
+    assert_eq!(plan(&[]), ["delete Off", "update Renamed", "create Ours", "import Theirs"]);
+    assert_eq!(plan(&["--direction", "send"]), ["delete Off", "update Renamed", "create Ours"]);
+    assert!(plan(&["--calendars", "policies"]).iter().all(|line| line.starts_with("import")));
+    let printed = there.add_to(node, &["--dry-run"]).unwrap();
+    assert!(
+        printed.contains("attendees may be notified") && printed.contains("1 to create there"),
+        "{printed}"
+    );
+    assert_eq!(node.api().get("/v1/subscriptions").unwrap()["subscriptions"], json!([]));
+    assert_eq!(titles(node), ["Other", "Ours", "Same"]);
+    refuses(
+        node.dir(),
+        &["system", "add", "Files", "file:///tmp", "--dry-run"],
+        "only a synced calendar",
+    );
+    refuses(
+        node.dir(),
+        &["system", "add", "Files", "file:///tmp", "--direction", "send"],
+        "only a synced calendar",
+    );
+
+    let added = there.add_to(node, &[OFTEN, ["--direction", "receive"]].concat()).unwrap();
+    assert!(added.contains("imports events from"), "{added}");
+    becomes(node, || node.find("Theirs").is_some(), true);
+    assert!(node.edit(&node.find("Theirs").unwrap(), &Edit::Delete));
+    node.call(&["system", "replay", &there.name, "--event", "Ours"]).unwrap();
+    node.call(&["system", "check", &there.name]).unwrap();
+    delivers_all(node);
+    assert_eq!(writes(&there), [] as [String; 0]);
+}
+
+fn sending_imports_nothing_and_overwrites_remote_edits(service: Service) {
+    let there = StandIn::start(service, 3, tmp()).unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    there.add("Theirs", hour(0, 9), false);
+    there.add_to(node, &[OFTEN, ["--direction", "send"]].concat()).unwrap();
+    node.add("Ours", hour(0, 9), false);
+    for (edit, title) in [(Edit::Title("Ours there".into()), "Ours 2"), (Edit::Delete, "Ours 3")] {
+        delivers_all(node);
+        assert!(there.edit(&there.find("Ours").unwrap(), &edit));
+        assert!(node.edit("Ours", &Edit::Title(title.into())));
+        becomes(node, || titles(&there), [title, "Theirs"]);
+    }
+    assert_eq!(titles(node), ["Ours 3"]);
+
+    node.call(&["system", "edit", &there.name, "--direction", "both"]).unwrap();
+    becomes(node, || titles(node), ["Ours 3", "Theirs"]);
+}
+
+#[test]
+fn a_caldav_calendar_keeps_its_direction_when_options_change() {
+    let there = CalendarServer::start().unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let edit = |more: &[&str]| node.call(&[&["system", "edit", "Town"], more].concat()).unwrap();
+    node.call(&["system", "add", "Town", &there.url(), "--direction", "receive"]).unwrap();
+    assert!(edit(&OFTEN).contains("imports events from"));
+    node.add("Early", hour(0, 9), false);
+    assert!(edit(&["--direction", "send"]).contains("sends events to"));
+    node.add("Late", hour(0, 9), false);
+    delivers_all(node);
+    there.edit("Late.ics", |text| Some(text.replace("SUMMARY:Late", "SUMMARY:Theirs"))).unwrap();
+    assert!(node.edit("Late", &Edit::Title("Later".into())));
+    let is_later =
+        || there.resources().iter().map(|text| text.contains("SUMMARY:Later")).collect::<Vec<_>>();
+    becomes(node, is_later, [true]);
+}
