@@ -238,6 +238,16 @@ fn the_organizer_overrules_a_copy_imported_across_a_partition() {
 }
 
 #[test]
+fn a_decline_survives_the_organizers_first_import() {
+    let mut offices = Offices::new();
+    offices.has("bob", &[BOB_ACCEPTS]);
+    offices.has("cy", &[]);
+    offices.deletes("bob");
+    offices.has("ann", &[BOB_ACCEPTS]);
+    assert_eq!(offices.response("Bob"), Some(Response::Declined));
+}
+
+#[test]
 fn a_private_meeting_stays_private_and_unchanged_in_either_order() {
     let private = ("SEQUENCE", "CLASS:PRIVATE\nSEQUENCE");
     for users in [["ann", "bob", "room"], ["bob", "room", "ann"], ["room", "ann", "bob"]] {

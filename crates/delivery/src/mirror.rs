@@ -195,7 +195,8 @@ impl Mirror {
         }
         // Where those who wrote it don't count any more, its contents are not known.
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
-        let text = if is_gone { cancelled(&before.text) } else { written(delivery) };
+        let text =
+            if is_gone { cancelled(&before.text) } else { roles::written_over(&before, delivery) };
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
             Some(_) => before.sent == Some(hashed(&text)) || is_same(&before.text, &text),

@@ -170,7 +170,11 @@ impl Model {
             }
             7..9 => {
                 assert!(guest.edit(&id, &Edit::Delete));
-                meeting.responses.insert(index, "declined");
+                // Exchange does not tell the organizer, and Fasti may never have seen this copy.
+                match guest.service {
+                    Service::Google => meeting.responses.insert(index, "declined"),
+                    Service::Microsoft => meeting.responses.remove(&index),
+                };
             }
             9..12 if meeting.is_series => _ = guest.edit(&id, &Edit::Skip(start)),
             12..16 if !is_room => {

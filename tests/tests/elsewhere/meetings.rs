@@ -194,6 +194,7 @@ mod slow {
         a_room_is_booked_only_by_what_it_accepted
         a_private_meeting_books_its_room_and_reveals_nothing
         an_outside_meeting_is_followed_and_never_written
+        copies_that_fasti_wrote_cannot_cancel_a_meeting
     }
 
     fn a_room_is_booked_only_by_what_it_accepted(service: Service) {
@@ -222,10 +223,13 @@ mod slow {
     }
 
     fn a_private_meeting_books_its_room_and_reveals_nothing(service: Service) {
-        for is_room_first in [true, false] {
+        for (is_room_first, privacy) in [true, false]
+            .into_iter()
+            .flat_map(|order| [(order, "private"), (order, "confidential")])
+        {
             let [ann, room] = calendars(service, ["ann", "room"]);
             let mut hearing = meeting("Hearing", hour(0, 9), false, &[&room]);
-            hearing[privacy_field(service)] = json!("private");
+            hearing[privacy_field(service)] = json!(privacy);
             let (_, uid) = organize(&ann, &hearing);
             let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
             let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
@@ -265,6 +269,33 @@ mod slow {
         becomes(node, problem, "");
         delivers_all(node);
         assert_eq!(writes(&bob), [] as [String; 0]);
+    }
+
+    fn copies_that_fasti_wrote_cannot_cancel_a_meeting(service: Service) {
+        let [ann, bob, office, room] = calendars(service, ["ann", "bob", "office", "room"]);
+        let (_, uid) = organize(&ann, &meeting("Budget", hour(0, 9), false, &[&bob]));
+        let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+        let node = &cluster.nodes[0];
+        ann.add_to(node, &OFTEN).unwrap();
+        office.add_to(node, &OFTEN).unwrap();
+        connect_room(node, &room);
+        becomes(node, || office.titles().len(), 1);
+        node.api()
+            .send("POST", "/v1/bookings", &json!({ "resource": room.name, "uid": uid }))
+            .unwrap();
+        becomes(node, || room.titles().len(), 1);
+        delivers_all(node);
+
+        assert!(room.edit(&room.find("Budget").unwrap(), &Edit::Move(hour(1, 9))));
+        becomes(node, || room.see(&room.find("Budget").unwrap()).starts, starts(hour(0, 9), false));
+        delivers_all(node);
+        for calendar in [&office, &room] {
+            assert!(calendar.edit(&calendar.find("Budget").unwrap(), &Edit::Delete));
+        }
+        becomes(node, || (office.titles().len(), booked(node, &uid, &room)), (1, 0));
+        delivers_all(node);
+        assert_eq!(node.titles().len(), 1);
+        assert!(!writes(&ann).iter().any(|request| request.contains(&ann.address)));
     }
 
     /// Fasti 0.1 appended "@outlook" to the UID of an event from Outlook.

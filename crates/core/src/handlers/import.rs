@@ -10,6 +10,7 @@ use crate::events::origin::{EXTERNAL, INVITE, is_external_meeting, is_invited_el
 use crate::events::participant::Response;
 use crate::events::place::says_when;
 use crate::events::policy::parts;
+use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::ids::{EntryHash, Incarnation, ResourceId};
 use crate::interpret::{Change, Interpretation, Responses, is_bystander};
@@ -186,6 +187,12 @@ fn import_invitation(
         || before
             .zip(edit.event.as_ref())
             .is_some_and(|(before, after)| ical::changed(before, after).into_iter().any(says_when));
+    // All offices see a booking, so a secret meeting becomes a private one.
+    if is_request && tx.event(uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Secret) {
+        let private =
+            Object::from_iter([(Privacy::FIELD.into(), json!(Privacy::Private.as_str()))]);
+        events::write(tx, uid, Change::Patch(private), &Condition::Always)?;
+    }
     if is_request
         && !tx.calendars().private().is_secret(uid)
         && let Some(copy) = tx.event(uid).ok().filter(|copy| !copy.event.is_canceled())

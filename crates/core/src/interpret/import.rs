@@ -69,7 +69,7 @@ pub(super) fn compare(
     {
         keep_private_details(calendars, target, &mut wanted)?;
     }
-    organizer::complete(target.fields(), import, &mut wanted);
+    organizer::complete(calendars, target.fields(), import, &mut wanted);
     let seen = import.before.iter().flat_map(|(_, heads)| heads);
     let seen: Vec<Index> = seen.filter_map(|hash| graph.index(hash)).collect();
     let seen_hashes: Vec<EntryHash> = seen.iter().map(|at| graph.node(*at).hash).collect();

@@ -7,8 +7,6 @@ use fasti_core::command::CopyOwner;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use super::event::object;
-
 /// The members of JSCalendar that describe the people.
 pub(super) const MEMBERS: [&str; 2] = ["participants", "replyTo"];
 /// An event has a limited number of fields. Larger meetings list only their rooms and the calendar's owner.
@@ -117,15 +115,14 @@ impl Person {
     }
 
     fn participant(&self, role: &str) -> Value {
-        let mut participant = object(json!({
-            "@type": "Participant",
-            "sendTo": { "imip": self.uri() },
-            "roles": { role: true },
-            "name": (!self.name.is_empty()).then_some(&self.name),
-            "kind": self.is_room.then_some("location"),
-            "participationStatus": self.response,
-        }));
-        participant.retain(|_, value| !value.is_null());
-        Value::Object(participant)
+        let members = [
+            ("@type", json!("Participant")),
+            ("sendTo", json!({ "imip": self.uri() })),
+            ("roles", json!({ role: true })),
+            ("name", json!((!self.name.is_empty()).then_some(&self.name))),
+            ("kind", json!(self.is_room.then_some("location"))),
+            ("participationStatus", json!(self.response)),
+        ];
+        members.into_iter().filter(|(_, value)| !value.is_null()).collect()
     }
 }

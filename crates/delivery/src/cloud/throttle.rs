@@ -6,7 +6,6 @@ use hyper::StatusCode;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use super::api::{list, text};
 use crate::error::{DeliveryError, ResponseSummary, Retry};
 use crate::http::Answer;
 
@@ -61,13 +60,13 @@ impl Throttle {
 }
 
 fn is_limit(answer: &Answer) -> bool {
+    let names_limit = |body: Value| {
+        let mut errors = body["error"]["errors"].as_array().into_iter().flatten();
+        errors.any(|error| REASONS.iter().any(|reason| error["reason"] == *reason))
+    };
     answer.status == StatusCode::TOO_MANY_REQUESTS
         || answer.status == StatusCode::FORBIDDEN
-            && serde_json::from_slice::<Value>(&answer.body).is_ok_and(|body| {
-                list(&body["error"]["errors"])
-                    .iter()
-                    .any(|error| REASONS.contains(&text(&error["reason"])))
-            })
+            && serde_json::from_slice(&answer.body).is_ok_and(names_limit)
 }
 
 /// Under a second, so that subscriptions with a common quota do not retry together.

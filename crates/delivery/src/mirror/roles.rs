@@ -2,10 +2,10 @@
 
 use fasti_calendar::{Object, ical};
 use fasti_core::command::CopyOwner;
-use fasti_core::domain::{Participant, Status, is_external_meeting, is_invited_elsewhere};
+use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
 
-use super::{Mirror, Receipt, lock};
+use super::{Mirror, Receipt, lock, written};
 use crate::remote::event_in;
 
 impl Mirror {
@@ -48,6 +48,20 @@ impl Mirror {
         }
         receipt.released()
     }
+}
+
+/// The text that replaces a copy. A confidential meeting is only private in Fasti once it has a room,
+/// and that must not change the organizer's copy.
+pub(super) fn written_over(receipt: &Receipt, delivery: &Delivery) -> String {
+    if receipt.owner == CopyOwner::Organizer
+        && Privacy::of(&delivery.event) == Privacy::Private
+        && event_in(&receipt.text).is_ok_and(|copy| Privacy::of(&copy) == Privacy::Secret)
+    {
+        let mut delivery = delivery.clone();
+        delivery.event.insert("privacy".into(), Privacy::Secret.as_str().into());
+        return written(&delivery);
+    }
+    written(delivery)
 }
 
 /// Whether Fasti's version was moved or canceled, and the copy was not.

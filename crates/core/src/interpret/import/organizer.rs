@@ -31,12 +31,7 @@ pub(super) fn replace_external(
         let mut wanted = event::replace_members(&changed, &before, copy)?;
         wanted.retain(|path, leaf| leaf.is_some() || !is_response(path));
         remove_participants(fields, &mut wanted);
-        // All offices already see the booking, which a secret event cannot have.
-        if Privacy::of(copy) == Privacy::Secret
-            && calendars.bookings().of_event(target.uid()).next().is_some()
-        {
-            wanted.insert(Privacy::FIELD.into(), Some(Privacy::Private.leaf()));
-        }
+        keep_booked(calendars, target.uid(), &mut wanted);
         edits = event::carried_over(fields, &wanted);
         // Writing a value again settles its conflict with a concurrent import of another copy.
         for (path, leaf) in event::flatten(copy)? {
@@ -46,13 +41,29 @@ pub(super) fn replace_external(
             }
         }
     }
+    // A connected copy's response is newer than the organizer's record of it.
+    for (path, leaf) in fields.iter().filter(|(path, _)| is_response(path)) {
+        let is_connected =
+            participant_of(path).is_some_and(|id| fields.contains_key(&format!("{COPIES}/{id}")));
+        if let Some(Some(written)) = edits.get_mut(path).filter(|_| is_connected) {
+            written.clone_from(leaf);
+        }
+    }
     let markers = fields.keys().filter(|path| *path == EXTERNAL || path.starts_with(COPIES));
     edits.extend(markers.map(|path| (path.clone(), None)));
     Ok(edits)
 }
 
 /// Completes the edits of a copy that gained its first attendees or lost some.
-pub(super) fn complete(fields: &Flat, import: &ImportEdit, edits: &mut FieldEdits) {
+pub(super) fn complete(
+    calendars: &CalendarState,
+    fields: &Flat,
+    import: &ImportEdit,
+    edits: &mut FieldEdits,
+) {
+    if import.owner == CopyOwner::Organizer {
+        keep_booked(calendars, &import.uid, edits);
+    }
     let has_people = |copy: &Object| copy.contains_key("participants");
     let had_people = import.before.as_ref().is_some_and(|(before, _)| has_people(before));
     // Without attendees it is an ordinary event again, which no longer has an organizer's copy.
@@ -69,6 +80,15 @@ pub(super) fn complete(fields: &Flat, import: &ImportEdit, edits: &mut FieldEdit
         && !fields.keys().any(is_participant)
     {
         edits.insert(INVITE.into(), Some(Leaf::Bool(false)));
+    }
+}
+
+/// All offices see a booking, so a meeting with one can be private but not secret.
+fn keep_booked(calendars: &CalendarState, uid: &str, edits: &mut FieldEdits) {
+    if edits.get(Privacy::FIELD) == Some(&Some(Privacy::Secret.leaf()))
+        && calendars.bookings().of_event(uid).next().is_some()
+    {
+        edits.insert(Privacy::FIELD.into(), Some(Privacy::Private.leaf()));
     }
 }
 
