@@ -7,7 +7,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Object;
-use crate::events::meeting::INVITE;
+use crate::events::origin::INVITE;
 use crate::events::personal::{self, Aspect};
 use crate::events::{event, responses};
 use crate::ids::OfficeId;

@@ -7,6 +7,7 @@ pub mod event;
 pub(crate) mod exclusions;
 pub(crate) mod meeting;
 pub(crate) mod names;
+pub(crate) mod origin;
 pub(crate) mod overrides;
 pub(crate) mod parsed;
 pub(crate) mod participant;

@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::attendee::Reply;
 pub(crate) use self::change::Change;
+pub(crate) use self::import::{Responses, is_bystander};
 use self::layers::{Layers, Replicated};
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
@@ -26,7 +27,7 @@ pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid
 use crate::actor::Actor;
 use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::meeting::INVITE;
+use crate::events::origin::INVITE;
 use crate::events::overrides::{self, remove_orphans};
 use crate::events::parsed::Event;
 use crate::events::participant::PARTICIPANTS;

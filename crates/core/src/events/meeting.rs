@@ -2,14 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
 use super::address;
 use super::participant::Participant;
 use crate::error::Object;
-
-/// If this member is `false`, Fasti mails nothing to the event's participants. Another program does that.
-pub const INVITE: &str = "fasti:invite";
 
 /// The participants of an event.
 pub(crate) struct Meeting {
@@ -68,9 +63,4 @@ impl Meeting {
         let all = self.series.iter().chain(self.occurrences.values().flatten());
         all.filter(|one| self.is_attendee(one)).filter_map(Participant::address)
     }
-}
-
-/// Whether [`INVITE`] turns mail off.
-pub(crate) fn is_invited_elsewhere(event: &Object) -> bool {
-    event.get(INVITE) == Some(&Value::Bool(false))
 }

@@ -5,7 +5,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::{CommandError, Object};
 use crate::events::event::{self, UID_BYTES_MAX};
-use crate::events::meeting::INVITE;
+use crate::events::origin::INVITE;
 use crate::events::schedule::ZONE;
 use crate::events::status::Status;
 

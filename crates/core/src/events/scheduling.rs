@@ -3,7 +3,7 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
-pub use super::meeting::INVITE;
+pub use super::origin::INVITE;
 use super::personal::Aspect;
 use super::{address, event};
 use crate::error::Object;

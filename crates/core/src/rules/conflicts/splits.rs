@@ -10,7 +10,7 @@ use fasti_calendar::Rule;
 use super::schedules::{self, WholeTime};
 use super::writes::{self, Writes};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::meeting::INVITE;
+use crate::events::origin::INVITE;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::status::Status;
 use crate::events::time_fields::{self, EXCLUDED_RULES, RULES, START};
