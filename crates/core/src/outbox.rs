@@ -12,6 +12,7 @@ mod delivery;
 mod finality;
 mod keys;
 mod line;
+mod mailer;
 mod origin;
 mod progress;
 pub(crate) mod reach;
@@ -26,6 +27,7 @@ use std::sync::Arc;
 use self::delivery::Current;
 use self::finality::Finality;
 use self::line::{Flight, Line, Slot};
+use self::mailer::Turn;
 use self::progress::Progress;
 pub(crate) use self::rows::{Row, Stored};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
@@ -56,6 +58,8 @@ use crate::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 const BACKLOG_STEP: usize = 128;
 /// After watched events were looked at they are left alone for so long: it costs a walk over the entries.
 const WATCH_PAUSE: u64 = 200 * MILLISECOND;
+/// How often an invitation that waits for other offices' notices is checked.
+const MAILER_PAUSE: u64 = 500 * MILLISECOND;
 /// How often it is looked for what to give up.
 const SWEEP_EVERY: u64 = 3600 * SECOND;
 /// The longest wait that is taken over from the disk: the clock may have been set back.
@@ -155,7 +159,7 @@ impl Outbox {
             self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             self.sweep(now);
         }
-        self.launch(log, calendars, now)
+        self.launch(log, calendars, gossip, now)
     }
 
     /// `first_new` is this step's first entry.
@@ -386,8 +390,19 @@ impl Outbox {
         }
     }
 
-    fn launch(&mut self, log: &Replica, calendars: &CalendarState, now: Now) -> Vec<Attempt> {
+    fn launch(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        gossip: &Gossip,
+        now: Now,
+    ) -> Vec<Attempt> {
         let mut attempts = Vec::new();
+        let has_mail_due = self.lines.values().any(|line| {
+            line.next_due().is_some_and(|due| due <= now.monotonic)
+                && line.subscription.target.mails_attendees()
+        });
+        let mailers = has_mail_due.then(|| self.mailers(log, gossip));
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
                 if origin::must_keep_copy(log, calendars, &self.pages, line.subscription.id, &uid) {
@@ -401,7 +416,18 @@ impl Outbox {
                 let Some(slot) = line.slots.get(&uid) else { continue };
                 let (selected, resume) =
                     Selector::new(&current, true).next(&self.pages, &subscription);
-                let delivery = current.delivery(&subscription, &slot.owed, selected);
+                let mut delivery = current.delivery(&subscription, &slot.owed, selected);
+                let mailers = mailers.as_ref().filter(|_| subscription.target.mails_attendees());
+                let queued = (&*subscription, &slot.owed);
+                match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {
+                    None | Some(Turn::Send) => {}
+                    Some(Turn::Skip) => mailer::silence(&mut delivery),
+                    Some(Turn::Wait) => {
+                        let owed = slot.owed.clone();
+                        line.put(&uid, owed, now.monotonic.after(MAILER_PAUSE));
+                        continue;
+                    }
+                }
                 let number = self.rng.next();
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.
                 let is_last = delivery.state != DeliveryState::Tentative
@@ -507,15 +533,6 @@ impl Outbox {
         let line = self.lines.get(&subscription);
         let line = line.ok_or_else(|| CommandError::UnknownSystem(subscription.to_string()))?;
         Ok(line.slots.get(uid).is_none_or(|slot| slot.flying.is_none()))
-    }
-
-    /// Whether a subscription mails invitations to the attendees of events.
-    pub(crate) fn mails_invitations(&self) -> bool {
-        self.lines.values().any(|line| {
-            let Target { url, options } = &line.subscription.target;
-            let options: serde_json::Value = serde_json::from_str(options).unwrap_or_default();
-            url.starts_with("smtp") && options.get("to").is_none()
-        })
     }
 
     /// The resource whose calendar a system is.

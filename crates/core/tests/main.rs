@@ -16,6 +16,7 @@ mod hostile;
 mod interleavings;
 mod levels;
 mod lost;
+mod mailer;
 mod membership;
 mod merges;
 mod outbox;

@@ -105,6 +105,9 @@ fn the_organizer_is_told_whom_no_invitation_reaches() {
         put(&office.dav, name, &invitation(name, &[outside]), &[]);
         assert_attendee(&office.dav, name, outside, &[status]);
     }
+    // Past events send no mail.
+    put(&office.dav, "past", &invitation("past", &[outside]).replace("2090", "2020"), &[]);
+    assert_attendee(&office.dav, "past", outside, &["=5.2"]);
 }
 
 #[test]

@@ -85,6 +85,10 @@ impl CalendarObject {
         self.has_line("ORGANIZER")
     }
 
+    pub(crate) fn event(&self) -> &Object {
+        &self.event
+    }
+
     /// The VCALENDAR, and the event that it maps to.
     pub(crate) fn into_parts(self) -> (Component, Object) {
         (self.calendar, self.event)

@@ -93,8 +93,8 @@ impl Dispatcher<'_> {
                 events::edit_calendar(tx, &request.calendar, request.patch)
             }),
             Command::PutObject(request) => {
-                let mails_invitations =
-                    request.object.has_attendees() && self.outbox.mails_invitations();
+                let mails_invitations = request.object.has_attendees()
+                    && self.outbox.mails_invitations(log, calendars, gossip, now, &request);
                 self.write(actor, request, |tx, request| {
                     caldav::put(tx, request, mails_invitations)
                 })

@@ -15,6 +15,7 @@ use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::policy::{self, PolicyKind, parts, readable};
 use crate::events::policy_terms::applies_to;
+use crate::events::privacy::Privacy;
 use crate::ids::{OfficeId, ResourceId};
 use crate::log::graph::Index;
 use crate::model::PolicyState;
@@ -226,6 +227,13 @@ impl<'a> Current<'a> {
         if filter.approved && interest.shows_effective {
             let description = readable::description(&event, &[]);
             event.extend(description.map(|text| ("description".to_owned(), json!(text))));
+        }
+        // An event can be private through its calendar alone, which the mail code cannot see.
+        if subscription.target.is_mail()
+            && Privacy::of(&event) == Privacy::Public
+            && let Some(overlay) = calendars.private().get(uid)
+        {
+            event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
         }
         // The queued type may predate the filter, and so may be unapproved.
         let is_outdated = filter.approved || self.is_absent(interest);

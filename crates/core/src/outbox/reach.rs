@@ -108,7 +108,7 @@ fn system_reach(system: &System, heard: bool, uid: &str) -> SystemReach {
     };
     SystemReach {
         name: system.name.clone(),
-        kind: system.kind.clone(),
+        kind: system.scheme().to_owned(),
         state: system.state,
         status,
         since,

@@ -34,7 +34,7 @@ impl Line {
         unconfirmed.sort_unstable();
         System {
             name: it.name.clone(),
-            kind: it.target.scheme().to_owned(),
+            kind: System::kind_of(it),
             filter: it.filter.clone(),
             since: it.since,
             state: self.state(),

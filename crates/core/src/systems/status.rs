@@ -3,8 +3,11 @@
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::subscription::Filter;
+use super::subscription::{Filter, Subscription};
 use crate::ids::EntryHash;
+
+/// Fasti 0.1 cannot decode additional fields in a notice, but accepts any text as a system's kind.
+const ATTENDEES_TAG: &str = "+attendees.";
 
 /// "Of all that lies under these heads my systems have confirmed what they want, apart from what is named."
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +25,7 @@ pub struct Systems {
 pub struct System {
     /// Its name.
     pub name: String,
-    /// The scheme of its URL.
+    /// The scheme of its URL. A subscription that mails attendees appends `+attendees.` and its creation time.
     pub kind: String,
     /// What it wants.
     pub filter: Filter,
@@ -62,6 +65,25 @@ pub(crate) fn name_of(uid: &str) -> u64 {
 }
 
 impl System {
+    /// The value of [`System::kind`] for a subscription.
+    pub(crate) fn kind_of(subscription: &Subscription) -> String {
+        let Subscription { target, created, .. } = subscription;
+        match target.mails_attendees() {
+            true => format!("{}{ATTENDEES_TAG}{created}", target.scheme()),
+            false => target.scheme().to_owned(),
+        }
+    }
+
+    /// The scheme of its URL.
+    pub(crate) fn scheme(&self) -> &str {
+        self.kind.split_once(ATTENDEES_TAG).map_or(&self.kind, |(scheme, _)| scheme)
+    }
+
+    /// If it mails attendees, its creation time in milliseconds since 1970.
+    pub(crate) fn mails_attendees_since(&self) -> Option<i64> {
+        self.kind.split_once(ATTENDEES_TAG)?.1.parse().ok()
+    }
+
     /// Since when an event is not confirmed, if it isn't: none where nobody can say.
     pub fn unconfirmed(&self, uid: &str) -> Option<Option<i64>> {
         let name = name_of(uid);

@@ -97,6 +97,16 @@ impl Target {
             || serde_json::from_str::<Options>(&self.options).is_ok_and(|options| options.effective)
     }
 
+    pub(crate) fn is_mail(&self) -> bool {
+        matches!(self.scheme(), "smtp" | "smtps")
+    }
+
+    /// Whether it mails each event to that event's attendees, and not to the addresses in a `to` option.
+    pub(crate) fn mails_attendees(&self) -> bool {
+        let options = || serde_json::from_str::<serde_json::Value>(&self.options);
+        self.is_mail() && options().is_ok_and(|options| options["to"].is_null())
+    }
+
     /// The kind of system: the URL's scheme.
     pub fn scheme(&self) -> &str {
         self.url.split_once(':').map_or("", |it| it.0)

@@ -1,0 +1,180 @@
+//! Chooses the one subscription in the network that mails a meeting's attendees.
+//!
+//! The candidates are the mail subscriptions without a `to` option whose filters match. Offices
+//! learn of each other's candidates from `Systems` notices. The office that created the meeting
+//! wins if it already had a candidate then, and otherwise the oldest candidate wins. A new
+//! subscription therefore never takes over a meeting. Only the office that holds a private event's
+//! details can mail it.
+
+use std::sync::Arc;
+
+use fasti_calendar::Series;
+use serde_json::json;
+
+use super::Outbox;
+use super::delivery::Current;
+use crate::command::PutObject;
+use crate::error::Object;
+use crate::events::participant::Participant;
+use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
+use crate::events::privacy::Privacy;
+use crate::gossip::Gossip;
+use crate::gossip::known::others;
+use crate::ids::OfficeId;
+use crate::notice::Topic;
+use crate::replica::Replica;
+use crate::state::CalendarState;
+use crate::systems::subscription::Facts;
+use crate::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
+use crate::time::Now;
+use crate::views::systems::said;
+
+/// The time that a new subscription's notice needs to reach linked offices, in milliseconds.
+const ANNOUNCE_MILLIS: i64 = 3000;
+/// The longest wait for notices, in milliseconds.
+const WAIT_MILLIS_MAX: i64 = 30_000;
+
+/// What a subscription does with a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    Send,
+    /// Another subscription mails the meeting.
+    Skip,
+    /// A notice that changes the result may still be on its way.
+    Wait,
+}
+
+/// A subscription that mails attendees.
+struct Candidate {
+    /// Unix time in milliseconds, by its office's clock.
+    created: i64,
+    office: OfficeId,
+    name: String,
+    filter: Filter,
+}
+
+/// The candidates of all offices, as this node knows them.
+pub(super) struct Mailers(Vec<Candidate>);
+
+impl Outbox {
+    /// Whether a subscription of any office will mail the attendees of an uploaded event.
+    pub(crate) fn mails_invitations(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        gossip: &Gossip,
+        now: Now,
+        upload: &PutObject,
+    ) -> bool {
+        let (event, calendar) = (upload.object.event(), upload.place.calendar.as_str());
+        let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
+        if end.is_some_and(|end| end < now.wall / 1000) {
+            return false;
+        }
+        let is_private = Privacy::of(event) != Privacy::Public
+            || calendars.private().contains(&format!("{CALENDAR_UIDS}{calendar}"));
+        let facts = Facts {
+            kind: "event_update",
+            // Events in the default calendar do not name it.
+            calendar: if calendar == DEFAULT_CALENDAR { "" } else { calendar },
+            office: log.office(),
+            approved: false,
+            gone: false,
+            rooms: &[],
+        };
+        let Mailers(all) = self.mailers(log, gossip);
+        all.iter().any(|candidate| {
+            (!is_private || candidate.office == log.office()) && candidate.filter.matches(&facts)
+        })
+    }
+
+    pub(super) fn mailers(&self, log: &Replica, gossip: &Gossip) -> Mailers {
+        let local = self.lines.values().map(|line| &line.subscription);
+        let mut all: Vec<Candidate> = local
+            .filter(|subscription| subscription.target.mails_attendees())
+            .map(|subscription| Candidate {
+                created: subscription.created,
+                office: log.office(),
+                name: subscription.name.clone(),
+                filter: subscription.filter.clone(),
+            })
+            .collect();
+        // A notice under one of this office's earlier keys describes the same subscriptions.
+        let own_keys = log.roster().keys(&log.origin());
+        for &office in log.roster().members().keys().filter(|key| !own_keys.contains(key)) {
+            let systems = said(gossip, &office).into_iter().flat_map(|notice| notice.systems);
+            all.extend(systems.filter_map(|system| {
+                let created = system.mails_attendees_since()?;
+                Some(Candidate { created, office, name: system.name, filter: system.filter })
+            }));
+        }
+        Mailers(all)
+    }
+}
+
+impl Mailers {
+    /// Decides for a local subscription that mails attendees.
+    pub(super) fn turn(
+        &self,
+        current: &Current<'_>,
+        gossip: &Gossip,
+        now: Now,
+        (subscription, owed): (&Subscription, &Owed),
+        delivery: &Delivery,
+    ) -> Turn {
+        let Current { log, calendars, uid, .. } = current;
+        // A subscription cancels only the invitations that it sent.
+        if delivery.state == DeliveryState::Cancelled {
+            return Turn::Send;
+        }
+        let has_details = calendars.private().contains(uid);
+        if !has_participants(&delivery.event) {
+            // Another office's private event hides its attendees, who are still invited.
+            let is_hidden = !has_details && Privacy::of(&delivery.event) != Privacy::Public;
+            return if is_hidden { Turn::Skip } else { Turn::Send };
+        }
+        let graph = log.graph();
+        let first = calendars.documents().created(graph, uid);
+        let first = first.and_then(|author| graph.index_by_prefix(&author));
+        let creator = first.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
+        let created = first.map_or(i64::MIN, |at| graph.node(at).time);
+
+        let is_local = |candidate: &Candidate| candidate.office == log.office();
+        let is_this =
+            |candidate: &Candidate| is_local(candidate) && candidate.name == subscription.name;
+        let eligible = self.0.iter().filter(|candidate| {
+            is_this(candidate)
+                || (!has_details || is_local(candidate))
+                    && candidate.filter.matches(&current.facts(&candidate.filter, true))
+        });
+        let winner = eligible.min_by_key(|candidate| {
+            let is_preferred = creator.contains(&candidate.office)
+                && candidate.created.saturating_add(ANNOUNCE_MILLIS) <= created;
+            (!is_preferred, candidate.created, candidate.office, candidate.name.as_str())
+        });
+        if !winner.is_some_and(is_this) {
+            return Turn::Skip;
+        }
+        // Entries travel faster than notices, and an office's notices arrive in order.
+        let is_heard = |office: &OfficeId| {
+            let notice = gossip.latest.about(office, Topic::Acknowledgement);
+            *office == log.office()
+                || notice.is_some_and(|notice| i128::from(notice.counter) >= i128::from(created))
+        };
+        let is_new = now.wall.saturating_sub(subscription.created) < ANNOUNCE_MILLIS;
+        let may_be_contested = !has_details
+            && others(log).next().is_some()
+            && (is_new || first.is_some() && !creator.iter().any(is_heard));
+        let may_wait = (0..WAIT_MILLIS_MAX).contains(&now.wall.saturating_sub(owed.since));
+        if may_be_contested && may_wait { Turn::Wait } else { Turn::Send }
+    }
+}
+
+/// Makes the mail code confirm a delivery without sending anything.
+pub(super) fn silence(delivery: &mut Delivery) {
+    delivery.event.insert("fasti:invite".into(), json!(false));
+}
+
+fn has_participants(event: &Object) -> bool {
+    !Participant::all(event).is_empty() || !Participant::of_overrides(event).is_empty()
+}
