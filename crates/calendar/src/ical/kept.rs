@@ -27,6 +27,9 @@ const POLICY: &str = "fasti:policy";
 /// Groups that say when something was written, and by what: new with each edit.
 const STAMPS: [&str; 2] = ["DTSTAMP", "LAST-MODIFIED"];
 
+/// The parameter that says who invites an attendee (RFC 6638, section 7.1).
+const AGENT: &str = "SCHEDULE-AGENT";
+
 /// The lines of components as they came in.
 pub(super) fn groups_of(
     main: &Component,
@@ -174,7 +177,8 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
         }
         let key = (place.to_owned(), group.to_owned());
         let now = groups.remove(&key).unwrap_or_default();
-        let lines = match (now == before, came.len() == before.len()) {
+        let agents = if group == "ATTENDEE" { schedule_agents(&came) } else { BTreeMap::new() };
+        let mut lines = match (now == before, came.len() == before.len()) {
             (true, _) => came,
             // Of a list, such as of participants, what is as it was stays.
             (false, true) => now
@@ -186,11 +190,30 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
                 .collect(),
             (false, false) => now,
         };
+        if !agents.is_empty() {
+            lines.iter_mut().for_each(|line| restore_schedule_agent(line, &agents));
+        }
         if !lines.is_empty() {
             groups.insert(key, lines);
         }
     }
     groups
+}
+
+/// The `SCHEDULE-AGENT` of each attendee that has one, by lowercase URI.
+fn schedule_agents(lines: &[String]) -> BTreeMap<String, String> {
+    let agent = |line: Line| Some((line.value.to_lowercase(), line.param(AGENT)?.to_owned()));
+    lines.iter().filter_map(|line| agent(Line::parse(line)?)).collect()
+}
+
+/// A rewritten line keeps the parameter. Otherwise an app's next upload would ask for an invitation.
+fn restore_schedule_agent(text: &mut String, agents: &BTreeMap<String, String>) {
+    if let Some(mut line) = Line::parse(text)
+        && let Some(agent) = agents.get(&line.value.to_lowercase())
+    {
+        line.set(AGENT, agent);
+        *text = line.text;
+    }
 }
 
 fn is_line(group: &str, line: &str) -> bool {
