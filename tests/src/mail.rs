@@ -163,6 +163,22 @@ impl MailServers {
         Ok(())
     }
 
+    /// Marks a person's messages as read, as a mail program does when they are opened.
+    ///
+    /// # Errors
+    /// If Dovecot refuses it.
+    pub fn mark_all_read(&self, person: &str) -> anyhow::Result<()> {
+        let script = "import imaplib, sys; s = imaplib.IMAP4('127.0.0.1', int(sys.argv[1])); \
+                      s.login(sys.argv[2], sys.argv[3]); s.select(); \
+                      s.store('1:*', '+FLAGS', r'(\\Seen)'); \
+                      assert not s.search(None, 'UNSEEN')[1][0]; s.logout()";
+        let args = ["-c", script, &self.imap.to_string(), person, PASSWORD];
+        if !Command::new("python3").args(args).status()?.success() {
+            bail!("the messages of {person} are not marked as read");
+        }
+        Ok(())
+    }
+
     /// What Postfix says.
     pub fn log(&self) -> String {
         fs::read_to_string(self.home.path().join("spool/log")).unwrap_or_default()

@@ -225,7 +225,7 @@ fn people_are_told_once_what_waits_for_their_office() {
 #[ignore = "needs Postfix and Dovecot: .ci/test has them"]
 fn a_mail_server_that_dies_among_1000_changes_loses_none() {
     const COUNT: usize = 1000;
-    let world = World::new(&["to=maria@denver.example.org"]);
+    let world = World::new(&["to=maria@denver.example.org", "connections=32"]);
     let api = world.core().api();
     let uid = |n: usize| format!("meeting-{n}");
     let events: Vec<Value> = (0..COUNT)
@@ -289,4 +289,21 @@ fn an_attendee_whose_name_has_a_line_break_is_invited() {
         let invitation = world.wait_until_told(person, 1).remove(0);
         assert!(invitation.contains("CN=Kim Lee"), "{invitation}");
     }
+}
+
+#[test]
+#[ignore = "needs Postfix and Dovecot: .ci/test has them"]
+fn a_reply_counts_if_a_person_opened_it_first() {
+    let world = World::new(&["to=maria@denver.example.org"]);
+    world.denver().api().send("PUT", "/v1/events/council", &meeting("Council")).unwrap();
+    let invitation = world.wait_until_told("maria", 1).remove(0);
+    wait_for("nothing to be owed", || Ok(world.is_settled())).unwrap();
+    world.denver().call(&["system", "pause", "People"]).unwrap();
+    world.mail.send("maria", "calendar", &answer(&invitation, MARIA, "DECLINED")).unwrap();
+    wait_for("the reply", || Ok(world.mail.messages("calendar").len() == 1)).unwrap();
+    world.mail.mark_all_read("calendar").unwrap();
+    world.denver().call(&["system", "resume", "People"]).unwrap();
+    let declined = vec![(format!("mailto:{MARIA}"), "declined".to_owned())];
+    let waited = wait_for("her answer", || Ok(statuses(world.denver(), "council") == declined));
+    waited.unwrap_or_else(|error| panic!("{error}: {}", world.state()));
 }

@@ -25,6 +25,7 @@ mod faults;
 mod flood;
 mod https;
 mod icalendar;
+mod invitations;
 mod layers;
 mod level_two;
 mod levels;

@@ -1,18 +1,24 @@
-//! Mailboxes, of people and of rooms: an event is an invitation that every calendar program understands (iTIP in iMIP, RFC
-//! 5546 and 6047). Each state is one message, and what nobody would see a difference in is none. What people answer is
-//! read by [`replies`], and becomes an edit of this office.
+//! Sends events as calendar invitations by mail (iMIP, RFC 6047), and reads the replies.
+//!
+//! [`audience`] finds the recipients, [`plan`] the messages that are due, and [`invitation`] writes
+//! them. [`replies`] polls a mailbox, and [`rsvp`] applies the replies in it.
 
+mod audience;
+mod content;
 mod invitation;
+mod outlook;
+mod plan;
+mod receipt;
 mod replies;
+mod rsvp;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use fasti_calendar::Kind;
 use fasti_core::Disk;
-use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, SubscriptionId, Target};
+use fasti_core::outbox::{self, Attempt, Delivery, SubscriptionId, Target};
 use jiff::Timestamp;
 use lettre::message::{Mailbox, Mailboxes};
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -21,13 +27,17 @@ use lettre::transport::smtp::client::{
 };
 use lettre::transport::smtp::commands::{Data, Mail as MailFrom, Rcpt, Rset};
 use lettre::transport::smtp::extension::ClientId;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
-use self::invitation::{Invitation, Method};
+use self::audience::Audience;
+use self::invitation::Invitation;
+use self::plan::{Method, Plan};
+use self::receipt::Receipt;
 pub(crate) use self::replies::Replies;
 #[cfg(feature = "fuzzing")]
-pub use self::replies::apply_mail_reply;
+pub use self::rsvp::apply_mail_reply;
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::Obstacle;
@@ -44,6 +54,12 @@ const TLS_PORT: u16 = 465;
 /// As many as servers take at once (RFC 5321, 4.5.3.1.8).
 const RECIPIENTS_MAX: usize = 100;
 const LOOK_EVERY_S_MAX: u64 = 3600;
+/// Exchange Online accepts no more concurrent submissions than this.
+const CONNECTIONS: usize = 3;
+/// The core starts no more concurrent attempts than this.
+const CONNECTIONS_MAX: usize = 32;
+/// The limit on remembered deliveries that failed after some of their messages.
+const INTERRUPTED_MAX: usize = 256;
 
 /// Who is written to, as the subscription says it.
 #[derive(Deserialize)]
@@ -65,6 +81,8 @@ struct Options {
     notices: Option<String>,
     /// Whether they are told once a day, and not at once.
     daily: bool,
+    /// The limit on concurrent connections to the server.
+    connections: usize,
 }
 
 impl Default for Options {
@@ -78,6 +96,7 @@ impl Default for Options {
             look_every_s: 60,
             notices: None,
             daily: false,
+            connections: CONNECTIONS,
         }
     }
 }
@@ -99,17 +118,9 @@ pub(crate) struct Mail {
     disk: Arc<dyn Disk>,
     /// Why answers can't be read.
     obstacle: Obstacle,
-}
-
-/// What is kept of an event that people were told of.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Receipt {
-    /// SEQUENCE of the last message.
-    sequence: i64,
-    /// Who has been invited, and not uninvited.
-    to: BTreeSet<String>,
-    /// Of what they were told.
-    digest: String,
+    connections: Semaphore,
+    /// The receipts of deliveries that failed after some of their messages, by UID. A retry sends only the rest.
+    interrupted: Mutex<BTreeMap<String, Receipt>>,
 }
 
 /// Addresses, and what the server says of each.
@@ -127,6 +138,10 @@ impl Mail {
         if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));
+        }
+        if !(1..=CONNECTIONS_MAX).contains(&options.connections) {
+            let problem = format!("expected 1 to {CONNECTIONS_MAX}, found {}", options.connections);
+            return Err(TargetError::new("connections", problem));
         }
         let is_tls = target.scheme() == "smtps";
         let port = if is_tls { TLS_PORT } else { PORT };
@@ -158,6 +173,8 @@ impl Mail {
             to,
             notices,
             source,
+            connections: Semaphore::new(options.connections),
+            interrupted: Mutex::default(),
             options,
             reach,
             timeout,
@@ -167,8 +184,17 @@ impl Mail {
     }
 
     pub(crate) fn shown(&self) -> Value {
-        let Options { timeout_s, ca, from: _, to, replies: _, look_every_s, notices, daily } =
-            &self.options;
+        let Options {
+            timeout_s,
+            ca,
+            from: _,
+            to,
+            replies: _,
+            look_every_s,
+            notices,
+            daily,
+            connections,
+        } = &self.options;
         let replies = self.source.as_ref().map(replies::Source::shown);
         json!({
             "timeout_s": timeout_s,
@@ -179,6 +205,7 @@ impl Mail {
             "look_every_s": look_every_s,
             "notices": notices,
             "daily": daily,
+            "connections": connections,
         })
     }
 
@@ -222,74 +249,89 @@ impl Mail {
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        let receipt = self.tell(attempt).await?;
-        if receipt == Receipt::default() {
-            return Ok(Confirmation::default());
+        let uid = &attempt.delivery.uid;
+        let mut receipt = self.receipt(attempt.subscription.id, uid)?.0;
+        if let Some(mut later) = self.interrupted().remove(uid) {
+            later.replies = receipt.replies;
+            receipt = later;
         }
-        Ok(Confirmation {
-            applied: None,
-            receipt: serde_json::to_vec(&receipt).unwrap_or_default(),
-        })
+        if let Some(plan) = self.plan(&attempt.delivery) {
+            let sent = self.send_due(attempt, &plan, &mut receipt).await;
+            let mut interrupted = self.interrupted();
+            if sent.is_err() && !receipt.is_unused() && interrupted.len() < INTERRUPTED_MAX {
+                interrupted.insert(uid.clone(), receipt.clone());
+            }
+            sent?;
+        }
+        Ok(Confirmation { applied: None, receipt: receipt.encode() })
     }
 
-    /// The calendar part of a delivery's message. It ignores earlier messages, which decide who gets a cancellation.
-    pub(crate) fn preview(&self, delivery: &Delivery) -> String {
-        let is_canceled = delivery.state == DeliveryState::Cancelled;
-        let method = if is_canceled { Method::Cancel } else { Method::Request };
-        let (to, now) = (self.recipients(delivery), Timestamp::now());
-        let sequence = invitation::sequence(Receipt::default().sequence, now);
-        Invitation { method, from: &self.from, to: &to, sequence, now }.calendar(delivery)
+    /// The calendar part of a delivery's first message, if it has one. Earlier messages are ignored.
+    pub(crate) fn preview(&self, delivery: &Delivery) -> Option<String> {
+        let plan = self.plan(delivery)?;
+        let (message, receipt) = plan.preview(self.names_organizer())?;
+        Some(
+            Invitation { plan: &plan, message: &message, receipt: &receipt, from: &self.from }
+                .calendar(),
+        )
     }
 
-    /// The configured recipients, or else the event's participants.
-    fn recipients(&self, delivery: &Delivery) -> Vec<Mailbox> {
-        match self.to.is_empty() {
-            true => invitation::participants(&delivery.event, &self.from),
-            false => self.to.clone(),
-        }
+    fn plan<'a>(&self, delivery: &'a Delivery) -> Option<Plan<'a>> {
+        let audience = match self.to.is_empty() {
+            true => Audience::attendees(&delivery.event, &self.from),
+            false => Audience::list(&delivery.event, &self.from, &self.to),
+        };
+        Plan::new(delivery, audience, Timestamp::now())
     }
 
-    async fn tell(&self, attempt: &Attempt) -> Result<Receipt, DeliveryError> {
-        let delivery = &attempt.delivery;
-        let receipt = self.receipt(attempt.subscription.id, &delivery.uid)?.0;
-        let is_cancelled = delivery.state == DeliveryState::Cancelled;
-        // It comes again once that is known: nobody shall be invited to a room that is another's.
-        if delivery.awaits_booking || Kind::of(&delivery.event) == Kind::Journal {
-            return Ok(receipt);
-        }
-        let now = Timestamp::now();
-        let sequence = invitation::sequence(receipt.sequence, now);
-        let invite = |method, to| Invitation { method, from: &self.from, to, sequence, now };
-        let to = if is_cancelled { Vec::new() } else { self.recipients(delivery) };
-        let is_in = |all: &[Mailbox], it: &String| all.iter().any(|to| to.email.to_string() == *it);
-        let gone = receipt.to.iter().filter(|it| !is_in(&to, it));
-        let gone: Vec<Mailbox> = gone.filter_map(|it| it.parse().ok()).collect();
-        let digest = invitation::digest(delivery, &to);
-        let is_new = !to.is_empty() && digest != receipt.digest;
-        // Nobody needs to hear of what is over.
-        if gone.is_empty() && !is_new || invitation::is_over(&delivery.event, now) {
-            return Ok(receipt);
-        }
-        if !gone.is_empty() {
-            // Whoever has no mailbox any more needs no message.
-            self.send(invite(Method::Cancel, &gone).write(delivery)?, &gone).await?;
-        }
-        let mut refused = BTreeMap::new();
-        if is_new {
-            refused = self.send(invite(Method::Request, &to).write(delivery)?, &to).await?;
-        }
+    /// Apps reply to the organizer, so the sender must take that role if its mailbox is polled.
+    fn names_organizer(&self) -> bool {
+        self.source.is_none()
+    }
 
-        if is_new && refused.len() == to.len() {
-            return Err(rejected(refused));
+    /// Sends the messages that are due. After an error, the receipt covers those that were sent.
+    async fn send_due(
+        &self,
+        attempt: &Attempt,
+        plan: &Plan<'_>,
+        receipt: &mut Receipt,
+    ) -> Result<(), DeliveryError> {
+        let mut next = receipt.clone();
+        let (mut refused, mut has_invited) = (Refused::new(), false);
+        for message in &plan.messages(&mut next, self.names_organizer()) {
+            let text = Invitation { plan, message, receipt: &next, from: &self.from }.write()?;
+            let rejected = self.send(text, &message.to).await?;
+            message.record(&mut next, |address| rejected.contains_key(address));
+            if rejected.len() < message.to.len() {
+                has_invited |= message.method == Method::Request;
+                receipt.clone_from(&next);
+            }
+            // A mailbox that no longer exists needs no cancellation.
+            if message.method == Method::Request {
+                refused.extend(rejected);
+            }
         }
+        let (system, event) = (&attempt.subscription.name, &attempt.delivery.uid);
         if !refused.is_empty() {
-            let problem = rejected(refused.clone()).to_string();
-            let (system, event) = (&attempt.subscription.name, &delivery.uid);
+            if !next.has_recipients() {
+                return Err(rejected(refused));
+            }
+            let problem = rejected(refused).to_string();
             tracing::warn!(system, event, problem, "not everybody is invited");
         }
-        let to = to.iter().map(|it| it.email.to_string());
-        let to = to.filter(|it| !refused.contains_key(it)).collect();
-        Ok(Receipt { sequence, to, digest })
+        if has_invited && !outlook::supports_rules(&attempt.delivery.event) {
+            tracing::warn!(
+                system,
+                event,
+                "Outlook cannot import this invitation's recurrence rule"
+            );
+        }
+        *receipt = next;
+        Ok(())
+    }
+
+    fn interrupted(&self) -> MutexGuard<'_, BTreeMap<String, Receipt>> {
+        self.interrupted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// What people were told of an event, and what had changed it by then.
@@ -299,16 +341,19 @@ impl Mail {
         uid: &str,
     ) -> Result<(Receipt, Option<outbox::Agreed>), DeliveryError> {
         let agreed = outbox::agreed(&*self.disk, id, uid)?;
-        let receipt = agreed.as_ref().and_then(|it| serde_json::from_slice(&it.receipt).ok());
+        let receipt = agreed.as_ref().map(|agreed| Receipt::decode(&agreed.receipt));
         Ok((receipt.unwrap_or_default(), agreed))
     }
 
     /// Sends one message to all of them; gives whom the server refuses for good, and why.
     async fn send(&self, message: Vec<u8>, to: &[Mailbox]) -> Result<Refused, DeliveryError> {
+        // The wait for a connection does not count toward the timeout.
+        let _connection = self.connections.acquire().await.map_err(DeliveryError::transport)?;
         self.within(async {
             let mut server = self.connect().await?;
             let refused = self.address(&mut server, to).await?;
             if refused.len() == to.len() {
+                drop(server.quit().await);
                 return Ok(refused);
             }
             server.command(Data).await.map_err(DeliveryError::transport)?;

@@ -218,7 +218,10 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
         }
         Some(Kind::Folder) => ("text/calendar", folder::written(delivery)),
         Some(Kind::Mail) => match Mail::new(target, Reach::Any, no_disk()) {
-            Ok(mail) => ("text/calendar", mail.preview(delivery)),
+            Ok(mail) => match mail.preview(delivery) {
+                Some(calendar) => ("text/calendar", calendar),
+                None => ("text/plain", "nothing is sent for this event".into()),
+            },
             Err(error) => ("text/plain", format!("nothing is sent: {error}")),
         },
         Some(Kind::Webhook | Kind::Broker) => {

@@ -1,93 +1,200 @@
-//! An event as a message: an invitation, or that it is off.
+//! Writes a planned message in MIME, with its iCalendar part (RFC 6047).
 
 use std::sync::Arc;
 
-use fasti_calendar::{Object, Series, Zone, ical};
-use fasti_core::domain::{Participant, Schedule, Status};
-use fasti_core::outbox::{Delivery, DeliveryState};
+use fasti_calendar::ical::{self, Component, Line};
+use fasti_calendar::{ADDED, Object, Series, Zone};
+use fasti_core::domain::{Schedule, Status};
+use fasti_core::outbox::DeliveryState;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use lettre::Message;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder, MultiPart, SinglePart};
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
 
+use super::audience::{Guest, OVERRIDES, SERIES, key, one_line};
+use super::content::{hash, patch_mut};
+use super::outlook;
+use super::plan::{self, Method, Plan};
+use super::receipt::Receipt;
 use crate::envelope;
 use crate::error::DeliveryError;
 
-/// Sequence numbers are the seconds since then, so that they rise also after all that this node knew was lost.
-const SEQUENCES_BEGIN: i64 = 1_767_225_600;
+/// How many occurrences the text lists if Outlook cannot import the rule.
+const DATES_LISTED: usize = 24;
 
-/// What programs are asked to do with an event (RFC 5546).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Method {
-    Request,
-    Cancel,
-}
-
-impl Method {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Request => "REQUEST",
-            Self::Cancel => "CANCEL",
-        }
-    }
-}
-
-/// One message about an event.
+/// An invitation or a cancellation.
 pub(super) struct Invitation<'a> {
-    pub(super) method: Method,
+    pub(super) plan: &'a Plan<'a>,
+    pub(super) message: &'a plan::Message,
+    pub(super) receipt: &'a Receipt,
     pub(super) from: &'a Mailbox,
-    pub(super) to: &'a [Mailbox],
-    pub(super) sequence: i64,
-    pub(super) now: Timestamp,
 }
 
 impl Invitation<'_> {
-    pub(super) fn write(&self, delivery: &Delivery) -> Result<Vec<u8>, DeliveryError> {
-        let title = delivery.event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
-        let subject = match self.method {
+    pub(super) fn write(&self) -> Result<Vec<u8>, DeliveryError> {
+        let plan::Message { method, scope, to, .. } = self.message;
+        let (delivery, event) = (self.plan.delivery, self.described_event());
+        let title = event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
+        let subject = match method {
             Method::Request => title.to_owned(),
             Method::Cancel => format!("Cancelled: {title}"),
         };
-        let domain = self.from.email.domain();
+        let (method, domain) = (method.as_str(), self.from.email.domain());
         let id = |text: &str| format!("<{text}@{domain}>");
-        let thread = hex(&delivery.uid);
-        let message = addressed(self.from, self.to, &subject)
-            .message_id(Some(id(&format!("{}.{}", envelope::id(delivery), self.method.as_str()))))
-            .references(id(&thread));
-        let method = self.method.as_str();
+        // One delivery can take several messages, and servers discard repeated IDs.
+        let addresses: Vec<&str> = to.iter().map(|mailbox| mailbox.email.as_ref()).collect();
+        let part = hash(json!([scope, addresses]).to_string().as_bytes());
+        let message = addressed(self.from, to, &subject)
+            .message_id(Some(id(&format!("{}.{method}.{}", envelope::id(delivery), &part[..8]))))
+            .references(id(&hash(delivery.uid.as_bytes())));
         let kind = format!("text/calendar; charset=utf-8; method={method}");
         let kind = ContentType::parse(&kind).map_err(DeliveryError::request)?;
-        let calendar = SinglePart::builder().header(kind).body(self.calendar(delivery));
-        let text = SinglePart::plain(text(delivery, self.now));
+        let calendar = SinglePart::builder().header(kind).body(self.calendar());
+        let text = SinglePart::plain(self.text(&event));
         let parts = MultiPart::alternative().singlepart(text).singlepart(calendar);
         Ok(message.multipart(parts).map_err(DeliveryError::request)?.formatted())
     }
 
-    /// The event for calendar programs, with who is asked.
-    pub(super) fn calendar(&self, delivery: &Delivery) -> String {
-        let mut event = content(delivery, self.to);
-        let address = format!("mailto:{}", self.from.email);
-        event.insert("replyTo".into(), json!({ "imip": address }));
-        let organizer = json!({
-            "@type": "Participant",
-            "name": self.from.name,
-            "sendTo": { "imip": address },
-            "roles": { "owner": true },
-        });
-        if let Some(all) = event.get_mut("participants").and_then(Value::as_object_mut) {
-            all.insert(ical::participant_id(&address), organizer);
+    /// The iCalendar part.
+    pub(super) fn calendar(&self) -> String {
+        let event = self.exported_event();
+        let mut text = String::new();
+        for mut calendar in
+            ical::components_of(ical::write(std::slice::from_ref(&event)).as_bytes())
+        {
+            calendar.put("METHOD", self.message.method.as_str());
+            let ids = ical::recurrence_ids(&event, &calendar);
+            for (mut component, id) in std::mem::take(&mut calendar.components).into_iter().zip(ids)
+            {
+                if component.name != "VTIMEZONE" {
+                    if id.is_none() && self.scope() != SERIES {
+                        continue;
+                    }
+                    self.add_people(&mut component, id.as_deref().unwrap_or(SERIES));
+                }
+                calendar.components.push(component);
+            }
+            calendar.write(&mut text);
         }
-        event.insert("sequence".into(), json!(self.sequence));
-        event.insert("updated".into(), json!(self.now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()));
-        if self.method == Method::Cancel {
+        text
+    }
+
+    /// An erased event has no times by which to name an occurrence.
+    fn scope(&self) -> &str {
+        if self.plan.delivery.event.contains_key("start") { &self.message.scope } else { SERIES }
+    }
+
+    /// The event that the subject and the text describe.
+    fn described_event(&self) -> Object {
+        let redacted = self.message.is_redacted.then(|| self.plan.content.redacted());
+        let content = redacted.as_ref().unwrap_or(&self.plan.content);
+        match self.scope() {
+            SERIES => content.series(&self.message.excluded),
+            id => content.occurrence(id),
+        }
+    }
+
+    /// The series, with an override for each occurrence that the message describes.
+    fn exported_event(&self) -> Object {
+        let plan::Message { method, excluded, is_redacted, .. } = self.message;
+        let redacted = is_redacted.then(|| self.plan.content.redacted());
+        let content = redacted.as_ref().unwrap_or(&self.plan.content);
+        let (mut event, occurrences) = match (self.scope(), method) {
+            (SERIES, Method::Request) => {
+                let scopes = self.plan.audience.guests.keys().map(String::as_str);
+                let is_shown =
+                    |id: &&str| *id != SERIES && !excluded.iter().any(|other| other == id);
+                (content.series(excluded), scopes.filter(is_shown).collect())
+            }
+            (SERIES, Method::Cancel) => {
+                let mut series = content.series(&[]);
+                series.remove(OVERRIDES);
+                (series, Vec::new())
+            }
+            (id, _) => (content.with_only(id), vec![id]),
+        };
+        let sequence = json!(self.receipt.sequence);
+        for id in occurrences {
+            let is_added = event.get(OVERRIDES).and_then(|all| all.get(id)) == Some(&json!({}));
+            let patch = patch_mut(&mut event, id);
+            if is_added {
+                patch[ADDED] = json!(true);
+            }
+            // Only an override that changes something gets a component, which its guests need.
+            patch["sequence"] = sequence.clone();
+            if let (Method::Cancel, Some(patch)) = (method, patch.as_object_mut()) {
+                patch.retain(|name, _| name != "status" && name != "progress");
+            }
+        }
+        event.insert("sequence".into(), sequence);
+        let stamp = Timestamp::from_second(self.receipt.stamp).unwrap_or(self.plan.now);
+        event.insert("updated".into(), json!(stamp.to_string()));
+        if *method == Method::Cancel {
             Status::cancel(&mut event);
         }
-        let text = ical::write(&[event]);
-        let method = format!("\r\nMETHOD:{}\r\n", self.method.as_str());
-        text.replacen("\r\n", &method, 1)
+        event
+    }
+
+    fn add_people(&self, component: &mut Component, scope: &str) {
+        // The JSON form of the overrides would contradict the guests that are added here.
+        component.lines.retain(|line| line.param("JSPTR") != Some(OVERRIDES));
+        component.lines.push(self.organizer());
+        match self.message.method {
+            Method::Request => {
+                let organizer = self.plan.audience.organizer.as_ref();
+                let organizer = organizer.map(|guest| key(&guest.address));
+                for (key, guest) in self.plan.audience.at(scope) {
+                    let is_organizer = Some(key) == organizer.as_ref();
+                    if !is_organizer || guest.has_role("attendee") {
+                        component.lines.push(attendee(guest, is_organizer));
+                    }
+                }
+            }
+            // A cancellation names only the attendees that it affects (RFC 5546, section 3.2.5).
+            Method::Cancel => {
+                component.lines.extend(self.message.to.iter().map(|mailbox| {
+                    Line::new("ATTENDEE", &[], &format!("mailto:{}", mailbox.email))
+                }))
+            }
+        }
+    }
+
+    /// Apps send replies to this address.
+    fn organizer(&self) -> Line {
+        let sender = format!("mailto:{}", self.from.email);
+        let organizer = self.plan.audience.organizer.as_ref();
+        match &self.receipt.organizer {
+            Some(address) => {
+                let name = organizer.and_then(Guest::name).unwrap_or_default();
+                let params = [("CN", name.as_str()), ("SENT-BY", sender.as_str())];
+                Line::new("ORGANIZER", &params, &format!("mailto:{address}"))
+            }
+            None => {
+                let name =
+                    organizer.map(|guest| guest.name().unwrap_or_else(|| one_line(&guest.address)));
+                let name = name.or_else(|| self.from.name.clone()).unwrap_or_default();
+                Line::new("ORGANIZER", &[("CN", &name)], &sender)
+            }
+        }
+    }
+
+    /// The body for mail programs without a calendar.
+    fn text(&self, event: &Object) -> String {
+        let member = |name: &str| event.get(name).and_then(Value::as_str).map(str::trim);
+        let places = event.get("locations").and_then(Value::as_object);
+        let places = places.into_iter().flat_map(Object::values);
+        let places = places.filter_map(|place| place.get("name")?.as_str().map(str::to_owned));
+        let lost = (self.plan.delivery.state == DeliveryState::Displaced).then(|| {
+            "Its room was given to somebody else: another one is being looked for.".to_owned()
+        });
+        let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
+        let parts = [member("title").map(str::to_owned), when(event, self.plan.now, lists_dates)]
+            .into_iter()
+            .chain(places.map(Some))
+            .chain([lost, member("description").map(|text| format!("\n{text}"))]);
+        parts.flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n") + "\n"
     }
 }
 
@@ -112,138 +219,60 @@ fn addressed(from: &Mailbox, to: &[Mailbox], subject: &str) -> MessageBuilder {
     to.iter().fold(message, |message, to| message.to(to.clone()))
 }
 
-/// What an event says to those who are invited: nothing of others, and nothing that is only this calendar's.
-fn content(delivery: &Delivery, to: &[Mailbox]) -> Object {
-    let mut event = envelope::for_calendars(delivery);
-    event.retain(|name, _| {
-        !name.starts_with("fasti:") && !["alerts", "useDefaultAlerts", "replyTo"].contains(&&**name)
-    });
-    let known = Participant::all(&event);
-    let stored = event.remove("participants").unwrap_or_default();
-    let mut participants = Object::new();
-    for to in to {
-        let known = known.iter().find(|known| known.email() == Some(to.email.as_ref()));
-        let said = |name: &str| stored[known?.id()].get(name).cloned();
-        let address = format!("mailto:{}", to.email);
-        let mut participant = json!({
-            "@type": "Participant",
-            "name": to.name,
-            "kind": said("kind"),
-            "sendTo": { "imip": address },
-            "roles": { "attendee": true },
-            "expectReply": true,
-            "participationStatus": said("participationStatus").unwrap_or_else(|| json!("needs-action")),
-        });
-        if let Some(participant) = participant.as_object_mut() {
-            participant.retain(|_, it| !it.is_null());
-        }
-        participants.insert(ical::participant_id(&address), participant);
-    }
-    event.insert("participants".into(), Value::Object(participants));
-    // Of single occurrences too.
-    let overrides = event.get_mut("recurrenceOverrides").and_then(Value::as_object_mut);
-    for patch in overrides.into_iter().flat_map(|it| it.values_mut()) {
-        if let Some(patch) = patch.as_object_mut() {
-            patch
-                .retain(|path, _| !path.starts_with("participants") && !path.starts_with("alerts"));
-        }
-    }
-    event
+fn attendee(guest: &Guest, is_organizer: bool) -> Line {
+    let kind = match guest.fields["kind"].as_str() {
+        Some("individual") => "INDIVIDUAL",
+        Some("group") => "GROUP",
+        Some("resource") => "RESOURCE",
+        Some("location") => "ROOM",
+        _ => "",
+    };
+    let roles =
+        [("chair", "CHAIR"), ("optional", "OPT-PARTICIPANT"), ("informational", "NON-PARTICIPANT")];
+    let role = roles.iter().find(|(role, _)| guest.has_role(role)).map_or("", |(_, name)| name);
+    let status = guest.fields["participationStatus"].as_str().unwrap_or("needs-action");
+    let (status, name) = (status.to_ascii_uppercase(), guest.name().unwrap_or_default());
+    let rsvp = if is_organizer { "" } else { "TRUE" };
+    let params =
+        [("CUTYPE", kind), ("ROLE", role), ("PARTSTAT", &status), ("RSVP", rsvp), ("CN", &name)];
+    let scheme = if guest.address.contains(':') { "" } else { "mailto:" };
+    Line::new("ATTENDEE", &params, &format!("{scheme}{}", guest.address))
 }
 
-/// Tells whether people have to hear of an event again. What they answered is no news to them.
-pub(super) fn digest(delivery: &Delivery, to: &[Mailbox]) -> String {
-    if to.is_empty() {
-        return String::new();
-    }
-    let mut event = content(delivery, to);
-    event.retain(|name, _| !["created", "updated", "sequence", "prodId"].contains(&&**name));
-    let participants = event.get_mut("participants").and_then(Value::as_object_mut);
-    for it in participants.into_iter().flat_map(|it| it.values_mut()) {
-        if let Some(it) = it.as_object_mut() {
-            it.retain(|name, _| name == "sendTo");
-        }
-    }
-    let is_displaced = delivery.state == DeliveryState::Displaced;
-    hex(&json!([event, is_displaced]).to_string())
-}
-
-/// The number of a message after one with this number.
-pub(super) fn sequence(before: i64, now: Timestamp) -> i64 {
-    (before + 1).max(now.as_second() - SEQUENCES_BEGIN)
-}
-
-/// Those who take part in an event and have an address, but for us.
-pub(super) fn participants(event: &Object, from: &Mailbox) -> Vec<Mailbox> {
-    let mailboxes = Participant::all(event).into_iter().filter_map(|participant| {
-        let name = participant.name().map(one_line).filter(|name| !name.is_empty());
-        Some(Mailbox::new(name, participant.email()?.parse().ok()?))
-    });
-    let has_mail =
-        |it: &Mailbox| !fasti_core::address::is_of_network(&it.email.to_string().to_lowercase());
-    let mut found: Vec<Mailbox> =
-        mailboxes.filter(|it| it.email != from.email && has_mail(it)).collect();
-    found.sort_by(|a, b| a.email.cmp(&b.email));
-    found.dedup_by(|a, b| a.email == b.email);
-    found
-}
-
-/// Whether nothing of an event is still to come, nor under way.
-pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {
-    let series = Series::new(Arc::new(event.clone()));
-    series.is_ok_and(|it| it.last_second().is_some_and(|last| last < now.as_second()))
-}
-
-/// What people read whose mail program knows no calendars.
-fn text(delivery: &Delivery, now: Timestamp) -> String {
-    let event = &delivery.event;
-    let member = |name: &str| event.get(name).and_then(Value::as_str).map(str::trim);
-    let places = event.get("locations").and_then(Value::as_object);
-    let places = places.into_iter().flat_map(|it| it.values());
-    let places = places.filter_map(|it| it.get("name")?.as_str().map(str::to_owned));
-    let lost = (delivery.state == DeliveryState::Displaced).then(|| {
-        "Its room was given to somebody else: another one is being looked for.".to_owned()
-    });
-    let parts = [member("title").map(str::to_owned), when(event, now)]
-        .into_iter()
-        .chain(places.map(Some))
-        .chain([lost, member("description").map(|it| format!("\n{it}"))]);
-    parts.flatten().filter(|it| !it.is_empty()).collect::<Vec<_>>().join("\n") + "\n"
-}
-
-/// When it takes place next, by its own clock.
-fn when(event: &Object, now: Timestamp) -> Option<String> {
+/// The next occurrence in the event's time zone or, with `lists_dates`, the next several.
+fn when(event: &Object, now: Timestamp, lists_dates: bool) -> Option<String> {
     let series = Series::new(Arc::new(event.clone())).ok()?;
-    let next = series.occurrences(now..Timestamp::MAX, &Zone::utc(), 1).occurrences.pop()?;
+    let count = if lists_dates { DATES_LISTED } else { 1 };
+    let next = series.occurrences(now..Timestamp::MAX, &Zone::utc(), count).occurrences;
+    let schedule = Schedule::of(event);
+    let dates = next.iter().map(|occurrence| span(occurrence.start, occurrence.end, &schedule));
+    let dates = dates.collect::<Vec<_>>().join("\n");
+    Some(match (dates.is_empty(), lists_dates, series.is_recurring()) {
+        (true, ..) => return None,
+        (_, true, _) => {
+            format!("Outlook cannot import this recurrence pattern. The next dates are:\n{dates}")
+        }
+        (_, _, true) => format!("{dates}, and again: see the calendar"),
+        _ => dates,
+    })
+}
+
+fn span(start: DateTime, end: DateTime, schedule: &Schedule) -> String {
     let day = |at: DateTime| at.strftime("%A, %-d %B %Y").to_string();
     let hour = |at: DateTime| at.strftime("%H:%M").to_string();
-    let schedule = Schedule::of(event);
-    let is_of_days = schedule.is_all_day();
-    // The end of a day is the beginning of the next.
-    let last = if is_of_days { next.end.yesterday().unwrap_or(next.end) } else { next.end };
-    let is_one_day = next.start.date() >= last.date();
-    let mut text = match (is_of_days, is_one_day) {
-        (true, true) => day(next.start),
-        (true, false) => format!("{} – {}", day(next.start), day(last)),
-        (false, true) => format!("{}, {}–{}", day(next.start), hour(next.start), hour(last)),
+    let is_all_day = schedule.is_all_day();
+    // An all-day event ends when the next day begins.
+    let last = if is_all_day { end.yesterday().unwrap_or(end) } else { end };
+    let text = match (is_all_day, start.date() >= last.date()) {
+        (true, true) => day(start),
+        (true, false) => format!("{} – {}", day(start), day(last)),
+        (false, true) => format!("{}, {}–{}", day(start), hour(start), hour(last)),
         (false, false) => {
-            format!("{}, {} – {}, {}", day(next.start), hour(next.start), day(last), hour(last))
+            format!("{}, {} – {}, {}", day(start), hour(start), day(last), hour(last))
         }
     };
-    if let (false, Some(zone)) = (is_of_days, schedule.time_zone()) {
-        text.push_str(&format!(" ({zone})"));
+    match schedule.time_zone().filter(|_| !is_all_day) {
+        Some(zone) => format!("{text} ({zone})"),
+        None => text,
     }
-    if series.is_recurring() {
-        text.push_str(", and again: see the calendar");
-    }
-    Some(text)
-}
-
-/// Nothing that would end a header.
-fn one_line(text: &str) -> String {
-    text.split(char::is_control).collect::<Vec<_>>().join(" ")
-}
-
-fn hex(text: &str) -> String {
-    data_encoding::HEXLOWER.encode(&Sha256::digest(text)[..16])
 }

@@ -1,8 +1,9 @@
-//! What people answer to invitations: each answer is a message to the address that they came from, with a REPLY (RFC 5546,
-//! 3.2.3). It says of who wrote it whether they come, and nothing else. Messages are marked as read once that is in the
-//! calendar, and left alone if they are no answers: somebody may read there as well.
+//! Polls a mailbox for replies to invitations.
+//!
+//! People may read the mailbox too, so recent messages count even if they are already read.
+//! Replies from guests are marked as read, and other messages are left alone.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -10,22 +11,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_imap::{Client, Session};
-use fasti_calendar::{Object, Zone, ical};
 use fasti_core::Reader;
 use fasti_core::command::ImportEdit;
-use fasti_core::domain::{Participant, Policy, Schedule};
-use fasti_core::outbox::{Subscription, Target};
+use fasti_core::domain::Policy;
+use fasti_core::outbox::{self, Subscription, Target};
 use futures::TryStreamExt as _;
-use jiff::civil::DateTime;
-use mail_parser::{MessageParser, MimeHeaders as _, PartType};
+use jiff::Timestamp;
 use rustls::pki_types::ServerName;
-use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 
 use super::Mail;
+use super::rsvp::{Context, Reply};
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::{Refusal, import};
@@ -37,6 +36,8 @@ const PORT: u16 = 143;
 const TLS_PORT: u16 = 993;
 /// Nobody answers with more.
 const MESSAGE_BYTES_MAX: u64 = 1024 * 1024;
+/// How long after their arrival read messages are examined.
+const READ_MESSAGES_AGE_MAX: Duration = Duration::from_secs(14 * 86_400);
 
 /// Where answers are.
 pub(super) enum Source {
@@ -87,7 +88,7 @@ enum Fate {
     Done,
     /// The event is on its way to people.
     Later,
-    /// It is none.
+    /// It is not a reply from a guest.
     Other,
 }
 
@@ -96,8 +97,8 @@ pub(crate) struct Replies {
     mail: Arc<Mail>,
     subscription: Arc<Subscription>,
     reports: mpsc::UnboundedSender<Report>,
-    /// Messages that are no answers, by their names.
-    others: BTreeSet<String>,
+    /// The names of the messages that need no further look, among those of the last poll.
+    examined: BTreeSet<String>,
 }
 
 impl Replies {
@@ -106,7 +107,7 @@ impl Replies {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        Self { mail, subscription, reports, others: BTreeSet::new() }
+        Self { mail, subscription, reports, examined: BTreeSet::new() }
     }
 
     pub(crate) async fn run(mut self) {
@@ -126,32 +127,46 @@ impl Replies {
 
     // ---- Maildir ----
 
-    /// New messages stand in `new`; those that were read in `cur`, with an S after their names.
+    /// Mail programs move messages from `new` to `cur`, and append flags to their names.
     async fn look_in_folder(&mut self, path: &Path) -> Result<(), DeliveryError> {
-        let new = path.join("new");
         let failed = |path: &Path| {
             let path = path.to_owned();
             move |error: std::io::Error| MailError::Maildir { path, cause: Cause::of(&error) }
         };
-        let files = fs::read_dir(&new).map_err(failed(&new))?;
-        let mut files: Vec<PathBuf> = files.flatten().map(|it| it.path()).collect();
-        files.sort();
-        for file in files {
-            let Some(name) = file.file_name().and_then(|it| it.to_str()) else { continue };
-            if self.others.contains(name) {
+        let is_recent = |file: &fs::DirEntry| {
+            let modified = file.metadata().and_then(|metadata| metadata.modified());
+            modified.is_ok_and(|time| time.elapsed().unwrap_or_default() < READ_MESSAGES_AGE_MAX)
+        };
+        let mut messages = BTreeMap::new();
+        for (folder, is_read) in [(path.join("new"), false), (path.join("cur"), true)] {
+            let files = fs::read_dir(&folder).map_err(failed(&folder))?.flatten();
+            for file in files.filter(|file| !is_read || is_recent(file)) {
+                let name = file.file_name().to_string_lossy().into_owned();
+                let name = name.split(':').next().unwrap_or_default().to_owned();
+                messages.insert(name, (file.path(), is_read));
+            }
+        }
+        self.examined.retain(|name| messages.contains_key(name));
+        for (name, (file, is_read)) in messages {
+            if self.examined.contains(&name) {
                 continue;
             }
             let mut message = Vec::new();
-            let open = fs::File::open(&file).map_err(failed(&file))?;
+            let open = match fs::File::open(&file) {
+                // A mail program renamed it. The next poll finds it again.
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
+                open => open.map_err(failed(&file))?,
+            };
             open.take(MESSAGE_BYTES_MAX).read_to_end(&mut message).map_err(failed(&file))?;
-            match self.take(&message).await? {
-                Fate::Done => {
+            match self.take(&message, is_read).await? {
+                Fate::Later => continue,
+                Fate::Done if !is_read => {
                     let read = path.join("cur").join(format!("{name}:2,S"));
                     fs::rename(&file, &read).map_err(failed(&read))?;
                 }
-                Fate::Other => drop(self.others.insert(name.to_owned())),
-                Fate::Later => {}
+                Fate::Done | Fate::Other => {}
             }
+            self.examined.insert(name);
         }
         Ok(())
     }
@@ -210,24 +225,29 @@ impl Replies {
             .map_err(DeliveryError::transport)?
             .uid_validity
             .unwrap_or(0);
-        let mut unread: Vec<u32> = session
-            .uid_search("UNSEEN")
-            .await
-            .map_err(DeliveryError::transport)?
-            .into_iter()
-            .collect();
-        unread.sort_unstable();
-        for uid in unread {
-            let name = format!("{validity} {uid}");
-            if self.others.contains(&name) {
+        let since = Timestamp::now().checked_sub(READ_MESSAGES_AGE_MAX);
+        let since = since.unwrap_or(Timestamp::UNIX_EPOCH).strftime("%d-%b-%Y");
+        let mut messages = BTreeMap::new();
+        for (query, is_read) in
+            [("UNSEEN".to_owned(), false), (format!("SEEN SINCE {since}"), true)]
+        {
+            let uids = session.uid_search(query).await.map_err(DeliveryError::transport)?;
+            messages.extend(uids.into_iter().map(|uid| (uid, is_read)));
+        }
+        let name = |uid: &u32| format!("{validity} {uid}");
+        let names: BTreeSet<String> = messages.keys().map(name).collect();
+        self.examined.retain(|name| names.contains(name));
+        for (uid, is_read) in messages {
+            if self.examined.contains(&name(&uid)) {
                 continue;
             }
             let fate = match fetch(&mut session, uid).await.map_err(DeliveryError::transport)? {
-                Some(message) => self.take(&message).await?,
+                Some(message) => self.take(&message, is_read).await?,
                 None => Fate::Other,
             };
             match fate {
-                Fate::Done => {
+                Fate::Later => continue,
+                Fate::Done if !is_read => {
                     let marked = session.uid_store(uid.to_string(), "+FLAGS.SILENT (\\Seen)").await;
                     marked
                         .map_err(DeliveryError::transport)?
@@ -235,9 +255,9 @@ impl Replies {
                         .await
                         .map_err(DeliveryError::transport)?;
                 }
-                Fate::Other => drop(self.others.insert(name)),
-                Fate::Later => {}
+                Fate::Done | Fate::Other => {}
             }
+            self.examined.insert(name(&uid));
         }
         drop(session.logout().await);
         Ok(())
@@ -246,19 +266,39 @@ impl Replies {
     // ---- Answers ----
 
     /// Takes over what a message says, if it is an answer.
-    async fn take(&self, message: &[u8]) -> Result<Fate, DeliveryError> {
-        let Some(reply) = reply_in(message) else { return Ok(Fate::Other) };
-        let uid = reply.get("uid").and_then(Value::as_str).unwrap_or_default();
-        let subscription = self.subscription.id;
-        let (receipt, agreed) = self.mail.receipt(subscription, uid)?;
-        let event = Reader(&*self.mail.disk).event(uid)?;
-        let (Some(agreed), Some(before)) = (agreed, event.map(|it| it.event)) else {
-            return Ok(Fate::Done);
+    async fn take(&self, message: &[u8], is_read: bool) -> Result<Fate, DeliveryError> {
+        let Some(reply) = Reply::parse(message) else { return Ok(Fate::Other) };
+        let (uid, subscription) = (reply.uid.as_str(), self.subscription.id);
+        // A delivery that is still being sent or retried has not stored its receipt yet.
+        let owed = outbox::owed(&*self.mail.disk, subscription, uid)?;
+        let unmatched = |fate| match owed.as_ref().is_some_and(|owed| owed.dead.is_none()) {
+            true => Fate::Later,
+            false => fate,
         };
-        let event = with_reply(&before, &reply, &receipt.to);
-        // What is approved changes by no answer.
-        if event == before || Policy::of(&before).is_some() {
+        let (stored, agreed) = self.mail.receipt(subscription, uid)?;
+        let event = Reader(&*self.mail.disk).event(uid)?;
+        let (Some(agreed), Some(before)) = (agreed, event.map(|view| view.event)) else {
+            return Ok(unmatched(Fate::Done));
+        };
+        // A reply never changes a policy.
+        if Policy::of(&before).is_some() {
             return Ok(Fate::Done);
+        }
+        let (mut event, mut receipt) = (before.clone(), stored.clone());
+        let context = Context { is_list: !self.mail.to.is_empty(), is_read };
+        if !reply.apply(&mut event, &mut receipt, &context) {
+            let (fate, system) = (unmatched(Fate::Other), &self.subscription.name);
+            if fate == Fate::Other && !is_read {
+                tracing::warn!(
+                    system,
+                    event = uid,
+                    "a reply from an uninvited address stays unread"
+                );
+            }
+            return Ok(fate);
+        }
+        if event == before && receipt == stored {
+            return Ok(unmatched(Fate::Done));
         }
         let said = ImportEdit {
             subscription,
@@ -266,7 +306,7 @@ impl Replies {
             event: Some(event),
             before: Some((before, agreed.heads)),
             calendar: None,
-            receipt: agreed.receipt,
+            receipt: receipt.encode(),
         };
         match import(&self.reports, said).await {
             Ok(true) => Ok(Fate::Done),
@@ -297,112 +337,4 @@ where
     let found = session.uid_fetch(uid.to_string(), "BODY.PEEK[]").await?;
     let found: Vec<_> = found.try_collect().await?;
     Ok(found.iter().find_map(|it| it.body()).map(<[u8]>::to_vec))
-}
-
-/// The event of which a message says who comes.
-fn reply_in(message: &[u8]) -> Option<Object> {
-    let message = MessageParser::default().parse(message)?;
-    let texts = message.parts.iter().filter_map(|part| {
-        let kind = part.content_type()?;
-        let is_calendar = matches!(
-            (kind.ctype(), kind.subtype()?),
-            ("text" | "TEXT", "calendar" | "CALENDAR") | ("application", "ics")
-        );
-        match &part.body {
-            PartType::Text(text) if is_calendar => Some(text.as_bytes()),
-            PartType::Binary(bytes) | PartType::InlineBinary(bytes) if is_calendar => {
-                Some(&**bytes)
-            }
-            _ => None,
-        }
-    });
-    let is_reply = |text: &&[u8]| {
-        let text = String::from_utf8_lossy(text);
-        text.lines().any(|line| line.trim_end().eq_ignore_ascii_case("METHOD:REPLY"))
-    };
-    let found = texts.filter(is_reply).find_map(|text| ical::read(text).events.pop());
-    found.map(|it| it.1)
-}
-
-/// The event with the participation statuses that a reply gives for invited addresses.
-fn with_reply(before: &Object, reply: &Object, invited: &BTreeSet<String>) -> Object {
-    let mut event = before.clone();
-    for attendee in Participant::all(reply) {
-        // Only who was asked has something to say, and only of himself.
-        if let Some(address) = attendee.email().filter(|address| is_among(address, invited)) {
-            note(&mut event, reply, &attendee, address);
-        }
-    }
-    event
-}
-
-/// Parses a mail message and applies it to an event. Returns `None` if it is not an iMIP reply.
-#[cfg(feature = "fuzzing")]
-pub fn apply_mail_reply(
-    event: &Object,
-    message: &[u8],
-    invited: &BTreeSet<String>,
-) -> Option<Object> {
-    Some(with_reply(event, &reply_in(message)?, invited))
-}
-
-fn is_among(address: &str, all: &BTreeSet<String>) -> bool {
-    all.iter().any(|it| it.eq_ignore_ascii_case(address))
-}
-
-/// Writes into an event what somebody answered: of all of it, or of one occurrence.
-fn note(event: &mut Object, reply: &Object, attendee: &Participant, address: &str) {
-    // Copied as written, because `Response` does not keep unknown values.
-    let status =
-        reply.get("participants").and_then(|all| all[attendee.id()].get("participationStatus"));
-    let Some(status) = status else { return };
-    let known = Participant::all(event)
-        .into_iter()
-        .find(|known| known.email().is_some_and(|email| email.eq_ignore_ascii_case(address)));
-    let id = known.as_ref().unwrap_or(attendee).id();
-    let occurrence = reply.get("recurrenceId").and_then(Value::as_str);
-    if known.is_none() {
-        let mut new = json!({
-            "@type": "Participant",
-            "name": attendee.name(),
-            "sendTo": { "imip": format!("mailto:{address}") },
-            "roles": { "attendee": true },
-        });
-        if let Some(new) = new.as_object_mut() {
-            new.retain(|_, value| !value.is_null());
-        }
-        set(event, &["participants", id], new);
-    }
-    match occurrence {
-        None => set(event, &["participants", id, "participationStatus"], status.clone()),
-        Some(occurrence) => {
-            let occurrence = on_clock_of(event, reply, occurrence);
-            let path = format!("participants/{id}/participationStatus");
-            set(event, &["recurrenceOverrides", &occurrence, &path], status.clone());
-        }
-    }
-}
-
-fn set(object: &mut Object, path: &[&str], value: Value) {
-    match path {
-        [] => {}
-        [name] => drop(object.insert((*name).to_owned(), value)),
-        [name, rest @ ..] => {
-            let inner = object.entry((*name).to_owned()).or_insert_with(|| json!({}));
-            if let Some(inner) = inner.as_object_mut() {
-                set(inner, rest, value);
-            }
-        }
-    }
-}
-
-/// Which occurrence is meant: people answer by the clock of their own time zone.
-fn on_clock_of(event: &Object, reply: &Object, occurrence: &str) -> String {
-    let zone = |it: &Object| Zone::iana(Schedule::of(it).time_zone()?);
-    let moved = || {
-        let at: DateTime = occurrence.parse().ok()?;
-        let local = zone(event)?.to_local(zone(reply)?.to_timestamp(at)?);
-        Some(local.strftime("%Y-%m-%dT%H:%M:%S").to_string())
-    };
-    moved().unwrap_or_else(|| occurrence.to_owned())
 }

@@ -1,0 +1,264 @@
+//! Compares an event with its receipt to find the messages that are due (RFC 5546, section 3.2).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fasti_calendar::{Kind, Object, Series};
+use fasti_core::domain::{Privacy, Status};
+use fasti_core::outbox::{Delivery, DeliveryState};
+use jiff::Timestamp;
+use lettre::message::Mailbox;
+use serde_json::Value;
+
+use super::RECIPIENTS_MAX;
+use super::audience::{Audience, SERIES, key, overrides};
+use super::content::{self, Content};
+use super::receipt::{Invited, Receipt, SentSchedule};
+
+/// An event without an organizer has no app that maintains its `SEQUENCE`. Its messages count the
+/// seconds since this Unix time instead, which also increase after a node loses its receipts.
+const CLOCK_EPOCH: i64 = 1_767_225_600;
+
+/// What a message asks calendar apps to do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Method {
+    Request,
+    Cancel,
+}
+
+/// One message.
+pub(super) struct Message {
+    pub(super) method: Method,
+    /// The series or one occurrence. Outlook reads only one occurrence from a message.
+    pub(super) scope: String,
+    /// The occurrences of the series that the recipients are not invited to.
+    pub(super) excluded: Vec<String>,
+    /// The recipients may not read the event.
+    pub(super) is_redacted: bool,
+    pub(super) to: Vec<Mailbox>,
+    digest: String,
+}
+
+/// The messages for one delivery.
+pub(super) struct Plan<'a> {
+    pub(super) delivery: &'a Delivery,
+    pub(super) audience: Audience,
+    pub(super) content: Content,
+    pub(super) now: Timestamp,
+}
+
+/// The lowercase addresses that share each scope and list of excluded occurrences.
+type Groups<'a> = BTreeMap<(&'a str, Vec<String>), Vec<&'a str>>;
+
+impl Method {
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Request => "REQUEST",
+            Self::Cancel => "CANCEL",
+        }
+    }
+}
+
+impl Message {
+    /// Records that the message was sent, and which addresses the server rejected.
+    pub(super) fn record(&self, receipt: &mut Receipt, is_rejected: impl Fn(&str) -> bool) {
+        let all = receipt.invited.entry(self.scope.clone()).or_default();
+        for address in self.to.iter().map(|mailbox| mailbox.email.to_string()) {
+            let key = key(&address);
+            if self.method == Method::Cancel {
+                all.remove(&key);
+                receipt.canceled_at = Some(receipt.sequence);
+            } else {
+                let (digest, sequence) = (self.digest.clone(), receipt.sequence);
+                let is_rejected = is_rejected(&address);
+                all.insert(key, Invited { address, digest, sequence, is_rejected });
+            }
+        }
+    }
+}
+
+impl<'a> Plan<'a> {
+    /// `None` if the event gets no mail at this time.
+    pub(super) fn new(delivery: &'a Delivery, audience: Audience, now: Timestamp) -> Option<Self> {
+        let event = &delivery.event;
+        let is_silent = event.get("fasti:invite") == Some(&Value::Bool(false))
+            // The event is delivered again when its room's office has answered.
+            || delivery.awaits_booking
+            || Kind::of(event) == Kind::Journal
+            || is_over(event, now);
+        (!is_silent).then(|| Self { delivery, audience, content: Content::of(event), now })
+    }
+
+    /// The messages that are due. Updates the receipt, except for what [`Message::record`] adds.
+    ///
+    /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
+    pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
+        let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
+        let mut messages = self.cancellations(&groups, receipt);
+        messages.extend(self.requests(&groups, receipt));
+        if receipt.is_unused() && !messages.is_empty() && names_organizer {
+            let organizer = self.audience.organizer.as_ref();
+            receipt.organizer =
+                organizer.and_then(|guest| Some(guest.mailbox()?.email.to_string()));
+        }
+        self.advance(receipt, &messages);
+        messages
+    }
+
+    /// The first message to recipients who have had no mail about the event yet.
+    pub(super) fn preview(&self, names_organizer: bool) -> Option<(Message, Receipt)> {
+        let mut receipt = Receipt::default();
+        if self.is_canceled() {
+            let requests = self.requests(&self.groups(), &receipt);
+            requests.iter().for_each(|request| request.record(&mut receipt, |_| false));
+        }
+        let message = self.messages(&mut receipt, names_organizer).into_iter().next()?;
+        Some((message, receipt))
+    }
+
+    fn is_canceled(&self) -> bool {
+        self.delivery.state == DeliveryState::Cancelled
+    }
+
+    fn groups(&self) -> Groups<'_> {
+        let occurrences = || self.audience.guests.iter().filter(|(scope, _)| *scope != SERIES);
+        let mut groups = Groups::new();
+        for key in self.audience.recipients.keys() {
+            if self.audience.at(SERIES).contains_key(key) {
+                let absent = occurrences().filter(|(_, guests)| !guests.contains_key(key));
+                let excluded = absent.map(|(scope, _)| scope.clone()).collect();
+                groups.entry((SERIES, excluded)).or_default().push(key);
+            } else {
+                for (scope, _) in occurrences().filter(|(_, guests)| guests.contains_key(key)) {
+                    groups.entry((scope, Vec::new())).or_default().push(key);
+                }
+            }
+        }
+        groups.retain(|(scope, _), _| {
+            *scope == SERIES || Status::of(&self.content.occurrence(scope)) != Status::Canceled
+        });
+        groups
+    }
+
+    /// Also removes the invitations that end without a message.
+    fn cancellations(&self, groups: &Groups<'_>, receipt: &mut Receipt) -> Vec<Message> {
+        let wanted: BTreeSet<(&str, &str)> = groups
+            .iter()
+            .flat_map(|((scope, _), keys)| keys.iter().map(|key| (*scope, *key)))
+            .collect();
+        let is_private = Privacy::of(&self.delivery.event) != Privacy::Public;
+        let mut messages = Vec::new();
+        for (scope, all) in &mut receipt.invited {
+            let is_over = scope != SERIES && is_over(&self.content.occurrence(scope), self.now);
+            let mut due: BTreeMap<bool, Vec<Mailbox>> = BTreeMap::new();
+            all.retain(|key, invited| {
+                if wanted.contains(&(scope.as_str(), key.as_str())) {
+                    return true;
+                }
+                let is_silent = is_over
+                    || invited.is_rejected
+                    || self.audience.exempt.contains(key)
+                    // An invitation to the series replaces the one to an occurrence.
+                    || wanted.contains(&(SERIES, key.as_str()));
+                let mailbox = invited.address.parse().ok().filter(|_| !is_silent);
+                let Some(mailbox) = mailbox else { return false };
+                let may_read = self.audience.recipients.contains_key(key)
+                    && self.audience.at(scope).contains_key(key);
+                due.entry(is_private && !may_read).or_default().push(mailbox);
+                true
+            });
+            for (is_redacted, to) in due {
+                messages.extend(to.chunks(RECIPIENTS_MAX).map(|to| Message {
+                    method: Method::Cancel,
+                    scope: scope.clone(),
+                    excluded: Vec::new(),
+                    is_redacted,
+                    to: to.to_vec(),
+                    digest: String::new(),
+                }));
+            }
+        }
+        receipt.invited.retain(|_, all| !all.is_empty());
+        messages
+    }
+
+    fn requests(&self, groups: &Groups<'_>, receipt: &Receipt) -> Vec<Message> {
+        let mut messages = Vec::new();
+        for ((scope, excluded), keys) in groups {
+            let shown = match *scope {
+                SERIES => self.content.series(excluded),
+                id => self.content.occurrence(id),
+            };
+            if is_over(&shown, self.now) {
+                continue;
+            }
+            let digest = content::digest(&shown, self.delivery.state == DeliveryState::Displaced);
+            let is_due = |key: &&&str| {
+                receipt.invitation(scope, key).is_none_or(|last| last.digest != digest)
+            };
+            let due = keys.iter().filter(is_due);
+            let to: Vec<Mailbox> = due.map(|key| self.audience.recipients[*key].clone()).collect();
+            messages.extend(to.chunks(RECIPIENTS_MAX).map(|to| Message {
+                method: Method::Request,
+                scope: (*scope).to_owned(),
+                excluded: excluded.clone(),
+                is_redacted: false,
+                to: to.to_vec(),
+                digest: digest.clone(),
+            }));
+        }
+        messages
+    }
+
+    /// Sets the `SEQUENCE` and `DTSTAMP` of these messages, and records new times.
+    fn advance(&self, receipt: &mut Receipt, messages: &[Message]) {
+        let mut schedules = self.content.schedules();
+        for scope in receipt.schedules.keys() {
+            // An occurrence that moves back to its regular time also moves.
+            schedules.entry(scope.clone()).or_default();
+        }
+        schedules.retain(|scope, digest| {
+            receipt.schedules.get(scope).is_none_or(|sent| sent.digest != *digest)
+        });
+        let has_no_schedule = receipt.schedules.is_empty();
+        let mut since = receipt.sequence.saturating_add(1);
+        if !messages.is_empty() {
+            receipt.sequence = self.sequence(receipt, messages, !schedules.is_empty());
+            // Of two messages with one SEQUENCE, the later DTSTAMP wins (RFC 5546, section 2.1.5).
+            receipt.stamp = self.now.as_second().max(receipt.stamp + 1);
+            receipt.unrecorded_until = receipt.unrecorded_until.min(receipt.stamp);
+            since = receipt.sequence;
+        }
+        // Some apps omit SEQUENCE from replies, which is harmless until the times change.
+        let since = if has_no_schedule && receipt.unrecorded_until == 0 { 0 } else { since };
+        let sent = |(scope, digest)| (scope, SentSchedule { digest, since });
+        receipt.schedules.extend(schedules.into_iter().map(sent));
+    }
+
+    /// The event's own `SEQUENCE`, unless RFC 5546 (section 2.1.4) requires a higher one.
+    fn sequence(&self, receipt: &Receipt, messages: &[Message], is_rescheduled: bool) -> i64 {
+        let next = receipt.sequence.saturating_add(1);
+        if self.audience.organizer.is_none() {
+            return next.max(self.now.as_second() - CLOCK_EPOCH);
+        }
+        let event = &self.delivery.event;
+        let parts = overrides(event).map(|(_, patch)| patch).chain([event]);
+        let own = parts.filter_map(|part| part.get("sequence")?.as_i64()).max().unwrap_or(0);
+        let needs_next = |message: &Message| {
+            let is_new = |mailbox: &Mailbox| {
+                receipt.invitation(&message.scope, &key(mailbox.email.as_ref())).is_none()
+            };
+            // A guest who is invited again may hold a cancellation with the current number.
+            message.method == Method::Cancel
+                || receipt.canceled_at == Some(receipt.sequence) && message.to.iter().any(is_new)
+        };
+        let needs_next =
+            !receipt.is_unused() && (is_rescheduled || messages.iter().any(needs_next));
+        own.max(if needs_next { next } else { receipt.sequence })
+    }
+}
+
+fn is_over(event: &Object, now: Timestamp) -> bool {
+    let series = Series::new(Arc::new(event.clone()));
+    series.is_ok_and(|series| series.last_second().is_some_and(|last| last < now.as_second()))
+}

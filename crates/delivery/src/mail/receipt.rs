@@ -1,0 +1,98 @@
+//! What a subscription remembers about the mail for one event.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::audience::{SERIES, key};
+
+/// Stored as JSON with the last confirmed delivery.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Receipt {
+    /// The `SEQUENCE` of the last message.
+    pub(super) sequence: i64,
+    /// The `DTSTAMP` of the last message, in Unix seconds.
+    pub(super) stamp: i64,
+    /// The `SEQUENCE` of the last cancellation.
+    pub(super) canceled_at: Option<i64>,
+    /// The `ORGANIZER`, if it is not the sender. It never changes, because apps reject updates
+    /// from another organizer.
+    pub(super) organizer: Option<String>,
+    /// The invitations that are not canceled, by scope and lowercase address.
+    pub(super) invited: BTreeMap<String, BTreeMap<String, Invited>>,
+    /// By scope.
+    pub(super) schedules: BTreeMap<String, SentSchedule>,
+    /// The `DTSTAMP` of the last reply that was applied, by lowercase address and scope.
+    pub(super) replies: BTreeMap<String, BTreeMap<String, i64>>,
+    /// Fasti 0.1 may have applied replies before this Unix time without recording them.
+    pub(super) unrecorded_until: i64,
+    /// The invited addresses in a receipt of Fasti 0.1.
+    #[serde(skip_serializing)]
+    to: Option<Vec<String>>,
+}
+
+/// The last invitation to one address.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Invited {
+    pub(super) address: String,
+    pub(super) digest: String,
+    pub(super) sequence: i64,
+    /// The server rejected the address permanently.
+    pub(super) is_rejected: bool,
+}
+
+/// The times of a series or an occurrence, as last sent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct SentSchedule {
+    pub(super) digest: String,
+    /// Replies to a lower `SEQUENCE` concern other times.
+    pub(super) since: i64,
+}
+
+impl Receipt {
+    pub(super) fn decode(bytes: &[u8]) -> Self {
+        let mut receipt: Self = serde_json::from_slice(bytes).unwrap_or_default();
+        if let Some(addresses) = receipt.to.take() {
+            let sequence = receipt.sequence;
+            let invited = |address: String| {
+                (key(&address), Invited { address, sequence, ..Invited::default() })
+            };
+            receipt.invited.insert(SERIES.into(), addresses.into_iter().map(invited).collect());
+            receipt.unrecorded_until = i64::MAX;
+        }
+        receipt
+    }
+
+    /// Empty if no message was sent.
+    pub(super) fn encode(&self) -> Vec<u8> {
+        if self.is_unused() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }
+    }
+
+    /// Whether no message was sent.
+    pub(super) fn is_unused(&self) -> bool {
+        self.stamp == 0 && self.sequence == 0
+    }
+
+    pub(super) fn invitation(&self, scope: &str, key: &str) -> Option<&Invited> {
+        self.invited.get(scope)?.get(key)
+    }
+
+    /// Whether any address has accepted an invitation that is not canceled.
+    pub(super) fn has_recipients(&self) -> bool {
+        self.invited.values().flat_map(BTreeMap::values).any(|invited| !invited.is_rejected)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_receipt_of_release_0_1_keeps_its_guests_and_sequence() {
+        let old = br#"{"sequence":30966789,"to":["Kim@example.org"],"digest":"ab"}"#;
+        let receipt = Receipt::decode(&Receipt::decode(old).encode());
+        let invited = receipt.invitation(SERIES, "kim@example.org").unwrap();
+        assert_eq!((&*invited.address, receipt.sequence), ("Kim@example.org", 30_966_789));
+    }
+}

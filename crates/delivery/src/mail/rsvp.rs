@@ -1,0 +1,278 @@
+//! Parses replies to invitations (RFC 5546, section 3.2.3) and applies them to an event.
+//!
+//! A reply changes only the participation status of its sender.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fasti_calendar::ical::{self, Component, Line};
+use fasti_calendar::{Object, Series, Zone};
+use fasti_core::domain::Privacy;
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use mail_parser::{MessageParser, MimeHeaders as _, PartType};
+use serde_json::{Value, json};
+
+use super::audience::{
+    OVERRIDES, PARTICIPANTS, SERIES, guests_at, is_excluded, key, without_mailto,
+};
+use super::content::{Content, object_at, patch_mut};
+use super::receipt::Receipt;
+
+/// The limit on the responses that one message gives.
+const RESPONSES_MAX: usize = 1000;
+/// The limit on the occurrences that are searched for a recurrence ID, within a day of it.
+const NEARBY_MAX: usize = 5000;
+const STATUSES: [&str; 5] = ["needs-action", "accepted", "declined", "tentative", "delegated"];
+const STATUS: &str = "participationStatus";
+
+/// A message with `METHOD:REPLY`.
+pub(super) struct Reply {
+    pub(super) uid: String,
+    /// The lowercase address in the `From` header.
+    sender: String,
+    calendar: Component,
+}
+
+/// What a subscription knows about a reply, besides its content.
+pub(super) struct Context {
+    /// The subscription has a `to` option, whose addresses may be mailing lists.
+    pub(super) is_list: bool,
+    /// The message is marked as read, by a person or by an earlier run.
+    pub(super) is_read: bool,
+}
+
+/// One attendee's response to a series or an occurrence.
+struct Response {
+    address: String,
+    name: Option<String>,
+    status: String,
+    scope: String,
+    sequence: i64,
+    /// `DTSTAMP`, in Unix seconds.
+    stamp: i64,
+}
+
+impl Reply {
+    pub(super) fn parse(message: &[u8]) -> Option<Self> {
+        let message = MessageParser::default().parse(message)?;
+        let texts = message.parts.iter().filter_map(|part| {
+            let kind = part.content_type()?;
+            let kind = format!("{}/{}", kind.ctype(), kind.subtype()?).to_ascii_lowercase();
+            match (&part.body, matches!(kind.as_str(), "text/calendar" | "application/ics")) {
+                (PartType::Text(text), true) => Some(text.as_bytes()),
+                (PartType::Binary(bytes) | PartType::InlineBinary(bytes), true) => Some(&**bytes),
+                _ => None,
+            }
+        });
+        let calendar = texts.flat_map(ical::components_of).find(|calendar| {
+            value(calendar, "METHOD").is_some_and(|method| method.eq_ignore_ascii_case("REPLY"))
+        })?;
+        let uid = unescape(calendar.components.iter().find_map(|part| value(part, "UID"))?);
+        let sender = message.from().and_then(|from| from.first()?.address());
+        Some(Self { uid, sender: key(sender.unwrap_or_default()), calendar })
+    }
+
+    /// Applies the responses that count, and records them in the receipt. Returns false if the
+    /// message is only from people who were not invited.
+    pub(super) fn apply(
+        &self,
+        event: &mut Object,
+        receipt: &mut Receipt,
+        context: &Context,
+    ) -> bool {
+        let schedules = Content::of(event).schedules();
+        let mut is_from_guest = false;
+        for response in self.responses(event) {
+            let key = key(&response.address);
+            let invitation = [response.scope.as_str(), SERIES]
+                .into_iter()
+                .find_map(|scope| receipt.invitation(scope, &key));
+            let is_member = || context.is_list && self.is_from_list_member(&key, event, receipt);
+            let sent = match invitation {
+                Some(invitation) => invitation.sequence,
+                None if is_member() => receipt.sequence,
+                None => continue,
+            };
+            is_from_guest = true;
+            if response.is_for_other_times(receipt, &schedules, sent) {
+                tracing::debug!(event = self.uid, "ignoring a reply to an earlier schedule");
+            } else if response.is_new(receipt, context.is_read)
+                && response.write(event, context.is_list)
+            {
+                receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
+            }
+        }
+        is_from_guest
+    }
+
+    /// A list's members are unknown, so anyone in its domain may respond for their own address.
+    fn is_from_list_member(&self, key: &str, event: &Object, receipt: &Receipt) -> bool {
+        let domain = |address: &str| address.rsplit_once('@').map(|(_, domain)| domain.to_owned());
+        let mut lists = receipt.invited.get(SERIES).into_iter().flat_map(BTreeMap::keys);
+        key == self.sender
+            && Privacy::of(event) == Privacy::Public
+            && lists.any(|list| domain(list) == domain(key))
+    }
+
+    fn responses(&self, event: &Object) -> Vec<Response> {
+        let ids = ical::recurrence_ids(event, &self.calendar);
+        let parts = self.calendar.components.iter().zip(ids);
+        let is_same_event =
+            |part: &Component| value(part, "UID").is_some_and(|uid| unescape(uid) == self.uid);
+        let mut responses = Vec::new();
+        for (part, id) in parts.filter(|(part, _)| is_same_event(part)) {
+            if id.is_none() && part.line("RECURRENCE-ID").is_some() {
+                continue;
+            }
+            let scope = id.unwrap_or_default();
+            let sequence = value(part, "SEQUENCE").and_then(|text| text.parse().ok()).unwrap_or(0);
+            let stamp = value(part, "DTSTAMP").and_then(unix_time).unwrap_or(0);
+            // Some apps repeat the other attendees, with outdated statuses.
+            let is_sender = |line: &Line| key(&line.value) == self.sender;
+            let names_sender = part.lines_of("ATTENDEE").any(is_sender);
+            let lines = part.lines_of("ATTENDEE").filter(|line| !names_sender || is_sender(line));
+            responses.extend(lines.filter_map(|line| {
+                let status = line.param("PARTSTAT")?.to_ascii_lowercase();
+                STATUSES.contains(&status.as_str()).then(|| Response {
+                    address: without_mailto(&line.value).to_owned(),
+                    name: line.param("CN").map(str::to_owned),
+                    status,
+                    scope: scope.clone(),
+                    sequence,
+                    stamp,
+                })
+            }));
+        }
+        responses.truncate(RESPONSES_MAX);
+        responses
+    }
+}
+
+impl Response {
+    /// `sent` is the `SEQUENCE` of the attendee's last invitation.
+    fn is_for_other_times(
+        &self,
+        receipt: &Receipt,
+        schedules: &BTreeMap<String, String>,
+        sent: i64,
+    ) -> bool {
+        // A receipt of Fasti 0.1 does not say which message changed the times.
+        if receipt.schedules.is_empty() {
+            return self.sequence < sent;
+        }
+        [SERIES, self.scope.as_str()].into_iter().any(|scope| {
+            let current = schedules.get(scope).map_or("", String::as_str);
+            match receipt.schedules.get(scope) {
+                Some(mailed) => mailed.digest != current || self.sequence < mailed.since.min(sent),
+                None => !current.is_empty(),
+            }
+        })
+    }
+
+    /// Replies can arrive out of order, and read messages are examined again after a restart.
+    fn is_new(&self, receipt: &Receipt, is_read: bool) -> bool {
+        let last = receipt.replies.get(&key(&self.address)).and_then(|all| all.get(&self.scope));
+        match is_read {
+            true => {
+                self.stamp >= receipt.unrecorded_until && last.is_none_or(|last| self.stamp > *last)
+            }
+            false => last.is_none_or(|last| self.stamp >= *last),
+        }
+    }
+
+    /// Returns false if the event has no such occurrence, or no such guest and `may_add` is not set.
+    fn write(&self, event: &mut Object, may_add: bool) -> bool {
+        if self.scope != SERIES && !has_occurrence(event, &self.scope) {
+            return false;
+        }
+        match guests_at(event, &self.scope).get(&key(&self.address)) {
+            Some(guest) => self.set(event, &[&guest.id, STATUS], json!(self.status)),
+            None if may_add => {
+                let uri = format!("mailto:{}", self.address);
+                let mut participant = json!({
+                    "@type": "Participant",
+                    "sendTo": { "imip": uri },
+                    "roles": { "attendee": true },
+                    // The list already gets every update.
+                    "scheduleAgent": "none",
+                    STATUS: self.status,
+                });
+                if let Some(name) = &self.name {
+                    participant["name"] = json!(name);
+                }
+                self.set(event, &[&ical::participant_id(&uri)], participant);
+            }
+            None => return false,
+        }
+        true
+    }
+
+    /// Sets a value under `participants`, in the series or in the occurrence's patch.
+    fn set(&self, event: &mut Object, path: &[&str], value: Value) {
+        let has_participants = event.contains_key(PARTICIPANTS);
+        let (root, rest) = if self.scope == SERIES {
+            (event.entry(PARTICIPANTS).or_insert(Value::Null), path)
+        } else {
+            let patch = patch_mut(event, &self.scope);
+            let pointer = |length: usize| {
+                let escaped =
+                    path[..length].iter().map(|key| key.replace('~', "~0").replace('/', "~1"));
+                [PARTICIPANTS.to_owned()].into_iter().chain(escaped).collect::<Vec<_>>().join("/")
+            };
+            // The paths of a patch must not overlap, and each needs its parent in the series.
+            let existing = (0..path.len()).find(|length| patch.get(pointer(*length)).is_some());
+            let length = existing.unwrap_or(if has_participants { path.len() } else { 0 });
+            (&mut patch[pointer(length)], &path[length..])
+        };
+        *rest.iter().fold(root, |parent, key| &mut object_at(parent)[*key]) = value;
+    }
+}
+
+/// Parses a mail message and applies it to an event. Returns `None` if it is not an iMIP reply.
+#[cfg(feature = "fuzzing")]
+pub fn apply_mail_reply(
+    event: &Object,
+    message: &[u8],
+    invited: &std::collections::BTreeSet<String>,
+) -> Option<Object> {
+    let mut receipt = Receipt::default();
+    let invited = invited.iter().map(|address| (key(address), Default::default()));
+    receipt.invited.insert(SERIES.into(), invited.collect());
+    let mut event = event.clone();
+    let context = Context { is_list: false, is_read: false };
+    Reply::parse(message)?.apply(&mut event, &mut receipt, &context);
+    Some(event)
+}
+
+/// An override for any other ID would add an occurrence.
+fn has_occurrence(event: &Object, id: &str) -> bool {
+    if let Some(patch) = event.get(OVERRIDES).and_then(|all| all.get(id)?.as_object()) {
+        return !is_excluded(patch);
+    }
+    let search = || {
+        let (local, day) = (id.parse::<DateTime>().ok()?, SignedDuration::from_hours(24));
+        let time = TimeZone::UTC.to_timestamp(local).ok()?;
+        let range = time.checked_sub(day).ok()?..time.checked_add(day).ok()?;
+        let series = Series::new(Arc::new(event.clone())).ok().filter(Series::is_recurring)?;
+        let nearby = series.occurrences(range, &Zone::utc(), NEARBY_MAX).occurrences;
+        Some(nearby.iter().any(|occurrence| occurrence.recurrence_id == local))
+    };
+    search().unwrap_or(false)
+}
+
+fn value<'a>(component: &'a Component, name: &str) -> Option<&'a str> {
+    component.line(name).map(|line| line.value.trim())
+}
+
+fn unix_time(text: &str) -> Option<i64> {
+    let time = DateTime::strptime("%Y%m%dT%H%M%S", text.trim_end_matches(['Z', 'z'])).ok()?;
+    Some(TimeZone::UTC.to_timestamp(time).ok()?.as_second())
+}
+
+/// A UID is a TEXT value without line breaks (RFC 5545, section 3.3.11).
+fn unescape(text: &str) -> String {
+    let parts = text.split("\\\\").map(|part| part.replace("\\,", ",").replace("\\;", ";"));
+    parts.collect::<Vec<_>>().join("\\")
+}

@@ -1,0 +1,336 @@
+//! Which invitations a mail subscription sends, and to whom.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+mod replies;
+
+use fasti_tests::mocks::SmtpSink;
+use fasti_tests::{Cluster, Dav, Node, fasti, wait_for};
+use mail_parser::MessageParser;
+use serde_json::{Value, json};
+
+const ANN: &str = "ann@denver.example";
+const BOB: &str = "bob@boston.example";
+const GUEST: &str = "out@partner.example";
+const STAFF: &str = "staff@denver.example";
+const SENDER: &str = "calendar@denver.example";
+const WEEKLY: &str = "RRULE:FREQ=WEEKLY\n";
+
+/// One office with a mail subscription, and Ann's calendar app.
+struct Office {
+    cluster: Cluster,
+    sink: SmtpSink,
+    ann: Dav,
+}
+
+impl Office {
+    fn new(options: &[&str]) -> Self {
+        let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+        let sink = add_mail(&cluster.nodes[0], options);
+        let ann = Dav::of(&cluster.nodes[0], ANN).unwrap();
+        Self { cluster, sink, ann }
+    }
+
+    fn node(&self) -> &Node {
+        &self.cluster.nodes[0]
+    }
+
+    /// Saves the meeting in Ann's app, and waits for its mail.
+    fn save(&self, components: &[String]) {
+        self.ann.write("meeting.ics", &calendar(components)).unwrap();
+        drain(self.node());
+    }
+
+    /// Changes the meeting through the API, and waits for its mail.
+    fn send(&self, method: &str, body: &Value) {
+        self.node().api().send(method, "/v1/events/meeting", body).unwrap();
+        drain(self.node());
+    }
+
+    fn methods(&self, address: &str) -> Vec<String> {
+        self.sink.invitations_to(address).iter().map(|text| value(text, "METHOD")).collect()
+    }
+
+    fn last(&self, address: &str) -> String {
+        self.sink.invitations_to(address).pop().unwrap()
+    }
+}
+
+fn add_mail(node: &Node, options: &[&str]) -> SmtpSink {
+    let sink = SmtpSink::start().unwrap();
+    let (url, from) = (sink.url(), format!("from={SENDER}"));
+    let mut args = vec!["system", "add", "Mail", &url, "--option", &from];
+    args.extend(options.iter().flat_map(|option| ["--option", option]));
+    node.call(&args).unwrap();
+    sink
+}
+
+/// A write queues its deliveries before it returns, so an empty queue means that all mail is sent.
+fn drain(node: &Node) {
+    let is_empty = || Ok(node.api().get("/v1/status")?["deliveries"]["pending"] == 0);
+    wait_for("all deliveries", is_empty).unwrap();
+}
+
+fn calendar(components: &[String]) -> String {
+    format!(
+        "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//t//t//EN\n{}END:VCALENDAR\n",
+        components.concat()
+    )
+}
+
+/// Ann's meeting on March 10.
+fn meeting(lines: &str, attendees: &[&str]) -> String {
+    let attendee = |address: &&str| format!("ATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:{address}\n");
+    format!(
+        "BEGIN:VEVENT\nUID:meeting\nDTSTAMP:20261220T000000Z\nDTSTART:20360310T160000Z\nDURATION:PT1H\n\
+         SUMMARY:Budget\nORGANIZER:mailto:{ANN}\n{lines}{}END:VEVENT\n",
+        attendees.iter().map(attendee).collect::<String>()
+    )
+}
+
+/// The occurrence on March 17.
+fn occurrence(attendees: &[&str]) -> String {
+    meeting("RECURRENCE-ID:20360317T160000Z\n", attendees).replace("20360310", "20360317")
+}
+
+/// The meeting in the API.
+fn event(attendees: &[&str]) -> Value {
+    let mut event = json!({ "@type": "Event", "title": "Budget", "start": "2036-03-10T16:00:00" });
+    for (id, address) in attendees.iter().enumerate() {
+        event["participants"][id.to_string()] = json!({ "sendTo": { "imip": format!("mailto:{address}") }, "roles": { "attendee": true } });
+    }
+    event
+}
+
+fn line<'a>(text: &'a str, name: &str) -> &'a str {
+    text.lines().find(|line| line.starts_with(name)).unwrap_or_default()
+}
+
+fn value(text: &str, name: &str) -> String {
+    line(text, name).rsplit(':').next().unwrap_or_default().to_owned()
+}
+
+/// An attendee's line in the meeting, as an app gets it.
+fn attendee_line(app: &Dav, name: &str, address: &str) -> String {
+    let text = app.read(name).unwrap().unwrap().1.replace("\n ", "");
+    let is_wanted = |line: &&str| line.starts_with("ATTENDEE") && line.ends_with(address);
+    text.lines().find(is_wanted).unwrap().to_owned()
+}
+
+/// RFC 6638, section 3.2.2: only the organizer invites.
+#[test]
+fn a_meeting_that_another_program_manages_sends_no_mail() {
+    let office = Office::new(&[]);
+    let list = SmtpSink::start().unwrap();
+    let options = ["--option", "from=a@denver.example", "--option", "to=staff@denver.example"];
+    office.node().call(&[&["system", "add", "List", &list.url()], &options[..]].concat()).unwrap();
+    let mut event = event(&[ANN, "x@third.example"]);
+    event["replyTo"] = json!({ "imip": "mailto:boss@vendor.example" });
+    event["fasti:invite"] = json!(false);
+    office.send("PUT", &event);
+    office.send("PATCH", &json!({ "start": "2036-03-11T16:00:00" }));
+    office.send("DELETE", &Value::Null);
+    assert_eq!((office.sink.count(), list.count()), (0, 0));
+
+    office.send("PATCH", &json!({ "fasti:invite": null, "status": "confirmed" }));
+    assert_eq!((office.sink.count(), list.count()), (1, 1));
+}
+
+/// RFC 6638, section 7.1.
+#[test]
+fn an_attendee_whom_the_app_invites_gets_no_mail() {
+    let office = Office::new(&[]);
+    let agents = format!(
+        "ATTENDEE;SCHEDULE-AGENT=CLIENT:mailto:{GUEST}\nATTENDEE;SCHEDULE-AGENT=NONE:mailto:x@third.example\n\
+         ATTENDEE;SCHEDULE-AGENT=SERVER:mailto:{BOB}\n"
+    );
+    office.save(&[meeting(&agents, &[])]);
+
+    // The parameter survives a response that the app did not write.
+    let stored = office.node().api().event("meeting").unwrap().unwrap();
+    let mut ids = stored["participants"].as_object().unwrap().iter();
+    let (id, _) = ids.find(|(_, one)| one["sendTo"]["imip"] == format!("mailto:{GUEST}")).unwrap();
+    office.send("PATCH", &json!({ "participants": { id: { "participationStatus": "accepted" } } }));
+    let text = office.ann.read("meeting.ics").unwrap().unwrap().1;
+    office.ann.write("meeting.ics", &text.replace("SUMMARY:Budget", "SUMMARY:Plans")).unwrap();
+    drain(office.node());
+    office.send("DELETE", &Value::Null);
+
+    assert_eq!(office.methods(BOB), ["REQUEST", "REQUEST", "CANCEL"]);
+    for address in [GUEST, "x@third.example", ANN] {
+        assert_eq!(office.methods(address), [""; 0], "{address}");
+    }
+}
+
+/// RFC 6638, sections 3.2.1 and 3.2.9.
+#[test]
+fn one_office_mails_for_the_network() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston", "Austin"]).unwrap();
+    let sinks = [0, 1].map(|office| add_mail(&cluster.nodes[office], &[]));
+    let [ann, at_austin] = [0, 2].map(|office| Dav::of(&cluster.nodes[office], ANN).unwrap());
+    let count_systems =
+        || Ok(cluster.nodes[2].api().text("/v1/status")?.matches("\"smtp\"").count());
+    wait_for("both notices", || count_systems().map(|count| count == 2)).unwrap();
+
+    let text = calendar(&[meeting("", &[BOB, "cy@denver.fasti.invalid", GUEST])]);
+    ann.write("meeting.ics", &text).unwrap();
+    at_austin.write("other.ics", &text.replace("UID:meeting", "UID:other")).unwrap();
+    let private = text.replace("UID:meeting", "UID:private\nCLASS:PRIVATE");
+    at_austin.write("private.ics", &private).unwrap();
+    cluster.wait_until_equal().unwrap();
+    cluster.nodes.iter().for_each(drain);
+
+    let invitations = sinks.iter().flat_map(|sink| sink.invitations_to(GUEST));
+    let mut uids: Vec<String> = invitations.map(|text| value(&text, "UID")).collect();
+    uids.sort();
+    assert_eq!(uids, ["meeting", "other"]);
+    assert!(attendee_line(&at_austin, "other.ics", GUEST).contains("SCHEDULE-STATUS=1.0"));
+    // No office that has a mail subscription knows this meeting's attendees.
+    assert!(attendee_line(&at_austin, "private.ics", GUEST).contains("SCHEDULE-STATUS=5.2"));
+}
+
+/// RFC 6638, section 3.2.6.
+#[test]
+fn a_guest_gets_only_the_occurrences_that_invite_them() {
+    let office = Office::new(&[]);
+    let series = meeting(WEEKLY, &[BOB]);
+    office.save(std::slice::from_ref(&series));
+    office.save(&[series.clone(), occurrence(&[BOB, GUEST])]);
+    assert_eq!(office.methods(BOB), ["REQUEST"]);
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+    let request = office.last(GUEST);
+    assert_eq!((request.matches("BEGIN:VEVENT").count(), line(&request, "RRULE")), (1, ""));
+    for name in ["RECURRENCE-ID", "DTSTART"] {
+        assert_eq!(value(&request, name), "20360317T160000Z", "{request}");
+    }
+    assert!(request.contains(&format!("RSVP=TRUE:mailto:{GUEST}")), "{request}");
+
+    office.save(&[series.clone(), occurrence(&[GUEST])]);
+    assert_eq!(value(&office.last(BOB), "EXDATE"), "20360317T160000Z");
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+
+    office.save(&[series]);
+    assert_eq!(office.methods(GUEST), ["REQUEST", "CANCEL"]);
+    let cancel = office.last(GUEST);
+    assert_eq!(value(&cancel, "RECURRENCE-ID"), "20360317T160000Z");
+    assert_eq!(value(&cancel, "STATUS"), "CANCELLED");
+    assert_eq!(office.methods(BOB), ["REQUEST"; 3]);
+    assert_eq!(line(&office.last(BOB), "EXDATE"), "");
+}
+
+#[test]
+fn changes_that_do_not_concern_a_guest_send_no_mail() {
+    let office = Office::new(&[]);
+    let alarm =
+        "BEGIN:VALARM\nACTION:DISPLAY\nDESCRIPTION:x\nTRIGGER:-PT5M\nEND:VALARM\nEND:VEVENT";
+    let series = meeting(WEEKLY, &[BOB, GUEST]);
+    office.save(std::slice::from_ref(&series));
+    let declined = |text: &str| text.replacen("NEEDS-ACTION", "DECLINED", 1);
+    office.save(&[
+        series.replace(WEEKLY, "RRULE:FREQ=WEEKLY\nCATEGORIES:Finance\nTRANSP:TRANSPARENT\n")
+    ]);
+    office.save(&[series.replace("END:VEVENT", alarm)]);
+    office.save(&[declined(&series)]);
+    office.save(&[series, declined(&occurrence(&[BOB, GUEST]))]);
+    office.save(&[meeting(WEEKLY, &[BOB, GUEST, "x@third.example"])]);
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+    assert_eq!(office.methods("x@third.example"), ["REQUEST"]);
+
+    office.send("PATCH", &json!({ "locations": { "1": { "name": "New hall" } } }));
+    assert_eq!(value(&office.last(GUEST), "LOCATION"), "New hall");
+}
+
+/// RFC 5546, sections 2.1.3 to 2.1.5.
+#[test]
+fn an_invitation_has_the_organizer_guests_and_sequence_of_the_event() {
+    let office = Office::new(&[]);
+    let text = meeting("SEQUENCE:4\n", &[ANN, GUEST, "cy@denver.fasti.invalid"]);
+    office.save(std::slice::from_ref(&text));
+    let first = office.last(GUEST);
+    let organizer = format!("ORGANIZER;SENT-BY=\"mailto:{SENDER}\":mailto:{ANN}");
+    assert_eq!((line(&first, "ORGANIZER"), &*value(&first, "SEQUENCE")), (&*organizer, "4"));
+    assert_eq!(first.matches("\nATTENDEE").count(), 3, "{first}");
+
+    office.save(&[text.replace("Budget", "Plans")]);
+    let renamed = office.last(GUEST);
+    assert_eq!(value(&renamed, "SEQUENCE"), "4");
+    assert!(value(&renamed, "DTSTAMP") > value(&first, "DTSTAMP"), "{renamed}");
+    office.save(&[text.replace("SEQUENCE:4", "SEQUENCE:5").replace("0310", "0311")]);
+    assert_eq!(value(&office.last(GUEST), "SEQUENCE"), "5");
+    office.send("PATCH", &json!({ "start": "2036-03-12T16:00:00" }));
+    assert_eq!(value(&office.last(GUEST), "SEQUENCE"), "6");
+    office.send("DELETE", &Value::Null);
+    assert_eq!(value(&office.last(GUEST), "SEQUENCE"), "7");
+    office.send("PATCH", &json!({ "status": "confirmed" }));
+    assert_eq!(value(&office.last(GUEST), "SEQUENCE"), "8");
+    assert_eq!(office.methods(ANN), [""; 0]);
+}
+
+#[test]
+fn a_list_never_gets_the_text_of_a_private_event() {
+    for privacy in ["private", "secret"] {
+        let office = Office::new(&[&format!("to={STAFF},{BOB}")]);
+        office.send("PUT", &event(&[BOB]));
+        office.send("PATCH", &json!({ "privacy": privacy, "title": "Dismissal" }));
+        office.send("PATCH", &json!({ "description": "Dismissal" }));
+        assert_eq!(office.methods(STAFF), ["REQUEST", "CANCEL"]);
+        assert_eq!(value(&office.last(BOB), "DESCRIPTION"), "Dismissal");
+        office.send("DELETE", &Value::Null);
+        assert_eq!(office.methods(BOB).last().unwrap(), "CANCEL");
+
+        // This event is private through its calendar alone.
+        let api = office.node().api();
+        api.send("PATCH", "/v1/calendars/hr", &json!({ "privacy": privacy })).unwrap();
+        let mut event = event(&[]);
+        event["fasti:calendar"] = json!("hr");
+        api.send("PUT", "/v1/events/review", &event).unwrap();
+        drain(office.node());
+
+        assert_eq!(office.methods(STAFF), ["REQUEST", "CANCEL"]);
+        let cancel = office.sink.messages_to(STAFF).pop().unwrap();
+        let text = String::from_utf8(cancel).unwrap() + &office.last(STAFF);
+        assert!(!text.contains("Dismissal"), "{text}");
+    }
+}
+
+/// Exchange Online allows three concurrent connections.
+#[test]
+fn a_burst_uses_at_most_three_connections() {
+    let office = Office::new(&[]);
+    office.node().api().send("POST", "/v1/events", &json!(vec![event(&[GUEST]); 20])).unwrap();
+    drain(office.node());
+    assert_eq!(office.sink.count(), 20);
+    assert!(office.sink.peak_connections() <= 3, "{}", office.sink.peak_connections());
+}
+
+/// RFC 5321, section 4.5.3.1.8: a server may limit a message to 100 recipients.
+#[test]
+fn each_of_many_guests_gets_one_invitation_despite_refusals() {
+    let office = Office::new(&[]);
+    let guests: Vec<String> =
+        (0..120).map(|number| format!("{number:03}@partner.example")).collect();
+    let guests: Vec<&str> = guests.iter().map(String::as_str).collect();
+    office.sink.refuse(guests[0], Some(550));
+    office.sink.refuse(guests[119], Some(450));
+    office.node().api().send("PUT", "/v1/events/meeting", &event(&guests)).unwrap();
+    let has_failed = || Ok(office.node().call(&["system", "deliveries"])?.contains(guests[119]));
+    wait_for("the deferral", has_failed).unwrap();
+    office.sink.refuse(guests[119], None);
+    office.node().call(&["system", "resume", "Mail"]).unwrap();
+    drain(office.node());
+    let counts: Vec<usize> =
+        guests.iter().map(|guest| office.sink.messages_to(guest).len()).collect();
+    assert_eq!((counts[0], &counts[1..]), (0, &[1; 119][..]));
+}
+
+#[test]
+fn the_text_lists_the_dates_of_a_rule_that_outlook_cannot_import() {
+    let office = Office::new(&[]);
+    let rule = "RRULE:FREQ=MONTHLY;BYMONTHDAY=2,15\n";
+    office.save(&[meeting(rule, &[GUEST]).replace("20360310", "20360302")]);
+    assert_eq!(line(&office.last(GUEST), "RRULE"), rule.trim());
+    let message = office.sink.messages_to(GUEST).remove(0);
+    let text = MessageParser::default().parse(&message).unwrap().body_text(0).unwrap().into_owned();
+    for part in ["Outlook cannot import", " 2 March 2036", "15 March 2036", " 2 April 2036"] {
+        assert!(text.contains(part), "{text}");
+    }
+}

@@ -1,0 +1,139 @@
+//! Which replies to invitations count.
+
+use std::cell::Cell;
+use std::fs;
+
+use fasti_tests::wait_for;
+use serde_json::json;
+use tempfile::TempDir;
+
+use super::{
+    ANN, BOB, GUEST, Office, SENDER, STAFF, WEEKLY, calendar, drain, event, line, meeting,
+    occurrence, value,
+};
+
+/// The mailbox that an office polls.
+struct Maildir {
+    root: TempDir,
+    count: Cell<u32>,
+}
+
+impl Maildir {
+    fn with_office(options: &[&str]) -> (Self, Office) {
+        let root = tempfile::tempdir().unwrap();
+        for folder in ["new", "cur", "tmp"] {
+            fs::create_dir(root.path().join(folder)).unwrap();
+        }
+        let replies = format!("replies=maildir://{}", root.path().display());
+        let office = Office::new(&[&[&replies, "look_every_s=1"], options].concat());
+        (Self { root, count: Cell::new(0) }, office)
+    }
+
+    /// Delivers a reply to an invitation into `new` or `cur`. Each has a later `DTSTAMP`.
+    fn reply(&self, folder: &str, invitation: &str, attendee: &str, status: &str) {
+        let number = self.count.replace(self.count.get() + 1);
+        let copied =
+            ["UID", "SEQUENCE", "RECURRENCE-ID", "ORGANIZER"].map(|name| line(invitation, name));
+        let copied: Vec<&str> = copied.into_iter().filter(|line| !line.is_empty()).collect();
+        let reply = format!(
+            "METHOD:REPLY\nBEGIN:VEVENT\n{}\nDTSTAMP:20300101T0000{number:02}Z\n\
+             ATTENDEE;PARTSTAT={status}:mailto:{attendee}\nEND:VEVENT\n",
+            copied.join("\n")
+        );
+        let message = format!(
+            "From: {attendee}\nContent-Type: text/calendar; method=REPLY\n\n{}",
+            calendar(&[reply])
+        );
+        let flags = if folder == "cur" { ":2,S" } else { "" };
+        let draft = self.root.path().join("tmp/draft");
+        fs::write(&draft, message.replace('\n', "\r\n")).unwrap();
+        fs::rename(draft, self.root.path().join(format!("{folder}/{number:02}{flags}"))).unwrap();
+    }
+
+    fn wait_for_unread(&self, count: usize) {
+        let unread = || Ok(fs::read_dir(self.root.path().join("new"))?.count() == count);
+        wait_for("the replies to be read", unread).unwrap();
+    }
+}
+
+/// An attendee's `PARTSTAT` in each component that names them.
+fn statuses(office: &Office, address: &str) -> Vec<String> {
+    let text = office.ann.read("meeting.ics").unwrap().unwrap().1.replace("\n ", "");
+    let lines = text.lines().filter(|line| line.starts_with("ATTENDEE") && line.ends_with(address));
+    let status =
+        |line: &str| Some(line.split("PARTSTAT=").nth(1)?.split([';', ':']).next()?.to_owned());
+    lines.filter_map(status).collect()
+}
+
+/// RFC 5546, section 2.1.5.
+#[test]
+fn a_reply_counts_only_for_the_times_that_it_answers() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    let text = meeting("", &[BOB, GUEST]);
+    office.save(std::slice::from_ref(&text));
+    let old = office.last(GUEST);
+    assert_eq!(line(&old, "ORGANIZER"), format!("ORGANIZER;CN={ANN}:mailto:{SENDER}"));
+    let moved = text.replace("20360310", "20360414");
+    office.save(std::slice::from_ref(&moved));
+    let current = office.last(BOB);
+    office.save(&[moved.replace("Budget", "Plans")]);
+
+    maildir.reply("new", &old, GUEST, "ACCEPTED");
+    maildir.reply("new", &current, BOB, "DECLINED");
+    maildir.wait_for_unread(0);
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+    assert_eq!(statuses(&office, BOB), ["DECLINED"]);
+    drain(office.node());
+    assert_eq!(office.methods(GUEST), ["REQUEST"; 3]);
+}
+
+#[test]
+fn a_reply_for_one_occurrence_changes_only_that_occurrence() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    office.save(&[meeting(WEEKLY, &[BOB]), occurrence(&[BOB, GUEST])]);
+    let invitation = office.last(GUEST);
+    maildir.reply("new", &invitation, GUEST, "ACCEPTED");
+    // March 24 is an occurrence, and March 25 is not.
+    maildir.reply("new", &invitation.replace("20360317", "20360324"), BOB, "DECLINED");
+    maildir.reply("new", &invitation.replace("20360317", "20360325"), BOB, "TENTATIVE");
+    maildir.wait_for_unread(0);
+    assert_eq!(statuses(&office, GUEST), ["ACCEPTED"]);
+    assert_eq!(statuses(&office, BOB), ["NEEDS-ACTION", "NEEDS-ACTION", "DECLINED"]);
+    drain(office.node());
+    assert_eq!(office.sink.count(), 2);
+}
+
+#[test]
+fn a_list_member_can_reply_and_a_stranger_cannot() {
+    let (maildir, office) = Maildir::with_office(&[&format!("to={STAFF}")]);
+    office.send("PUT", &event(&[]));
+    let invitation = office.last(STAFF);
+    assert_eq!(value(&invitation, "ORGANIZER"), SENDER);
+    maildir.reply("new", &invitation, GUEST, "ACCEPTED");
+    maildir.reply("new", &invitation, "kim@denver.example", "ACCEPTED");
+    maildir.wait_for_unread(1);
+    assert_eq!(statuses(&office, "kim@denver.example"), ["ACCEPTED"]);
+    assert_eq!(statuses(&office, GUEST), [""; 0]);
+    drain(office.node());
+    assert_eq!(office.sink.count(), 1);
+}
+
+#[test]
+fn a_reply_that_is_already_read_counts_once() {
+    let (maildir, mut office) = Maildir::with_office(&[]);
+    office.send("PUT", &event(&[GUEST, BOB]));
+    let invitation = office.last(GUEST);
+    maildir.reply("cur", &invitation, GUEST, "ACCEPTED");
+    wait_for("the reply", || Ok(statuses(&office, GUEST) == ["ACCEPTED"])).unwrap();
+
+    // The guest calls to decline. A restart must not apply the old reply again.
+    office
+        .send("PATCH", &json!({ "participants": { "0": { "participationStatus": "declined" } } }));
+    office.cluster.nodes[0].stop().unwrap();
+    maildir.reply("new", &invitation, BOB, "ACCEPTED");
+    office.cluster.nodes[0].start().unwrap();
+    maildir.wait_for_unread(0);
+    let stored = office.node().api().event("meeting").unwrap().unwrap();
+    let status = |id: &str| &stored["participants"][id]["participationStatus"];
+    assert_eq!((status("0"), status("1")), (&json!("declined"), &json!("accepted")));
+}
