@@ -5,6 +5,7 @@ mod replies;
 
 use fasti_tests::mocks::SmtpSink;
 use fasti_tests::{Cluster, Dav, Node, fasti, wait_for};
+use jiff::Timestamp;
 use mail_parser::MessageParser;
 use serde_json::{Value, json};
 
@@ -263,6 +264,27 @@ fn an_invitation_has_the_organizer_guests_and_sequence_of_the_event() {
     office.send("PATCH", &json!({ "status": "confirmed" }));
     assert_eq!(value(&office.last(GUEST), "SEQUENCE"), "8");
     assert_eq!(office.methods(ANN), [""; 0]);
+}
+
+/// Apps ignore an update with a lower `SEQUENCE`, and backups do not record what was sent.
+#[test]
+fn the_sequence_still_increases_after_a_restore() {
+    let mut office = Office::new(&[]);
+    office.save(&[meeting("", &[GUEST])]);
+    let saved = Timestamp::now().as_second();
+    office.send("PATCH", &json!({ "start": "2036-03-12T16:00:00" }));
+    let sequence = |office: &Office| value(&office.last(GUEST), "SEQUENCE").parse::<u64>().unwrap();
+    let before = sequence(&office);
+    let [backup, restored] = ["backup", "restored"].map(|name| office.cluster.root().join(name));
+    office.node().call(&["backup", backup.to_str().unwrap()]).unwrap();
+    office.cluster.nodes[0].stop().unwrap();
+    fasti().call(&restored, &["restore", backup.to_str().unwrap()]).unwrap();
+    // An event's creation time has whole seconds.
+    wait_for("the next second", || Ok(Timestamp::now().as_second() > saved)).unwrap();
+    office.cluster.nodes[0] = Node::new(&fasti(), "Denver", &restored);
+    office.cluster.nodes[0].start().unwrap();
+    wait_for("the repeated invitation", || Ok(office.sink.count() == 3)).unwrap();
+    assert!(sequence(&office) > before, "{}", office.last(GUEST));
 }
 
 #[test]

@@ -29,6 +29,7 @@ use self::finality::Finality;
 use self::line::{Flight, Line, Slot};
 use self::mailer::Turn;
 use self::progress::Progress;
+pub use self::progress::receipts_since;
 pub(crate) use self::rows::{Row, Stored};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 pub(crate) use self::selection::Concern;
@@ -141,6 +142,9 @@ impl Outbox {
                 let backlog = line.subscription.backlog.as_ref();
                 let wants_all = backlog.is_some_and(|backlog| backlog.since == i64::MIN);
                 Progress(*id).begin(&mut self.pages, if wants_all { 0 } else { entries });
+                if line.subscription.target.is_mail() {
+                    Progress(*id).begin_receipts(&mut self.pages, now.wall);
+                }
             }
         }
         // What others hear of systems says how far it goes.

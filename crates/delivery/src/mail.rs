@@ -255,7 +255,8 @@ impl Mail {
             later.replies = receipt.replies;
             receipt = later;
         }
-        if let Some(plan) = self.plan(&attempt.delivery) {
+        if let Some(mut plan) = self.plan(&attempt.delivery) {
+            plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
             let sent = self.send_due(attempt, &plan, &mut receipt).await;
             let mut interrupted = self.interrupted();
             if sent.is_err() && !receipt.is_unused() && interrupted.len() < INTERRUPTED_MAX {

@@ -4,16 +4,26 @@
 //! Table::Meta   "progress/" subscription (8) "c"      -> the cursor of events without their own
 //!               "progress/" subscription (8) "c" uid  -> the event's cursor
 //!               "progress/" subscription (8) "r" uid  -> the last revision queued (plain format)
+//!               "progress/" subscription (8) "t"      -> the time since which its receipts are complete (mail)
 //! ```
 //!
 //! A cursor is a local entry index: transitions before it need no delivery.
 
-use crate::disk::{Pages, Table};
+use crate::disk::{Disk, DiskError, Pages, Table, read};
 use crate::log::graph::Index;
 use crate::systems::{PROGRESS_ROWS, SubscriptionId};
 
 /// Identifies the content of a delivery, apart from whether it is settled.
 pub(super) type Revision = [u8; 32];
+
+/// The Unix time in milliseconds since which a mail subscription has kept all its receipts. Backups
+/// omit receipts, so an older event may have had mail that the node does not know of.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn receipts_since(disk: &dyn Disk, id: SubscriptionId) -> Result<Option<i64>, DiskError> {
+    read(disk, Table::Meta, &Progress(id).key("t", ""))
+}
 
 /// The progress rows of one subscription.
 #[derive(Clone, Copy)]
@@ -24,6 +34,13 @@ impl Progress {
     pub(super) fn begin(self, pages: &mut Pages, cursor: Index) {
         if pages.read(Table::Meta, &self.key("c", "")).is_none() {
             self.set_cursor(pages, "", cursor);
+        }
+    }
+
+    /// Sets the result of [`receipts_since`], unless it is set.
+    pub(super) fn begin_receipts(self, pages: &mut Pages, wall: i64) {
+        if pages.read(Table::Meta, &self.key("t", "")).is_none() {
+            pages.put_as(Table::Meta, &self.key("t", ""), &wall);
         }
     }
 

@@ -15,8 +15,8 @@ use super::audience::{Audience, SERIES, key, overrides};
 use super::content::{self, Content};
 use super::receipt::{Invited, Receipt, SentSchedule};
 
-/// An event without an organizer has no app that maintains its `SEQUENCE`. Its messages count the
-/// seconds since this Unix time instead, which also increase after a node loses its receipts.
+/// `SEQUENCE` counts the seconds since this Unix time if no app maintains it, because the event has
+/// no organizer, or if a lost receipt may hide a higher number than the event's.
 const CLOCK_EPOCH: i64 = 1_767_225_600;
 
 /// What a message asks calendar apps to do.
@@ -45,6 +45,8 @@ pub(super) struct Plan<'a> {
     pub(super) audience: Audience,
     pub(super) content: Content,
     pub(super) now: Timestamp,
+    /// An event from before this Unix time in milliseconds may have had mail that left no receipt.
+    pub(super) receipts_since: Option<i64>,
 }
 
 /// The lowercase addresses that share each scope and list of excluded occurrences.
@@ -86,7 +88,13 @@ impl<'a> Plan<'a> {
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal
             || is_over(event, now);
-        (!is_silent).then(|| Self { delivery, audience, content: Content::of(event), now })
+        (!is_silent).then(|| Self {
+            delivery,
+            audience,
+            content: Content::of(event),
+            now,
+            receipts_since: None,
+        })
     }
 
     /// The messages that are due. Updates the receipt, except for what [`Message::record`] adds.
@@ -238,10 +246,15 @@ impl<'a> Plan<'a> {
     /// The event's own `SEQUENCE`, unless RFC 5546 (section 2.1.4) requires a higher one.
     fn sequence(&self, receipt: &Receipt, messages: &[Message], is_rescheduled: bool) -> i64 {
         let next = receipt.sequence.saturating_add(1);
-        if self.audience.organizer.is_none() {
+        let event = &self.delivery.event;
+        let created =
+            event.get("created").and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
+        let is_older = |since: i64| created.is_some_and(|time| time.as_second() < since / 1000);
+        if self.audience.organizer.is_none()
+            || receipt.is_unused() && self.receipts_since.is_some_and(is_older)
+        {
             return next.max(self.now.as_second() - CLOCK_EPOCH);
         }
-        let event = &self.delivery.event;
         let parts = overrides(event).map(|(_, patch)| patch).chain([event]);
         let own = parts.filter_map(|part| part.get("sequence")?.as_i64()).max().unwrap_or(0);
         let needs_next = |message: &Message| {
