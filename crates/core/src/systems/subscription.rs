@@ -101,8 +101,17 @@ impl Target {
     /// their invitees.
     pub fn gets_private_details(&self) -> bool {
         let options: serde_json::Value = serde_json::from_str(&self.options).unwrap_or_default();
-        options["private"] == true
-            || ["smtp", "smtps"].contains(&self.scheme()) && options["to"].is_null()
+        options["private"] == true || self.mails_attendees()
+    }
+
+    pub(crate) fn is_mail(&self) -> bool {
+        matches!(self.scheme(), "smtp" | "smtps")
+    }
+
+    /// Whether it mails each event to that event's attendees, and not to the addresses in a `to` option.
+    pub(crate) fn mails_attendees(&self) -> bool {
+        let options = || serde_json::from_str::<serde_json::Value>(&self.options);
+        self.is_mail() && options().is_ok_and(|options| options["to"].is_null())
     }
 
     /// The kind of system: the URL's scheme.
