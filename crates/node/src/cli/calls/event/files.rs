@@ -175,8 +175,10 @@ fn write(
     if let Some(calendar) = calendar {
         events.iter_mut().for_each(|event| event["fasti:calendar"] = json!(calendar));
     }
+    let mut new_events = events.clone();
+    new_events.iter_mut().for_each(suppress_invitations);
     let events = Value::Array(events);
-    let answers = match client.post("/v1/events", &events) {
+    let answers = match client.post("/v1/events", &Value::Array(new_events)) {
         Ok(answers) => answers,
         // Together they are too much.
         Err(error) if is_about_the_event(&error) => Value::Null,
@@ -269,21 +271,40 @@ fn put(client: &Client, mut event: Value) -> anyhow::Result<bool> {
     let mut is_new = false;
     match client.get(&path) {
         Ok(Value::Object(present)) => {
-            let own = present.into_iter().filter(|(name, _)| name.starts_with("fasti:"));
-            for (name, value) in own {
-                if event.get(&name).is_none() {
-                    event[&name] = value;
+            for (name, value) in present.iter().filter(|(name, _)| name.starts_with("fasti:")) {
+                if event.get(name).is_none() {
+                    event[name] = value.clone();
                 }
+            }
+            if event.as_object().is_none_or(|event| differs(event, &present)) {
+                suppress_invitations(&mut event);
             }
         }
         Ok(_) => {}
         Err(error) if error.downcast_ref::<Refused>().is_some_and(|it| it.status == 404) => {
             is_new = true;
+            suppress_invitations(&mut event);
         }
         Err(error) => return Err(error),
     }
     client.ask("PUT", &path, None, Some(&event))?;
     Ok(is_new)
+}
+
+/// Tells the mail code not to invite the participants: the program that wrote the file already did.
+fn suppress_invitations(event: &mut Value) {
+    let overrides = event["recurrenceOverrides"].as_object().into_iter().flatten();
+    let mut patched = overrides.filter_map(|(_, patch)| patch.as_object()).flat_map(Object::keys);
+    if event.get("participants").is_some() || patched.any(|path| path.starts_with("participants")) {
+        event["fasti:invite"] = json!(false);
+    }
+}
+
+/// Whether two events differ in more than their timestamps and preserved iCalendar lines.
+fn differs(one: &Object, other: &Object) -> bool {
+    let ignored = ["created", "updated", ical::KEPT];
+    let mut names = one.keys().chain(other.keys()).filter(|name| !ignored.contains(&name.as_str()));
+    names.any(|name| one.get(name) != other.get(name))
 }
 
 fn read_file(file: &Path) -> anyhow::Result<Vec<u8>> {
