@@ -11,7 +11,25 @@ use std::path::Path;
 const LAYERS: &[(&str, &[&str])] = &[
     (
         "calendar",
-        &["object", "patch recurrence", "zone", "duration", "occurrences", "agenda split ical"],
+        &[
+            "object encoding",
+            "patch recurrence",
+            "zone",
+            "duration normalize",
+            "occurrences",
+            "agenda split ical",
+            "diagnostics merge",
+            "reader",
+        ],
+    ),
+    (
+        "import",
+        &[
+            "dates error item report",
+            "format options table",
+            "archive event_rows policy_rows",
+            "file",
+        ],
     ),
     ("webhook", &["delivery signature", "receiver"]),
     (

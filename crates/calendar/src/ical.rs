@@ -2,6 +2,10 @@
 //! kept as it came (`kept`), so that nothing is lost either way: reading what was written gives the same event,
 //! and writing what was read gives the same lines.
 
+mod dialects;
+pub(crate) mod dropped;
+mod entries;
+mod families;
 mod groups;
 mod kept;
 mod lines;
@@ -10,18 +14,21 @@ mod values;
 mod writing;
 mod zones;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use self::groups::Groups;
 use self::zones::Zones;
-use crate::{Kind, Object, Zone};
+use crate::{Object, Zone};
 
 /// Content lines and components: how an event is written.
 pub use self::lines::{Component, Line};
 
+pub use self::entries::{Entry, ReadOptions, Report, read_entries};
+pub use self::families::{NO_UID, fingerprint};
 pub use self::reading::participant_id;
 
 /// The member of an event that holds what came in with it and has no meaning in JSCalendar.
@@ -91,89 +98,11 @@ fn read_components(
     mut problems: Vec<Problem>,
     mut take: impl FnMut(usize, Object) -> bool,
 ) -> Vec<Problem> {
-    let problem = |line, reason| Problem { line, reason };
-    // Some files hold the components without a calendar around them.
-    let inside: Vec<&Component> = components
-        .iter()
-        .flat_map(|it| match &*it.name {
-            "VCALENDAR" => it.components.iter().collect(),
-            _ => vec![it],
-        })
-        .collect();
-    let mut families: BTreeMap<String, Vec<&Component>> = BTreeMap::new();
-    let mut order = Vec::new();
-    for component in &inside {
-        match &*component.name {
-            name if Kind::of_component(name).is_some() => {
-                let uid = uid_of(component);
-                if !families.contains_key(&uid) {
-                    order.push(uid.clone());
-                }
-                families.entry(uid).or_default().push(component);
-            }
-            "VTIMEZONE" => {}
-            other => problems.push(problem(
-                component.at,
-                format!("{other} is no event, task or journal, and is not kept"),
-            )),
-        }
-    }
-    let zones = Zones::of(inside.iter().copied());
-    // What a file with one event says of the whole, it says of the event; of several it is not known whose it is.
-    let whole = components.first().filter(|_| components.len() == 1 && order.len() == 1);
-    for uid in order {
-        let family = families.remove(&uid).unwrap_or_default();
-        match read_family(&uid, family, &zones, &mut problems) {
-            Ok((line, mut event)) => {
-                whole.iter().for_each(|calendar| kept::keep_calendar(&mut event, calendar));
-                if !take(line, event) {
-                    break;
-                }
-            }
-            Err(problem) => problems.push(problem),
-        }
-    }
+    let report =
+        read_entries(components, &ReadOptions::default(), |entry| take(entry.line, entry.event));
+    problems.extend(report.problems);
     problems.sort_by_key(|it| it.line);
     problems
-}
-
-/// A component's UID; where it has none, one that follows from what it says, so that it is the same each time.
-fn uid_of(component: &Component) -> String {
-    let said = component.line("UID").map(|line| values::text(&line.value).trim().to_owned());
-    said.filter(|uid| !uid.is_empty()).unwrap_or_else(|| {
-        let texts: Vec<String> = component.lines.iter().map(|line| line.text.clone()).collect();
-        format!("{}@no-uid", reading::hashed(&texts.join("\n")))
-    })
-}
-
-fn read_family(
-    uid: &str,
-    mut family: Vec<&Component>,
-    zones: &Zones<'_>,
-    problems: &mut Vec<Problem>,
-) -> Result<(usize, Object), Problem> {
-    // Of several versions the last counts.
-    let sequence = |it: &Component| {
-        it.line("SEQUENCE").and_then(|line| line.value.trim().parse::<u64>().ok()).unwrap_or(0)
-    };
-    family.sort_by_key(|it| sequence(it));
-    let id = |it: &Component| it.line("RECURRENCE-ID").map(|line| line.text.clone());
-    let mut seen = BTreeSet::new();
-    let mut latest = Vec::new();
-    for component in family.into_iter().rev() {
-        if seen.insert(id(component)) {
-            latest.push(component);
-        } else {
-            let reason =
-                format!("another version of {uid:?} is in the file, and only the latest is kept");
-            problems.push(Problem { line: component.at, reason });
-        }
-    }
-    latest.sort_by_key(|it| it.at);
-    // The whole; where only occurrences were sent, the first of them stands for it.
-    let main = latest.iter().position(|it| it.line("RECURRENCE-ID").is_none()).unwrap_or(0);
-    let main = latest.remove(main);
-    Ok((main.at, read_event(uid, main, &latest, zones, problems)?))
 }
 
 fn read_event(
@@ -257,11 +186,34 @@ fn lines_of(event: &Object) -> (Groups, Object) {
 
 fn read_groups(event: &Object, groups: &Groups) -> Object {
     let components = kept::components(event, groups);
-    let definitions = definitions(event, &components, &mut BTreeSet::new());
-    let zones = Zones::of(definitions.iter());
+    let own =
+        event.get("timeZones").and_then(Value::as_object).into_iter().flat_map(Object::values);
+    let definitions: Vec<Component> = own.filter_map(zones::written).collect();
+    let zones = Zones::of_stored(&definitions, dropped::zones(event));
     let Some((main, overrides)) = components.split_first() else { return Object::new() };
     let overrides: Vec<&Component> = overrides.iter().collect();
     reading::event(main, &overrides, &zones, &mut Vec::new()).unwrap_or_default()
+}
+
+/// A VCALENDAR with an event's lines as they came in, even those that were not understood.
+pub(crate) fn preserved(event: &Object) -> Component {
+    let components = kept::components(event, &kept::restore(event, &|_| true));
+    let mut calendar = Component::new("VCALENDAR");
+    calendar.components = definitions(event, &components, &mut BTreeSet::new());
+    calendar.components.extend(components);
+    calendar
+}
+
+/// The time of an event's last change, as an export would state it.
+pub(crate) fn modified(event: &Object) -> Option<Timestamp> {
+    let stamps = kept::restore(event, &|group| matches!(group, "DTSTAMP" | "LAST-MODIFIED"));
+    let original = kept::components(event, &stamps).first().and_then(entries::modified);
+    original.or_else(|| event.get("updated")?.as_str()?.parse().ok())
+}
+
+/// The IANA name for a TZID without a definition.
+pub(crate) fn iana_name(tzid: &str) -> Option<String> {
+    zones::by_any_name(tzid).map(|(name, _)| name)
 }
 
 /// The components of a file, whatever they are; what is none of them is left out.
@@ -394,14 +346,17 @@ fn definitions(
     let own = event.get("timeZones").and_then(Value::as_object);
     let mut found = Vec::new();
     let lines = components.iter().flat_map(|it| &it.lines);
-    for name in lines.filter_map(|line| line.param("TZID")) {
-        if !written.insert(name.to_owned()) {
+    for name in lines.filter_map(Line::tzid) {
+        if !written.insert(name.clone()) {
             continue;
         }
-        let is_own = |it: &&Value| it.get("tzId").and_then(Value::as_str) == Some(name.trim());
+        let is_own = |zone: &&Value| {
+            let own = zone.get("tzId").and_then(Value::as_str);
+            own.is_some_and(|own| zones::plain(own) == zones::plain(&name))
+        };
         found.extend(match own.and_then(|own| own.values().find(is_own)) {
             Some(own) => zones::written(own),
-            None => zones::definition_of(name, start),
+            None => zones::definition_of(&name, start),
         });
     }
     found

@@ -10,18 +10,28 @@
 //! | `agenda` | many events by time |
 //! | `split` | "this and all that follow" |
 //! | `ical` | iCalendar as JSCalendar, and back |
+//! | `encoding`, `reader` | files and feeds, with their errors and warnings |
+//! | `normalize`, `diagnostics` | values that are not standard: applied if they are clear, else reported |
+//! | `merge` | importing an event again |
 
 mod agenda;
+mod diagnostics;
 mod duration;
+pub mod encoding;
 pub mod ical;
+pub mod merge;
+mod normalize;
 mod object;
 mod occurrences;
 mod patch;
+pub mod reader;
 mod recurrence;
 mod split;
 mod zone;
 
 pub use agenda::{Agenda, AgendaItem, Page, Span};
+pub use diagnostics::{Diagnostic, diagnose, repair, unknown_zone};
+pub use normalize::{NORMALIZED, normalize};
 pub use object::{ADDED, Kind, Object};
 pub use occurrences::lost::{added, lost, nearest};
 pub use occurrences::{Anchor, Found, Occurrence, Problem, Series, SeriesError};

@@ -1,6 +1,9 @@
 //! Time zones: those of the IANA, from the data that is built in, and those that an event brings along
 //! (RFC 8984, 4.7.2).
 
+pub(crate) mod names;
+mod posix;
+
 use std::sync::{Arc, LazyLock};
 
 use jiff::Timestamp;
@@ -33,20 +36,21 @@ struct Named {
 
 #[derive(Debug)]
 enum Kind {
-    Iana(TimeZone),
+    /// From the IANA database, or a POSIX rule.
+    Rules(TimeZone),
     Custom(Custom),
 }
 
 impl Zone {
     /// Coordinated Universal Time.
     pub fn utc() -> Self {
-        Self::named("Etc/UTC", Kind::Iana(TimeZone::UTC))
+        Self::named("Etc/UTC", Kind::Rules(TimeZone::UTC))
     }
 
     /// A zone of the IANA database by its name, such as `America/Denver`. `None` where it has none so
     /// named.
     pub fn iana(name: &str) -> Option<Self> {
-        Some(Self::named(name, Kind::Iana(DATABASE.get(name).ok()?)))
+        Some(Self::named(name, Kind::Rules(DATABASE.get(name).ok()?)))
     }
 
     /// When clocks change in a zone of the IANA database, with its name as it is spelt there.
@@ -58,7 +62,21 @@ impl Zone {
     /// A zone of an event's `timeZones`, by its name there, which begins with a slash.
     pub(crate) fn custom(name: &str, event: &Object) -> Option<Self> {
         let zone = event.get("timeZones")?.get(name)?;
-        Some(Self::named(name, Kind::Custom(Custom::from_json(zone)?)))
+        Self::defined(name, zone)
+    }
+
+    /// A zone from a TimeZone object.
+    pub(crate) fn defined(name: &str, definition: &Value) -> Option<Self> {
+        let kind = match posix::zone(definition, offset) {
+            Some(zone) => Kind::Rules(zone),
+            None => Kind::Custom(Custom::from_json(definition)?),
+        };
+        Some(Self::named(name, kind))
+    }
+
+    /// The zone that a value of `timeZone` names.
+    pub(crate) fn of_event(name: &str, event: &Object) -> Option<Self> {
+        if name.starts_with('/') { Self::custom(name, event) } else { Self::iana(name) }
     }
 
     fn named(name: &str, kind: Kind) -> Self {
@@ -79,7 +97,7 @@ impl Zone {
     /// The moment of a local time, and what the clocks show then: another time only where they skip it.
     pub(crate) fn place(&self, local: DateTime) -> Option<(Timestamp, DateTime)> {
         match &self.0.kind {
-            Kind::Iana(zone) => {
+            Kind::Rules(zone) => {
                 let ambiguous = zone.to_ambiguous_timestamp(local);
                 let is_skipped = matches!(ambiguous.offset(), AmbiguousOffset::Gap { .. });
                 let at = ambiguous.compatible().ok()?;
@@ -95,7 +113,7 @@ impl Zone {
     /// The local time of a moment.
     pub fn to_local(&self, at: Timestamp) -> DateTime {
         match &self.0.kind {
-            Kind::Iana(zone) => zone.to_datetime(at),
+            Kind::Rules(zone) => zone.to_datetime(at),
             Kind::Custom(zone) => zone.offset_at(at).to_datetime(at),
         }
     }

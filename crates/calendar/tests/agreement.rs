@@ -4,8 +4,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "support/oracle.rs"]
-mod oracle;
 use crate::rng;
 
 use std::collections::BTreeMap;
@@ -16,7 +14,7 @@ use jiff::civil::{Date, DateTime, date};
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Map, Value, json};
 
-use oracle::ask;
+use crate::oracle::ask;
 use rng::Rng;
 
 const ZONES: &[&str] = &[

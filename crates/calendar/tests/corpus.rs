@@ -14,7 +14,7 @@ use serde_json::json;
 /// Packages of Python's, which are fetched once.
 const SOURCES: [&str; 2] = ["icalendar==7.3.2", "recurring-ical-events==3.8.2"];
 
-fn corpus() -> Vec<PathBuf> {
+pub(crate) fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
     walk(&calcard_folder().join("resources"), &mut files);
     let calcards = files.len();

@@ -3,7 +3,10 @@
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
+use quoted_printable::ParseMode;
 use vparser::{ParamIter, Parser};
+
+use crate::encoding;
 
 /// How deep components may be nested.
 const DEPTH_MAX: usize = 8;
@@ -101,6 +104,12 @@ impl Line {
     /// The first value of a parameter.
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params_of(name).next()
+    }
+
+    /// The TZID parameter, including any commas that should have been quoted.
+    pub(crate) fn tzid(&self) -> Option<String> {
+        let name = self.params_of("TZID").collect::<Vec<_>>().join(",");
+        (!name.trim().is_empty()).then_some(name)
     }
 
     /// The values of a parameter.
@@ -295,24 +304,80 @@ fn reason(text: Option<&str>) -> String {
 /// The lines of a file, put together where they were folded, with the number of the first; none where one is too
 /// long. Folding counts bytes, and may part a character's: so it comes before decoding.
 fn unfolded(bytes: &[u8]) -> Vec<(usize, Option<String>)> {
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
+    let bytes = encoding::narrow(bytes);
+    let end = line_end(&bytes);
     let mut lines: Vec<(usize, Vec<u8>)> = Vec::new();
-    for (at, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
-        let line = line.strip_suffix(b"\r").unwrap_or(line);
-        match (line, lines.last_mut()) {
-            ([b' ' | b'\t', rest @ ..], Some((_, last))) => {
+    let mut is_soft_break = false;
+    for (at, mut line) in bytes.split(|byte| *byte == end).enumerate() {
+        while let [rest @ .., b'\r' | b'\n'] | [b'\n', rest @ ..] = line {
+            line = rest;
+        }
+        let continuation = match line {
+            _ if is_soft_break && !line.starts_with(b"END:V") => Some(line),
+            [b' ' | b'\t', rest @ ..] => Some(rest),
+            _ => None,
+        };
+        match (continuation, lines.last_mut()) {
+            (Some(rest), Some((_, last))) => {
                 if last.len() <= LINE_BYTES_MAX {
+                    last.truncate(last.len() - usize::from(is_soft_break));
                     last.extend_from_slice(rest);
                 }
             }
             _ => lines.push((at + 1, line.to_vec())),
         }
+        is_soft_break =
+            line.ends_with(b"=") && lines.last().is_some_and(|(_, last)| is_quoted_printable(last));
     }
-    let decode = |line: Vec<u8>| match String::from_utf8(line) {
-        Ok(text) => text,
-        // Older programs wrote Latin-1.
-        Err(error) => error.as_bytes().iter().map(|byte| char::from(*byte)).collect(),
-    };
     let decode = |line: Vec<u8>| (line.len() <= LINE_BYTES_MAX).then(|| decode(line));
     lines.into_iter().map(|(at, line)| (at, decode(line))).collect()
+}
+
+/// The byte that ends most lines. Classic Mac OS uses a carriage return alone.
+fn line_end(bytes: &[u8]) -> u8 {
+    let sample = &bytes[..bytes.len().min(4096)];
+    let returns =
+        sample.windows(2).filter(|pair| pair[0] == b'\r' && !matches!(pair[1], b'\r' | b'\n'));
+    let feeds = sample.iter().filter(|byte| **byte == b'\n');
+    if returns.count() > feeds.count() { b'\r' } else { b'\n' }
+}
+
+fn is_quoted_printable(line: &[u8]) -> bool {
+    const NAME: &[u8] = b"QUOTED-PRINTABLE";
+    let head = line[..line.len().min(256)].split(|byte| *byte == b':').next().unwrap_or_default();
+    head.windows(NAME.len()).any(|part| part.eq_ignore_ascii_case(NAME))
+}
+
+/// Decodes a line, including the CHARSET and ENCODING parameters that vCalendar 1.0 has.
+fn decode(line: Vec<u8>) -> String {
+    let is_encoded = is_quoted_printable(&line);
+    let bytes = match String::from_utf8(line) {
+        Ok(text) if !is_encoded => return text,
+        Ok(text) => text.into_bytes(),
+        Err(error) => error.into_bytes(),
+    };
+    let colon = bytes.iter().position(|byte| *byte == b':').unwrap_or(bytes.len());
+    let (head, value) = (encoding::line(&bytes[..colon]), &bytes[colon..]);
+    let is_charset =
+        |part: &str| part.get(..8).is_some_and(|name| name.eq_ignore_ascii_case("CHARSET="));
+    let charset =
+        head.split(';').find(|part| is_charset(part)).map(|part| part[8..].trim_matches('"'));
+    if !is_encoded && charset.is_none() {
+        return encoding::line(&bytes).into_owned();
+    }
+    // The decoder would drop raw non-ASCII bytes.
+    let escape =
+        |byte: &u8| if byte.is_ascii() { vec![*byte] } else { format!("={byte:02X}").into_bytes() };
+    let decoded = is_encoded.then(|| {
+        quoted_printable::decode(
+            value.iter().flat_map(escape).collect::<Vec<u8>>(),
+            ParseMode::Robust,
+        )
+        .ok()
+    });
+    let value =
+        encoding::line_in(decoded.as_ref().and_then(Option::as_deref).unwrap_or(value), charset);
+    let head =
+        head.split(';').filter(|part| !is_charset(part) && !is_quoted_printable(part.as_bytes()));
+    head.collect::<Vec<_>>().join(";") + &value.replace("\r\n", "\n").replace(['\r', '\n'], "\\n")
 }

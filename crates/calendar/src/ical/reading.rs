@@ -9,6 +9,7 @@ use super::Problem;
 use super::lines::{Component, Line};
 use super::values::{self, Clock, When};
 use super::zones::Zones;
+use crate::normalize::normalize_rule;
 use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
 use crate::patch::NOT_OVERRIDDEN;
 use crate::zone::Zone;
@@ -27,7 +28,7 @@ pub(super) fn event(
     zones: &Zones<'_>,
     bad: &mut Vec<Problem>,
 ) -> Result<Object, Problem> {
-    zones.begin();
+    zones.begin(main);
     let Read { mut object, clock } = component(main, zones, bad)?;
     let mut patches = match object.remove("recurrenceOverrides") {
         Some(Value::Object(patches)) => patches,
@@ -180,8 +181,8 @@ fn put_map(object: &mut Object, name: &str, map: Map<String, Value>) {
 
 /// The line's local time on a clock, whatever zone the line names.
 fn on_clock(line: &Line, when: When, clock: &Clock, zones: &Zones<'_>) -> jiff::civil::DateTime {
-    let own = line.param("TZID").filter(|_| !when.is_utc && !when.is_date);
-    let own = own.and_then(|id| zones.find(id)).map(|found| found.zone);
+    let own = line.tzid().filter(|_| !when.is_utc && !when.is_date);
+    let own = own.and_then(|id| zones.find(&id)).map(|found| found.zone);
     match (own, &clock.zone) {
         (Some(own), Some(zone)) if own.name() != zone.name() => {
             own.to_timestamp(when.at).map_or(when.at, |at| zone.to_local(at))
@@ -213,8 +214,8 @@ fn times(
         return if kind != Kind::Event { Ok(clock) } else { Err("DTSTART is missing".into()) };
     };
     let start = values::when(&first.value).ok_or_else(|| no_date(first))?;
-    let named = first.param("TZID").filter(|_| !start.is_date && !start.is_utc);
-    let found = named.and_then(|id| zones.find(id));
+    let named = first.tzid().filter(|_| !start.is_date && !start.is_utc);
+    let found = named.and_then(|id| zones.find(&id));
     let clock = Clock {
         zone: match start.is_utc {
             true => Some(Zone::utc()),
@@ -267,7 +268,14 @@ fn recurrence(
         let mut rules = Vec::new();
         for line in component.lines_of(name) {
             match values::rule(&line.value, clock) {
-                Some(rule) => rules.push(rule),
+                Some(mut rule) => {
+                    let start = object.get("start").or_else(|| object.get("due"));
+                    if let Some(start) = start.and_then(Value::as_str).and_then(values::parse_local)
+                    {
+                        normalize_rule(&mut rule, start, clock.zone.as_ref());
+                    }
+                    rules.push(rule);
+                }
                 None => bad.push(format!("{name} is no rule: {:?}", shortened(&line.value))),
             }
         }

@@ -166,8 +166,9 @@ pub(crate) fn text(value: &str) -> String {
         match c {
             '\\' => match chars.next() {
                 Some('n' | 'N') => plain.push('\n'),
-                Some(other) => plain.push(other),
-                None => {}
+                Some(other @ ('\\' | ';' | ',' | ':' | '"' | '\'')) => plain.push(other),
+                // Not an escape sequence: probably a Windows path.
+                other => plain.extend(std::iter::once('\\').chain(other)),
             },
             c => plain.push(c),
         }
@@ -230,6 +231,7 @@ pub(crate) fn rule(value: &str, clock: &Clock) -> Option<Value> {
         let (name, value) = part.split_once('=')?;
         let (name, value) = (name.trim().to_ascii_uppercase(), value.trim());
         let (name, value) = match &*name {
+            extension if extension.starts_with("X-") => continue,
             "FREQ" => ("frequency", {
                 let value = value.to_ascii_lowercase();
                 FREQUENCIES.contains(&&*value).then(|| json!(value))?

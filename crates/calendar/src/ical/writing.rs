@@ -22,7 +22,7 @@ pub(super) fn clock(object: &Object) -> Clock {
     let is_utc = matches!(id, Some("Etc/UTC" | "UTC"));
     let zone = match is_utc {
         true => Some(Zone::utc()),
-        false => id.and_then(|id| zones::of_event(object, id)),
+        false => id.and_then(|id| Zone::of_event(id, object)),
     };
     Clock { zone, is_utc, is_date }
 }

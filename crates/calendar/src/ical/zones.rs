@@ -1,34 +1,51 @@
 //! Time zones of a file: IANA's by their names, others as the file defines them (VTIMEZONE), and the
 //! definitions that a written file needs.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
 
-use jiff::civil::DateTime;
+use jiff::civil::{Date, DateTime};
 use jiff::tz::{Offset, TimeZone};
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
 use super::lines::{Component, Line};
 use super::values::{self, Clock};
+use crate::zone::names;
 use crate::{Object, Zone};
+
+/// The most lookups that are cached. An expanded definition can take 200 kB.
+const CACHED_MAX: usize = 128;
+
+/// The property in which libical and Mozilla name the IANA zone of a definition.
+const LOCATION: &str = "X-LIC-LOCATION";
 
 /// The zones that a file's times may name.
 pub(super) struct Zones<'a> {
-    defined: BTreeMap<&'a str, &'a Component>,
-    /// Those that were named and have no other definition.
-    used: RefCell<BTreeSet<String>>,
+    /// By name, without backslashes: programs disagree on where a TZID is escaped.
+    defined: BTreeMap<String, &'a Component>,
+    /// Names that stay unknown, because they were unknown when a stored event was read.
+    ignored: Vec<String>,
+    /// The first year of the current event. Without it, no definition is replaced by an IANA zone.
+    year: Cell<Option<i16>>,
+    is_stored: bool,
+    cache: RefCell<BTreeMap<(String, Option<i16>), Option<Named>>>,
+    /// The definitions that the current event needs, by ID.
+    used: RefCell<BTreeMap<String, Rc<Value>>>,
 }
 
 /// What a TZID stands for.
+#[derive(Clone)]
 pub(super) struct Named {
     /// As JSCalendar names it: with a slash at the front if it is the event's own.
     pub(super) id: String,
     pub(super) zone: Zone,
+    definition: Option<Rc<Value>>,
 }
 
 /// IANA's zone that a name means: itself, or at the end of a longer one, as some programs write it.
-pub(crate) fn iana(name: &str) -> Option<(String, TimeZone)> {
+fn iana(name: &str) -> Option<(String, TimeZone)> {
     let is_noise = |c: char| c.is_control() || c.is_whitespace() || c == '"';
     let parts: Vec<&str> = name.trim_matches(is_noise).split('/').collect();
     // Longest first: America/Argentina/Ushuaia. One word alone is a zone only if it is the whole name.
@@ -37,44 +54,142 @@ pub(crate) fn iana(name: &str) -> Option<(String, TimeZone)> {
         .find_map(|from| Zone::iana_changes(&parts[from..].join("/")))
 }
 
+/// Like [`iana`], and also for Windows names and offsets.
+pub(super) fn by_any_name(name: &str) -> Option<(String, TimeZone)> {
+    iana(name).or_else(|| Zone::iana_changes(&names::to_iana(&plain(name))?))
+}
+
+/// Whether a name is too specific to mean anything else. Files define `EST` or `GMT` in their own way.
+fn is_unambiguous(id: &str) -> bool {
+    id.contains('/') || id == "UTC"
+}
+
+pub(super) fn plain(name: &str) -> String {
+    name.trim().replace('\\', "")
+}
+
 impl<'a> Zones<'a> {
     pub(super) fn of(components: impl Iterator<Item = &'a Component>) -> Self {
         let defined = components
             .filter(|it| it.name == "VTIMEZONE")
-            .filter_map(|it| Some((it.line("TZID")?.value.trim(), it)))
+            .filter_map(|it| Some((plain(&it.line("TZID")?.value), it)))
             .collect();
-        Self { defined, used: RefCell::default() }
+        Self {
+            defined,
+            ignored: Vec::new(),
+            year: Cell::new(None),
+            is_stored: false,
+            cache: RefCell::default(),
+            used: RefCell::default(),
+        }
     }
 
+    /// The zones as a stored event has them: its own definitions, and the names that were dropped.
+    pub(super) fn of_stored(definitions: &'a [Component], dropped: Vec<String>) -> Self {
+        Self { ignored: dropped, is_stored: true, ..Self::of(definitions.iter()) }
+    }
+
+    /// The name of the file's only definition, which is the author's zone.
+    pub(super) fn only_name(&self) -> Option<&str> {
+        self.defined.keys().next().filter(|_| self.defined.len() == 1).map(String::as_str)
+    }
+
+    /// Finds a zone that the current event uses.
     pub(super) fn find(&self, name: &str) -> Option<Named> {
-        if let Some((id, _)) = iana(name) {
-            return Some(Named { zone: Zone::iana(&id)?, id });
+        let found = self.cached(name)?;
+        if let Some(definition) = &found.definition {
+            self.used.borrow_mut().insert(found.id.clone(), Rc::clone(definition));
         }
-        let (name, id) = (name.trim(), own_id(name));
-        let zone = definition(name, self.defined.get(name)?)?;
-        let around = json!({"timeZones": {id.clone(): zone}});
-        let zone = Zone::custom(&id, around.as_object()?)?;
-        self.used.borrow_mut().insert(name.to_owned());
-        Some(Named { id, zone })
+        Some(found)
+    }
+
+    /// Finds a zone without adding its definition to the current event.
+    pub(super) fn peek(&self, name: &str) -> Option<Zone> {
+        self.cached(name).map(|found| found.zone)
     }
 
     /// Begins with another event.
-    pub(super) fn begin(&self) {
+    pub(super) fn begin(&self, main: &Component) {
         self.used.borrow_mut().clear();
+        let start = main.line("DTSTART").or_else(|| main.line("DUE")).filter(|_| !self.is_stored);
+        self.year.set(start.and_then(|line| Some(values::when(&line.value)?.at.year())));
     }
 
     /// Adds the definitions of the zones of its own that an event's lines named.
     pub(super) fn define(&self, object: &mut Object) {
-        let mut zones = Object::new();
-        for name in self.used.borrow().iter() {
-            if let Some(zone) = self.defined.get(&**name).and_then(|it| definition(name, it)) {
-                zones.insert(own_id(name), zone);
-            }
-        }
+        let used = self.used.borrow();
+        let zones: Object =
+            used.iter().map(|(id, zone)| (id.clone(), Value::clone(zone))).collect();
         if !zones.is_empty() {
             object.insert("timeZones".into(), Value::Object(zones));
         }
     }
+
+    fn cached(&self, name: &str) -> Option<Named> {
+        let (key, mut cache) = ((name.to_owned(), self.year.get()), self.cache.borrow_mut());
+        if cache.len() >= CACHED_MAX {
+            cache.clear();
+        }
+        cache.entry(key).or_insert_with(|| self.resolve(name)).clone()
+    }
+
+    fn resolve(&self, name: &str) -> Option<Named> {
+        let known = |id: String| Some(Named { zone: Zone::iana(&id)?, id, definition: None });
+        if let Some((id, _)) = iana(name).filter(|(id, _)| is_unambiguous(id)) {
+            return known(id);
+        }
+        if self.ignored.iter().any(|ignored| ignored == name) {
+            return None;
+        }
+        let component = self.defined.get(&plain(name)).copied();
+        if let Some((id, _)) = component.and_then(|zone| iana(&zone.line(LOCATION)?.value)) {
+            return known(id);
+        }
+        // An IANA zone is cheaper to store, and follows later changes of the law.
+        match (component.and_then(custom), by_any_name(name)) {
+            (Some(own), Some((id, rules)))
+                if self.year.get().is_some_and(|year| agree(&own.zone, &rules, year)) =>
+            {
+                known(id)
+            }
+            (Some(own), _) => Some(own),
+            (None, Some((id, _))) => known(id),
+            (None, None) => custom(&fixed(name, names::offset(name)?)),
+        }
+    }
+}
+
+fn custom(component: &Component) -> Option<Named> {
+    let name = values::text(&component.line("TZID")?.value);
+    let (id, definition) = (own_id(&name), definition(&name, component)?);
+    Some(Named {
+        zone: Zone::defined(&id, &definition)?,
+        id,
+        definition: Some(Rc::new(definition)),
+    })
+}
+
+fn fixed(name: &str, offset: Offset) -> Component {
+    let (mut zone, mut part) =
+        (Component::new("VTIMEZONE"), observance(false, name, offset, offset));
+    zone.put("TZID", name);
+    part.put("DTSTART", "19700101T000000");
+    zone.components.push(part);
+    zone
+}
+
+/// Whether a definition has the offsets of an IANA zone in a year and the next.
+fn agree(defined: &Zone, rules: &TimeZone, year: i16) -> bool {
+    const MONTH: i64 = 30 * 86_400;
+    let first_day = Date::new(year, 1, 1).ok().map(|day| day.at(0, 0, 0, 0));
+    let Some(from) = first_day.and_then(|day| rules.to_timestamp(day).ok()) else { return false };
+    let end = from.as_second() + 24 * MONTH;
+    let changes = rules.following(from).map(|change| change.timestamp().as_second());
+    // Outlook writes a change at midnight as 23:59:59.
+    let near_changes = changes.take_while(|at| *at < end).flat_map(|at| [at - 60, at + 60]);
+    let monthly = (0..24).map(|month| from.as_second() + month * MONTH + MONTH / 2);
+    let mut samples = near_changes.chain(monthly).filter_map(|at| Timestamp::from_second(at).ok());
+    samples.all(|at| defined.to_local(at) == rules.to_datetime(at))
 }
 
 fn own_id(name: &str) -> String {
@@ -138,11 +253,6 @@ fn definition(name: &str, component: &Component) -> Option<Value> {
     Some(zone)
 }
 
-/// The zone that an event names: one of IANA's, or as it defines one.
-pub(super) fn of_event(object: &Object, id: &str) -> Option<Zone> {
-    if id.starts_with('/') { Zone::custom(id, object) } else { Zone::iana(id) }
-}
-
 /// The TZID of a zone that an event names.
 pub(super) fn tzid(object: &Object, id: &str) -> String {
     let own = object.get("timeZones").and_then(|it| it.get(id)).and_then(|it| it.get("tzId"));
@@ -155,7 +265,7 @@ pub(super) fn tzid(object: &Object, id: &str) -> String {
 pub(super) fn written(definition: &Value) -> Option<Component> {
     let clock = Clock { zone: None, is_utc: false, is_date: false };
     let mut zone = Component::new("VTIMEZONE");
-    zone.put("TZID", definition.get("tzId")?.as_str()?);
+    zone.put("TZID", &values::escaped(definition.get("tzId")?.as_str()?));
     for (name, member) in [("STANDARD", "standard"), ("DAYLIGHT", "daylight")] {
         for rule in definition.get(member).and_then(Value::as_array).into_iter().flatten() {
             let mut part = Component::new(name);
@@ -200,9 +310,13 @@ const YEARS: i64 = 12;
 
 /// The definition of one of IANA's zones under this name, from this local time on.
 pub(super) fn definition_of(name: &str, from: DateTime) -> Option<Component> {
-    let (_, zone) = iana(name)?;
+    let (id, zone) = by_any_name(name)?;
     let mut component = Component::new("VTIMEZONE");
-    component.put("TZID", name);
+    component.put("TZID", &values::escaped(&plain(name)));
+    // The definition covers only some years, so readers need the name for the others.
+    if !iana(name).is_some_and(|(id, _)| is_unambiguous(&id)) {
+        component.put(LOCATION, &id);
+    }
     let start = zone.to_timestamp(from).ok()?.checked_sub((24 * 366).hours()).ok()?;
     let changes = changes(&zone, start);
     let info = zone.to_offset_info(start);

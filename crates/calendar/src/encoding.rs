@@ -1,0 +1,156 @@
+//! Character encodings of imported files and feeds.
+
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+
+/// A file after [`decode`].
+#[derive(Clone, Debug)]
+pub struct Decoded<'a> {
+    /// UTF-8, except for lines that [`line()`] reads as Windows-1252. Line folding may split a character.
+    pub bytes: Cow<'a, [u8]>,
+    /// The first line that is assumed to be Windows-1252, counted from 1.
+    pub guessed_line: Option<usize>,
+}
+
+/// Why a file cannot be decoded.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum EncodingError {
+    /// The declared encoding does not exist.
+    #[error("unknown encoding {0:?}; expected a name such as utf-8, windows-1250 or shift_jis")]
+    UnknownLabel(String),
+    /// The bytes are not valid in the declared encoding.
+    #[error("the text is not valid {0}")]
+    Invalid(&'static str),
+    /// No encoding is declared, and the text is probably not Western European.
+    #[error("line {0} is not UTF-8 and does not look like Windows-1252")]
+    Undeclared(usize),
+}
+
+/// Decodes a file by its byte order mark, else by `label`, such as an HTTP charset.
+///
+/// Valid UTF-8 overrides the label, because web servers often declare a default charset.
+///
+/// ```
+/// let decoded = fasti_calendar::encoding::decode(b"5 \x80", Some("windows-1252")).unwrap();
+/// assert_eq!(&*decoded.bytes, "5 €".as_bytes());
+/// ```
+///
+/// # Errors
+/// [`EncodingError`]
+pub fn decode<'a>(bytes: &'a [u8], label: Option<&str>) -> Result<Decoded<'a>, EncodingError> {
+    let find = |label: &str| {
+        Encoding::for_label_no_replacement(label.as_bytes())
+            .ok_or_else(|| EncodingError::UnknownLabel(label.to_owned()))
+    };
+    let declared = label.map(find).transpose()?;
+    let transcode = |encoding: &'static Encoding| match encoding.decode(bytes) {
+        (_, used, true) => Err(EncodingError::Invalid(used.name())),
+        (text, ..) => {
+            Ok(Decoded { bytes: text.into_owned().into_bytes().into(), guessed_line: None })
+        }
+    };
+    if let Some(encoding) =
+        utf16(bytes).or(declared.filter(|known| *known == encoding_rs::ISO_2022_JP))
+    {
+        return transcode(encoding);
+    }
+    let text = without_bom(bytes);
+    let legacy = LegacyText::find(text);
+    match (legacy.first_line, declared) {
+        (Some(_), Some(encoding)) if encoding != UTF_8 => transcode(encoding),
+        (Some(line), _) if legacy.in_runs * 2 > legacy.total => {
+            Err(EncodingError::Undeclared(line))
+        }
+        (guessed_line, _) => Ok(Decoded { bytes: text.into(), guessed_line }),
+    }
+}
+
+/// The charset in a `Content-Type` header, if it names a known encoding.
+pub fn charset(content_type: &str) -> Option<&str> {
+    let mut parameters = content_type.split(';').filter_map(|part| part.split_once('='));
+    let (_, value) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
+    let label = value.trim().trim_matches('"');
+    Encoding::for_label_no_replacement(label.as_bytes()).map(|_| label)
+}
+
+/// Reads one line as UTF-8 or, if that fails, as Windows-1252.
+pub fn line(bytes: &[u8]) -> Cow<'_, str> {
+    line_in(bytes, None)
+}
+
+/// Like [`line()`], with another fallback if `label` names one.
+pub(crate) fn line_in<'a>(bytes: &'a [u8], label: Option<&str>) -> Cow<'a, str> {
+    str::from_utf8(bytes).map(Cow::Borrowed).unwrap_or_else(|_| {
+        let declared = label.and_then(|label| Encoding::for_label(label.as_bytes()));
+        let fallback = declared.filter(|known| *known != UTF_8).unwrap_or(WINDOWS_1252);
+        fallback.decode_without_bom_handling(bytes).0
+    })
+}
+
+/// Converts UTF-16 to UTF-8, and removes a byte order mark.
+pub(crate) fn narrow(bytes: &[u8]) -> Cow<'_, [u8]> {
+    match utf16(bytes) {
+        Some(encoding) => encoding.decode(bytes).0.into_owned().into_bytes().into(),
+        None => without_bom(bytes).into(),
+    }
+}
+
+fn without_bom(bytes: &[u8]) -> &[u8] {
+    bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
+}
+
+fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
+    match bytes {
+        [0xff, 0xfe, ..] | [b' '..=b'~', 0, 1..=255, 0, ..] => Some(UTF_16LE),
+        [0xfe, 0xff, ..] | [0, b' '..=b'~', 0, 1..=255, ..] => Some(UTF_16BE),
+        _ => None,
+    }
+}
+
+/// Statistics about the lines that are not UTF-8.
+#[derive(Default)]
+struct LegacyText {
+    first_line: Option<usize>,
+    /// Non-ASCII bytes.
+    total: usize,
+    /// Those in runs of three or more, or unassigned in Windows-1252. Western European text has few.
+    in_runs: usize,
+}
+
+impl LegacyText {
+    fn find(text: &[u8]) -> Self {
+        let mut found = Self::default();
+        if str::from_utf8(text).is_ok() {
+            return found;
+        }
+        let (mut unfolded, mut start) = (Vec::new(), 1);
+        for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
+            let line = line.strip_suffix(b"\r").unwrap_or(line);
+            if let [b' ' | b'\t', rest @ ..] = line {
+                unfolded.extend_from_slice(rest);
+            } else {
+                found.add(&unfolded, start);
+                (unfolded, start) = (line.to_vec(), index + 1);
+            }
+        }
+        found.add(&unfolded, start);
+        found
+    }
+
+    fn add(&mut self, line: &[u8], number: usize) {
+        let has_charset = || line.windows(9).any(|part| part.eq_ignore_ascii_case(b";CHARSET="));
+        if str::from_utf8(line).is_ok() || has_charset() {
+            return;
+        }
+        self.first_line.get_or_insert(number);
+        for run in line.split(u8::is_ascii) {
+            let is_unassigned = |byte: &u8| matches!(byte, 0x81 | 0x8d | 0x8f | 0x90 | 0x9d);
+            self.total += run.len();
+            if run.len() >= 3 || run.iter().any(is_unassigned) {
+                self.in_runs += run.len();
+            }
+        }
+    }
+}

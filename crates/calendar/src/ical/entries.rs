@@ -1,0 +1,165 @@
+//! Reads a file's events one at a time, each with the facts that an import needs besides its content.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::json;
+
+use super::dialects::{self, Context};
+use super::families::{self, Family};
+use super::lines::{Component, Line};
+use super::zones::Zones;
+use super::{Problem, kept, read_event, values};
+use crate::{Kind, Object, Zone};
+
+/// One event of a file.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Entry {
+    /// The line where it begins.
+    pub line: usize,
+    /// The event, task or journal entry.
+    pub event: Object,
+    /// Its calendar's METHOD, in capitals.
+    pub method: Option<String>,
+    /// Its LAST-MODIFIED, or else its DTSTAMP.
+    pub modified: Option<Timestamp>,
+    /// For an event without a UID, the one that release 0.1 gave it.
+    pub former_uid: Option<String>,
+    /// Values that were ignored or guessed.
+    pub warnings: Vec<String>,
+}
+
+/// Options for [`read_entries`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ReadOptions<'a> {
+    /// The IANA zone for times without a known zone.
+    pub zone: Option<&'a str>,
+    /// Whether to read each scheduling message by itself, and to allow replies and cancellations without a start.
+    pub messages: bool,
+}
+
+/// The parts of a file that [`read_entries`] left out.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    /// The lines and components that cannot be read.
+    pub problems: Vec<Problem>,
+    /// The UIDs of the events that cannot be read at all.
+    pub unreadable: Vec<String>,
+}
+
+/// Passes each event among the components from [`super::parse`] to `take`, until that returns false.
+pub fn read_entries(
+    components: &[Component],
+    options: &ReadOptions<'_>,
+    mut take: impl FnMut(Entry) -> bool,
+) -> Report {
+    let mut report = Report::default();
+    // Some files hold the components without a calendar around them.
+    let mut inside: Vec<(&Component, Option<&Component>)> = components
+        .iter()
+        .flat_map(|outer| match outer.name.as_str() {
+            "VCALENDAR" => outer.components.iter().map(|inner| (inner, Some(outer))).collect(),
+            _ => vec![(outer, None)],
+        })
+        .collect();
+    let zones = Zones::of(inside.iter().map(|(component, _)| *component));
+    inside.retain(|(Component { name, at, .. }, _)| {
+        let is_event = Kind::of_component(name).is_some();
+        if !is_event && name != "VTIMEZONE" {
+            let reason = format!("{name} is no event, task or journal, and is not kept");
+            report.problems.push(Problem { line: *at, reason });
+        }
+        is_event
+    });
+    let families = families::group(&inside, options.messages);
+    // The calendar's own lines belong to the event only if there is just one.
+    let whole = components.first().filter(|_| components.len() == 1 && families.len() == 1);
+    for family in families {
+        match read_family(&family, &zones, options, &mut report.problems) {
+            Ok(mut entry) => {
+                whole.iter().for_each(|calendar| kept::keep_calendar(&mut entry.event, calendar));
+                if !take(entry) {
+                    break;
+                }
+            }
+            Err(problem) => {
+                report.problems.push(problem);
+                report.unreadable.push(family.uid);
+            }
+        }
+    }
+    report
+}
+
+pub(super) fn modified(component: &Component) -> Option<Timestamp> {
+    let line = component.line("LAST-MODIFIED").or_else(|| component.line("DTSTAMP"))?;
+    Zone::utc().to_timestamp(values::when(&line.value)?.at)
+}
+
+fn read_family(
+    family: &Family<'_>,
+    zones: &Zones<'_>,
+    options: &ReadOptions<'_>,
+    problems: &mut Vec<Problem>,
+) -> Result<Entry, Problem> {
+    let property = |name: &str| {
+        Some(family.calendar?.line(name)?.value.trim()).filter(|value| !value.is_empty())
+    };
+    let method = property("METHOD").map(str::to_ascii_uppercase);
+    let latest = latest_versions(family, problems);
+    let (line, former_uid) = (latest[0].at, families::former_uid(latest[0]));
+    let modified = latest.iter().filter_map(|component| modified(component)).max();
+    let mut components: Vec<Cow<'_, Component>> = latest.into_iter().map(Cow::Borrowed).collect();
+    if options.messages && matches!(method.as_deref(), Some("CANCEL" | "REPLY" | "REFRESH")) {
+        components.iter_mut().for_each(add_start);
+    }
+    zones.begin(&components[0]);
+    let context =
+        Context { zones, calendar_zone: property("X-WR-TIMEZONE"), chosen_zone: options.zone };
+    let mut warnings = dialects::standardize(&mut components, &context);
+    let overrides: Vec<&Component> = components[1..].iter().map(Cow::as_ref).collect();
+    let declared = family.shared_uid.as_ref().unwrap_or(&family.uid);
+    let mut event = read_event(declared, &components[0], &overrides, zones, problems)?;
+    if family.shared_uid.is_some() {
+        event.insert("uid".into(), json!(family.uid));
+        warnings.push(format!(
+            "a different event in the file also has the UID {declared:?}; both are kept"
+        ));
+    }
+    Ok(Entry { line, event, method, modified, former_uid, warnings })
+}
+
+/// The latest version of each component. The series comes first or, without it, the first occurrence.
+fn latest_versions<'a>(family: &Family<'a>, problems: &mut Vec<Problem>) -> Vec<&'a Component> {
+    let mut components = family.components.clone();
+    components.reverse();
+    components.sort_by_key(|component| Reverse(families::sequence(component)));
+    let mut seen = BTreeSet::new();
+    components.retain(|component| {
+        let is_latest = seen.insert(component.line("RECURRENCE-ID").map(|line| line.text.clone()));
+        if !is_latest {
+            let reason = format!(
+                "another version of {:?} is in the file, and only the latest is kept",
+                family.uid
+            );
+            problems.push(Problem { line: component.at, reason });
+        }
+        is_latest
+    });
+    components.reverse();
+    components.sort_by_key(|component| (component.line("RECURRENCE-ID").is_some(), component.at));
+    components
+}
+
+/// These messages need no start (RFC 5546, section 3.2), and an import never stores theirs.
+fn add_start(component: &mut Cow<'_, Component>) {
+    if component.line("DTSTART").is_none() {
+        let id = component.line("RECURRENCE-ID");
+        let zone = id.and_then(Line::tzid).unwrap_or_default();
+        let start = Line::new("DTSTART", &[("TZID", &zone)], id.map_or("19700101", |id| &id.value));
+        component.to_mut().lines.push(start);
+    }
+}

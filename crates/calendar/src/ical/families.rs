@@ -1,0 +1,130 @@
+//! Groups a file's components into events, and gives each event a stable UID.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sha2::{Digest as _, Sha256};
+
+use super::lines::Component;
+use super::{reading, values};
+
+/// The suffix of the UIDs of events that came without one.
+pub const NO_UID: &str = "@no-uid";
+
+const STAMPS: [&str; 4] = ["DTSTAMP", "LAST-MODIFIED", "CREATED", "SEQUENCE"];
+
+/// The components of one event, in any order and version.
+pub(super) struct Family<'a> {
+    pub(super) uid: String,
+    /// The UID in the file, if a different event in the file has it too.
+    pub(super) shared_uid: Option<String>,
+    pub(super) components: Vec<&'a Component>,
+    pub(super) calendar: Option<&'a Component>,
+}
+
+/// A hash of the values that identify an event without a usable UID.
+pub fn fingerprint(parts: &[&str]) -> String {
+    hex::encode(&Sha256::digest(parts.join("\0"))[..10])
+}
+
+/// The families, in the order of the file. Components come with their VCALENDAR.
+///
+/// With `by_method`, scheduling messages about the same event stay apart.
+pub(super) fn group<'a>(
+    components: &[(&'a Component, Option<&'a Component>)],
+    by_method: bool,
+) -> Vec<Family<'a>> {
+    let mut families: Vec<Family<'a>> = Vec::new();
+    let mut positions: BTreeMap<(String, usize), usize> = BTreeMap::new();
+    let mut anonymous: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+    for &(component, calendar) in components {
+        let uid = declared_uid(component).unwrap_or_else(|| {
+            // Events with the same title and start differ in the rest, and are numbered.
+            let identity = identity(component);
+            let twins = anonymous.entry(identity.clone()).or_default();
+            let count = twins.len();
+            match *twins.entry(content(component)).or_insert(count) {
+                0 => format!("{identity}{NO_UID}"),
+                number => format!("{identity}-{number}{NO_UID}"),
+            }
+        });
+        let is_message = |calendar: &&Component| {
+            by_method
+                && !["", "PUBLISH"]
+                    .contains(&value(calendar, "METHOD").to_ascii_uppercase().as_str())
+        };
+        let message = calendar.filter(is_message).map_or(0, |calendar| calendar.at);
+        let position = *positions.entry((uid.clone(), message)).or_insert(families.len());
+        if position == families.len() {
+            families.push(Family { uid, shared_uid: None, components: Vec::new(), calendar });
+        }
+        families[position].components.push(component);
+    }
+    families.into_iter().flat_map(separate).collect()
+}
+
+/// The UID that release 0.1 gave a component without one. It changes with every line.
+pub(super) fn former_uid(component: &Component) -> Option<String> {
+    declared_uid(component).is_none().then(|| {
+        let texts: Vec<&str> = component.lines.iter().map(|line| line.text.as_str()).collect();
+        format!("{}{NO_UID}", reading::hashed(&texts.join("\n")))
+    })
+}
+
+pub(super) fn sequence(component: &Component) -> u64 {
+    value(component, "SEQUENCE").parse().unwrap_or(0)
+}
+
+fn value<'a>(component: &'a Component, name: &str) -> &'a str {
+    component.line(name).map_or("", |line| line.value.trim())
+}
+
+fn declared_uid(component: &Component) -> Option<String> {
+    Some(values::text(value(component, "UID")).trim().to_owned()).filter(|uid| !uid.is_empty())
+}
+
+fn identity(component: &Component) -> String {
+    let [title, start, due] = ["SUMMARY", "DTSTART", "DUE"].map(|name| value(component, name));
+    fingerprint(&[&component.name, &values::text(title), start, due])
+}
+
+fn content(component: &Component) -> String {
+    let lines = component.lines.iter().filter(|line| !STAMPS.contains(&line.name.as_str()));
+    fingerprint(&lines.map(|line| line.text.as_str()).collect::<Vec<_>>())
+}
+
+/// Splits off the events that only share the UID. The latest version keeps the UID and the overrides.
+fn separate(mut family: Family<'_>) -> Vec<Family<'_>> {
+    let is_main = |component: &Component| component.line("RECURRENCE-ID").is_none();
+    let mains = family.components.iter().copied().filter(|component| is_main(component));
+    let Some(latest) = mains.max_by_key(|main| sequence(main)) else { return vec![family] };
+    let (mut others, mut seen) = (Vec::new(), BTreeSet::new());
+    family.components.retain(|component| {
+        if !is_main(component) || is_version_of(component, latest) {
+            return true;
+        }
+        let identity = identity(component);
+        let is_new = seen.insert(identity.clone());
+        if is_new {
+            others.push(Family {
+                uid: format!("{}-{identity}", family.uid),
+                shared_uid: Some(family.uid.clone()),
+                components: vec![*component],
+                calendar: family.calendar,
+            });
+        }
+        !is_new
+    });
+    others.push(family);
+    others
+}
+
+/// A new version of an event has a higher sequence or a later timestamp.
+fn is_version_of(one: &Component, other: &Component) -> bool {
+    let same = |name: &str| value(one, name) == value(other, name);
+    // Feeds stamp each event with the time at which they generate it.
+    let same_day = value(one, "DTSTAMP").get(..8) == value(other, "DTSTAMP").get(..8);
+    let (same_title, same_start) = (same("SUMMARY"), same("DTSTART"));
+    sequence(one) != sequence(other)
+        || same_title && same_start
+        || (same_title || same_start) && !(same_day && same("LAST-MODIFIED"))
+}

@@ -1,0 +1,124 @@
+//! Applies a file that changes or cancels single occurrences of a stored series.
+
+use std::sync::Arc;
+
+use jiff::ToSpan as _;
+use serde_json::{Value, json};
+
+use super::baseline::Baseline;
+use super::parts::{self, OVERRIDES, Parts};
+use super::{Incoming, Merged, Note};
+use crate::ical::{self, KEPT};
+use crate::object::{Object, RANGE};
+use crate::occurrences::Series;
+use crate::recurrence::local_date_time;
+
+pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
+    let is_cancel = incoming.method.as_deref() == Some("CANCEL");
+    let unknown = || Note::Unknown(incoming.method.clone().unwrap_or_else(|| "PUBLISH".into()));
+    let Some(update) = as_overrides(stored, &incoming.event) else { return unknown().into() };
+    let (mut event, mut notes, mut baseline) = (stored.clone(), Vec::new(), Baseline::of(stored));
+    let series = Series::new(Arc::new(stored.clone())).ok();
+    let is_later = overwrite || super::is_later(stored, incoming);
+    for (id, patch) in update.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten() {
+        let name = format!("{OVERRIDES}/{id}");
+        let our = stored.get(OVERRIDES).and_then(|all| all.get(id)).map(parts::comparable);
+        // A patch omits the sequence if it equals that of the series.
+        let sequence = |patch: Option<&Value>| match patch.and_then(|patch| patch.get("sequence")) {
+            Some(own) => own.as_u64().unwrap_or(0),
+            None => super::sequence(stored),
+        };
+        let message = baseline.message(&name);
+        let found = sequence(Some(patch));
+        let current = sequence(our.as_ref()).max(message.as_ref().map_or(0, |last| last.sequence));
+        let new = match (is_cancel, patch.get(RANGE)) {
+            (false, _) => patch.clone(),
+            (true, None) => json!({"excluded": true}),
+            (true, Some(range)) => json!({"status": "cancelled", RANGE: range}),
+        };
+        if our.as_ref() == Some(&new) {
+            continue;
+        }
+        if found < current && !overwrite {
+            notes.push(Note::Outdated { found, stored: current });
+            continue;
+        }
+        if is_cancel
+            && our.is_none()
+            && !series.as_ref().is_some_and(|series| has_occurrence(series, id))
+        {
+            notes.push(unknown());
+            continue;
+        }
+        let is_imported = baseline.has(&name, our.as_ref())
+            || message.is_some_and(|last| last.wrote(our.as_ref()));
+        if our.is_some() && !is_imported && !is_cancel && !overwrite {
+            if found == current && !is_later {
+                notes.push(Note::Kept(vec![Parts::label(&name)]));
+                continue;
+            }
+            notes.push(Note::Replaced(vec![Parts::label(&name)]));
+        }
+        if is_cancel && new.get(RANGE).is_some() {
+            cancel_later_overrides(&mut event, id);
+        }
+        baseline.record_message(&name, found, &new);
+        parts::set_entry(&mut event, OVERRIDES, id, Some(new));
+        copy_lines(if is_cancel { None } else { Some(&update) }, id, &mut event);
+        baseline.store(&mut event);
+    }
+    Merged { event: Some(event), notes }
+}
+
+/// The series with the message's occurrences as its only overrides, identified in the series' time zone.
+pub(super) fn as_overrides(series: &Object, message: &Object) -> Option<Object> {
+    let mut calendar = ical::preserved(series);
+    let main = calendar.components.iter().position(|part| part.name != "VTIMEZONE")?;
+    calendar.components.truncate(main + 1);
+    let lines = &mut calendar.components[main].lines;
+    lines.retain(|line| !matches!(line.name.as_str(), "RECURRENCE-ID" | "EXDATE" | "RDATE"));
+    let uid = lines.iter().find(|line| line.name == "UID")?.clone();
+    for mut part in ical::preserved(message).components {
+        if part.name != "VTIMEZONE" {
+            if part.line("RECURRENCE-ID").is_none() {
+                continue;
+            }
+            part.lines
+                .retain(|line| !matches!(line.name.as_str(), "UID" | "RRULE" | "EXDATE" | "RDATE"));
+            part.lines.push(uid.clone());
+        }
+        calendar.components.push(part);
+    }
+    Some(ical::read_parsed(&[calendar]).events.pop()?.1)
+}
+
+pub(super) fn has_occurrence(series: &Series, id: &str) -> bool {
+    local_date_time(id)
+        .is_some_and(|id| !series.recurrence_ids(id..id.saturating_add(1.second()), 1).0.is_empty())
+}
+
+/// An occurrence with an override of its own does not follow a range.
+fn cancel_later_overrides(event: &mut Object, from: &str) {
+    let overrides = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
+    for (_, patch) in
+        overrides.filter(|(id, patch)| id.as_str() > from && patch["excluded"] != true)
+    {
+        if let Some(patch) = patch.as_object_mut() {
+            patch.insert("status".into(), json!("cancelled"));
+        }
+    }
+}
+
+/// Replaces an occurrence's preserved lines, and adds the zone definitions that it needs.
+fn copy_lines(update: Option<&Object>, id: &str, event: &mut Object) {
+    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
+        lines.retain(|key, _| !key.starts_with(id));
+    }
+    for member in [KEPT, "timeZones"] {
+        let entries =
+            update.and_then(|update| update.get(member)?.as_object()).into_iter().flatten();
+        for (key, value) in entries.filter(|(key, _)| member != KEPT || key.starts_with(id)) {
+            parts::set_entry(event, member, key, Some(value.clone()));
+        }
+    }
+}

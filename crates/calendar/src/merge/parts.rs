@@ -1,0 +1,141 @@
+//! Divides an event into the parts that an import merges independently.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::ical::KEPT;
+use crate::object::{ADDED, Object};
+
+/// The part that holds [`SCHEDULE_MEMBERS`], which depend on each other.
+pub(super) const SCHEDULE: &str = "schedule";
+pub(super) const OVERRIDES: &str = "recurrenceOverrides";
+
+const SCHEDULE_MEMBERS: [&str; 8] = [
+    "start",
+    "due",
+    "duration",
+    "timeZone",
+    "showWithoutTime",
+    "recurrenceId",
+    "recurrenceRules",
+    "excludedRecurrenceRules",
+];
+/// Members in which each entry is a part, named `member/key`.
+const MAPS: [&str; 3] = [OVERRIDES, "participants", KEPT];
+const IGNORED: [&str; 4] = ["uid", "created", "updated", "fasti:invite"];
+/// Preserved lines that describe the export, not the event.
+const VOLATILE_LINES: [&str; 4] = ["#DTSTAMP", "#LAST-MODIFIED", "#CREATED", "#UID"];
+
+/// An event's parts by name.
+pub(super) struct Parts(BTreeMap<String, Value>);
+
+impl Parts {
+    pub(super) fn of(event: &Object) -> Self {
+        let mut parts = BTreeMap::new();
+        parts.insert(SCHEDULE.to_owned(), json!(SCHEDULE_MEMBERS.map(|name| event.get(name))));
+        for (name, value) in event {
+            match (name.as_str(), value) {
+                (name, _) if IGNORED.contains(&name) || SCHEDULE_MEMBERS.contains(&name) => {}
+                (name, Value::Object(entries)) if MAPS.contains(&name) => {
+                    let entries = entries
+                        .iter()
+                        .filter(|(key, lines)| name != KEPT || is_content(key, lines));
+                    parts.extend(
+                        entries.map(|(key, value)| (format!("{name}/{key}"), comparable(value))),
+                    );
+                }
+                _ => drop(parts.insert(name.clone(), value.clone())),
+            }
+        }
+        Self(parts)
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&Value> {
+        self.0.get(name)
+    }
+
+    /// Whether a part is one of Fasti's extension members.
+    pub(super) fn is_own(name: &str) -> bool {
+        name.starts_with("fasti:") && !name.starts_with(KEPT)
+    }
+
+    /// The recurrence ID, if the part is an override.
+    pub(super) fn occurrence(name: &str) -> Option<&str> {
+        name.strip_prefix(OVERRIDES)?.strip_prefix('/')
+    }
+
+    /// A part's name in messages.
+    pub(super) fn label(name: &str) -> String {
+        match Self::occurrence(name) {
+            Some(id) => format!("occurrence {id}"),
+            None => entry(name).map_or(name, |(member, _)| member).to_owned(),
+        }
+    }
+}
+
+/// A value without the mark that the core adds to overrides.
+pub(super) fn comparable(value: &Value) -> Value {
+    let mut value = value.clone();
+    if let Some(patch) = value.as_object_mut() {
+        patch.shift_remove(ADDED);
+    }
+    value
+}
+
+/// Makes one part of `to` equal to that of `from`.
+pub(super) fn copy(name: &str, from: &Object, to: &mut Object) {
+    if name == SCHEDULE {
+        SCHEDULE_MEMBERS.iter().for_each(|name| set(to, name, from.get(*name).cloned()));
+    } else if let Some((member, key)) = entry(name) {
+        set_entry(to, member, key, from.get(member).and_then(|entries| entries.get(key)).cloned());
+    } else {
+        set(to, name, from.get(name).cloned());
+    }
+}
+
+/// Sets or removes an entry of a map, and removes the map once it is empty.
+pub(super) fn set_entry(event: &mut Object, member: &str, key: &str, value: Option<Value>) {
+    let Value::Object(entries) = event.entry(member).or_insert_with(|| json!({})) else { return };
+    set(entries, key, value);
+    if entries.is_empty() {
+        event.shift_remove(member);
+    }
+}
+
+/// Takes the file's spelling of its lines, except for the overrides among the `kept` parts.
+pub(super) fn adopt_lines(file: &Object, kept: &[&str], event: &mut Object) {
+    let Some(Value::Object(lines)) = file.get(KEPT) else { return };
+    let Value::Object(stored) = event.entry(KEPT).or_insert_with(|| json!({})) else { return };
+    let ids: Vec<&str> = kept.iter().filter_map(|name| Parts::occurrence(name)).collect();
+    let stays = |key: &str, lines: &Value| {
+        is_content(key, lines) || ids.iter().any(|id| key.starts_with(id))
+    };
+    stored.retain(|key, lines| stays(key, lines));
+    for (key, lines) in lines.iter().filter(|(key, lines)| !stays(key, lines)) {
+        stored.entry(key).or_insert_with(|| lines.clone());
+    }
+}
+
+fn entry(name: &str) -> Option<(&str, &str)> {
+    name.split_once('/').filter(|(member, _)| MAPS.contains(member))
+}
+
+fn set(object: &mut Object, name: &str, value: Option<Value>) {
+    match value {
+        Some(value) => object.insert(name.to_owned(), value),
+        None => object.shift_remove(name),
+    };
+}
+
+/// Whether preserved lines hold data that no member has. The others only record a spelling.
+fn is_content(key: &str, lines: &Value) -> bool {
+    lines[0][0].is_string()
+        && lines[1][0].is_null()
+        && !key.starts_with("calendar#")
+        && !VOLATILE_LINES.iter().any(|suffix| key.ends_with(suffix))
+}

@@ -1,0 +1,102 @@
+//! Reads an iCalendar file or feed, with everything that its user should be told about it.
+
+use serde_json::Value;
+
+use crate::diagnostics::diagnose;
+use crate::encoding::Decoded;
+use crate::ical::{self, Entry, ReadOptions};
+
+/// The most findings that are listed. A broken file can have one for each line.
+pub const FINDINGS_MAX: usize = 10_000;
+
+/// An error or a warning about a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    /// The line or row, counted from 1.
+    pub line: usize,
+    /// The title of the event that it is about, if known.
+    pub title: Option<String>,
+    /// The value, the consequence and the remedy.
+    pub message: String,
+    /// Whether data was left out or has no effect. Otherwise it was read in a way that needs checking.
+    pub is_error: bool,
+}
+
+impl Finding {
+    /// A finding about data that was left out.
+    pub fn error(line: usize, message: impl Into<String>) -> Self {
+        Self { line, title: None, message: message.into(), is_error: true }
+    }
+
+    /// A finding about data that was read.
+    pub fn warning(line: usize, message: impl Into<String>) -> Self {
+        Self { is_error: false, ..Self::error(line, message) }
+    }
+}
+
+/// The result of [`read`], besides the events.
+#[derive(Clone, Debug, Default)]
+pub struct Summary {
+    /// Sorted by line. Past [`FINDINGS_MAX`], the last one counts the rest.
+    pub findings: Vec<Finding>,
+    /// The UIDs of events that are in the file but cannot be read.
+    pub unreadable: Vec<String>,
+}
+
+/// Passes each event to `take`, until that returns false.
+pub fn read(
+    file: &Decoded<'_>,
+    options: &ReadOptions<'_>,
+    mut take: impl FnMut(Entry) -> bool,
+) -> Summary {
+    let (components, syntax) = ical::parse(&file.bytes);
+    let mut findings = Vec::from_iter(encoding_warning(file));
+    for calendar in &components {
+        if calendar.line("VERSION").is_some_and(|line| line.value.trim() == "1.0") {
+            findings.push(Finding::warning(
+                calendar.at,
+                "this is vCalendar 1.0, whose recurrence rules and time zones are not supported; export it as iCalendar (.ics)",
+            ));
+        }
+    }
+    let mut diagnosed = std::collections::BTreeSet::new();
+    let report = ical::read_entries(&components, options, |entry| {
+        let title = entry.event.get("title").and_then(Value::as_str);
+        let about = |finding| Finding {
+            title: title.map(|title| title.chars().take(80).collect()),
+            ..finding
+        };
+        let warnings = entry.warnings.iter().map(|warning| Finding::warning(entry.line, warning));
+        let errors = diagnose(&entry.event)
+            .into_iter()
+            .map(|found| Finding::error(entry.line, found.to_string()));
+        findings.extend(warnings.chain(errors).map(about));
+        if ical::dropped::rule(&entry.event).is_some() {
+            diagnosed.insert(entry.line);
+        }
+        take(entry)
+    });
+    let problems = syntax.into_iter().chain(report.problems).filter(|problem| {
+        !(diagnosed.contains(&problem.line) && problem.reason.starts_with("RRULE "))
+    });
+    findings.extend(problems.map(|problem| Finding::error(problem.line, problem.reason)));
+    Summary { findings: limit(findings), unreadable: report.unreadable }
+}
+
+/// The warning for a file whose encoding was guessed.
+pub fn encoding_warning(file: &Decoded<'_>) -> Option<Finding> {
+    let message = "the text is not UTF-8 and was read as Windows-1252; check accented letters";
+    file.guessed_line.map(|line| Finding::warning(line, message))
+}
+
+/// Sorts findings by line, and replaces those past [`FINDINGS_MAX`] with their count.
+pub fn limit(mut findings: Vec<Finding>) -> Vec<Finding> {
+    findings.sort_by_key(|finding| finding.line);
+    if findings.len() > FINDINGS_MAX {
+        let rest = findings.split_off(FINDINGS_MAX);
+        let is_error = rest.iter().any(|finding| finding.is_error);
+        let message = format!("{} more messages from here on are not listed", rest.len());
+        findings.push(Finding { is_error, ..Finding::error(rest[0].line, message) });
+    }
+    findings
+}

@@ -1,0 +1,71 @@
+//! Time zone names outside the IANA database: those of Windows, and UTC offsets.
+
+use jiff::tz::Offset;
+use strum::IntoEnumIterator as _;
+use windows_timezones::WindowsTimezone;
+
+/// The IANA name for a Windows name, an Outlook display name, or an offset of whole hours.
+pub(crate) fn to_iana(name: &str) -> Option<String> {
+    let name = name.trim();
+    if let Some(zone) = windows(name) {
+        return Some(zone.tzdb_id().to_owned());
+    }
+    // The signs in these IANA names are inverted.
+    match offset(name)?.seconds() {
+        0 => Some("Etc/UTC".into()),
+        seconds if seconds % 3600 == 0 && (-12..=14).contains(&(seconds / 3600)) => {
+            Some(format!("Etc/GMT{:+}", -seconds / 3600))
+        }
+        _ => None,
+    }
+}
+
+/// Reads a name that is only an offset, such as `GMT-0400`, `UTC+5:30` or `+02:00`.
+pub(crate) fn offset(name: &str) -> Option<Offset> {
+    let name = name.trim().trim_start_matches('(').trim_end_matches(')').to_ascii_uppercase();
+    let rest =
+        name.strip_prefix("UTC").or_else(|| name.strip_prefix("GMT")).unwrap_or(&name).trim();
+    let (sign, digits) = match rest.split_at_checked(1) {
+        Some(("+", digits)) => (1, digits),
+        Some(("-", digits)) => (-1, digits),
+        None if !name.is_empty() => return Some(Offset::UTC),
+        _ => return None,
+    };
+    let (hours, minutes) = match digits.split_once([':', '.']) {
+        Some(parts) => parts,
+        None if digits.len() > 2 => digits.split_at_checked(digits.len() - 2)?,
+        None => (digits, "00"),
+    };
+    let number = |text: &str, max: u8| text.parse::<u8>().ok().filter(|n| *n <= max).map(i32::from);
+    let seconds =
+        number(hours, 14)? * 3600 + number(minutes, 59).filter(|_| minutes.len() == 2)? * 60;
+    Offset::from_seconds(sign * seconds).ok()
+}
+
+fn windows(name: &str) -> Option<WindowsTimezone> {
+    if let Ok(zone) = name.parse() {
+        return Some(zone);
+    }
+    if name.eq_ignore_ascii_case("tzone://Microsoft/Utc") {
+        return Some(WindowsTimezone::Utc);
+    }
+    // The rest of a display name varies with the language and version of Windows.
+    let (prefix, place) = display_name(name);
+    WindowsTimezone::iter().find(|zone| {
+        let (known_prefix, known_place) = display_name(zone.description());
+        let is_same_place = || match prefix {
+            Some(prefix) => offset(prefix) == known_prefix.and_then(offset),
+            // A single word could be a place in another country.
+            None => name.contains([',', '(']),
+        };
+        zone.name().eq_ignore_ascii_case(name)
+            || known_place.eq_ignore_ascii_case(place) && is_same_place()
+    })
+}
+
+/// Splits `(UTC+01:00) Amsterdam, Berlin` into its offset and its first place.
+fn display_name(name: &str) -> (Option<&str>, &str) {
+    let parts = name.strip_prefix('(').and_then(|rest| rest.split_once(')'));
+    let (prefix, places) = parts.map_or((None, name), |(prefix, places)| (Some(prefix), places));
+    (prefix, places.split([',', '/']).next().unwrap_or_default().trim())
+}

@@ -1,0 +1,216 @@
+//! Dates and times as people and spreadsheets write them.
+//!
+//! ```
+//! use fasti_import::dates::Written;
+//!
+//! let written = Written::parse("7 Jun 2027 2pm").unwrap();
+//! assert_eq!(written.day.unwrap().resolve(None), Some(jiff::civil::date(2027, 6, 7)));
+//! assert_eq!(written.time, Some(jiff::civil::time(14, 0, 0, 0)));
+//! assert_eq!(Written::parse("6/7/2027").unwrap().day.unwrap().resolve(None), None);
+//! ```
+
+use std::str::FromStr;
+
+use jiff::civil::{Date, Time};
+use jiff::fmt::temporal::Pieces;
+use jiff::tz::{Offset, TimeZoneDatabase};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// English and German names. Any beginning of three or more letters counts.
+const MONTHS: [&str; 12] = [
+    "january januar jänner",
+    "february februar",
+    "march märz mrz",
+    "april",
+    "may mai",
+    "june juni",
+    "july juli",
+    "august",
+    "september",
+    "october oktober",
+    "november",
+    "december dezember",
+];
+const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
+const FILLERS: [&str; 8] = ["st", "nd", "rd", "th", "of", "the", "at", "t"];
+
+/// The order of the numbers in a date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DateOrder {
+    /// Day, month, year.
+    Dmy,
+    /// Month, day, year.
+    Mdy,
+    /// Year, month, day.
+    Ymd,
+}
+
+impl DateOrder {
+    pub(crate) const ALL: [Self; 3] = [Self::Dmy, Self::Mdy, Self::Ymd];
+}
+
+impl FromStr for DateOrder {
+    type Err = UnknownDateOrder;
+
+    fn from_str(text: &str) -> Result<Self, UnknownDateOrder> {
+        let position =
+            ["dmy", "mdy", "ymd"].iter().position(|name| text.eq_ignore_ascii_case(name));
+        position.map(|index| Self::ALL[index]).ok_or(UnknownDateOrder)
+    }
+}
+
+/// The text does not name a [`DateOrder`].
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("expected dmy, mdy or ymd")]
+pub struct UnknownDateOrder;
+
+/// A day, whose meaning may depend on the [`DateOrder`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Day([Option<Date>; 3]);
+
+impl Day {
+    /// The date in this order. Without an order, the date that all possible orders agree on.
+    pub fn resolve(self, order: Option<DateOrder>) -> Option<Date> {
+        if let Some(order) = order {
+            return self.0[order as usize];
+        }
+        let mut dates = self.0.into_iter().flatten();
+        dates.next().filter(|first| dates.all(|other| other == *first))
+    }
+}
+
+impl From<Date> for Day {
+    fn from(date: Date) -> Self {
+        Self([Some(date); 3])
+    }
+}
+
+/// A day, a time of day, or both.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Written {
+    /// The day.
+    pub day: Option<Day>,
+    /// The time of day.
+    pub time: Option<Time>,
+    /// The time's offset from UTC.
+    pub offset: Option<Offset>,
+}
+
+impl Written {
+    /// Reads ISO 8601, numeric dates, month names, and 12-hour or 24-hour times.
+    ///
+    /// Refuses `2027-06-08 09:00-11:00`, which could be a range or an offset.
+    pub fn parse(text: &str) -> Option<Self> {
+        let text = text.trim();
+        let written = iso(text)
+            .or_else(|| free_form(&text.to_lowercase().replace(char::is_whitespace, " ")))?;
+        let is_range = written.time.zip(written.offset).is_some_and(|(time, offset)| {
+            let is_iso =
+                text.get(10..11).is_some_and(|separator| separator.eq_ignore_ascii_case("T"));
+            let has_colon = text.rsplit('-').next().is_some_and(|end| end.contains(':'));
+            let seconds = time.duration_since(Time::midnight()).as_secs();
+            !is_iso && has_colon && i64::from(-offset.seconds()) > seconds
+        });
+        (!is_range).then_some(written)
+    }
+}
+
+fn iso(text: &str) -> Option<Written> {
+    let pieces = Pieces::parse(text).ok()?;
+    let named = match pieces.to_time_zone_with(&TimeZoneDatabase::bundled()).ok()? {
+        Some(zone) => {
+            let local = pieces.date().to_datetime(pieces.time().unwrap_or_default());
+            Some(zone.to_offset(zone.to_timestamp(local).ok()?))
+        }
+        None => None,
+    };
+    let offset = pieces.to_numeric_offset().or(named);
+    Some(Written { day: Some(pieces.date().into()), time: pieces.time(), offset })
+}
+
+fn free_form(text: &str) -> Option<Written> {
+    let text = text.replace("a.m.", "am").replace("p.m.", "pm");
+    let meridiem = text.strip_suffix("am").or_else(|| text.strip_suffix("pm"));
+    let time_start = match (text.find(':'), meridiem) {
+        (Some(colon), _) => {
+            Some(text[..colon].trim_end_matches(|c: char| c.is_ascii_digit()).len())
+        }
+        (None, Some(rest)) => {
+            Some(rest.trim_end().trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').len())
+        }
+        (None, None) => None,
+    };
+    let Some((date, clock)) = time_start.map(|start| text.split_at(start)) else {
+        return Some(Written { day: Some(day(&text)?), time: None, offset: None });
+    };
+    let (clock, zone) =
+        clock.split_at(clock.find(['+', '-', 'z', 'u', 'g']).unwrap_or(clock.len()));
+    let offset = match zone.trim_start_matches("utc").trim_start_matches("gmt") {
+        _ if zone.is_empty() => None,
+        "" | "z" => Some(Offset::UTC),
+        numeric => iso(&format!("2000-01-01T00:00{numeric}"))?.offset.map(Some)?,
+    };
+    let day = if date.trim().is_empty() { None } else { Some(day(date)?) };
+    Some(Written { day, time: Some(time_of_day(clock.trim())?), offset })
+}
+
+fn time_of_day(text: &str) -> Option<Time> {
+    let half = [("am", 0), ("pm", 12)].into_iter().find(|(name, _)| text.ends_with(name));
+    let digits = half.map_or(text, |(name, _)| text[..text.len() - name.len()].trim_end());
+    let mut parts = digits.splitn(4, [':', '.']);
+    let mut hour: i8 = parts.next()?.parse().ok()?;
+    let mut next =
+        || parts.next().map_or(Some(0), |part| part.parse().ok().filter(|_| part.len() == 2));
+    let (minute, second) = (next()?, next()?);
+    if parts.next().is_some_and(|fraction| fraction.parse::<u32>().is_err()) {
+        return None;
+    }
+    if let Some((_, shift)) = half {
+        hour = Some(hour).filter(|hour| (1..=12).contains(hour))? % 12 + shift;
+    }
+    Time::new(hour, minute, second, 0).ok()
+}
+
+fn day(text: &str) -> Option<Day> {
+    let is_separator = |c: char| matches!(c, ' ' | '/' | '.' | '-' | ',' | '\'' | '–');
+    if !text.chars().all(|c| c.is_alphanumeric() || is_separator(c)) {
+        return None;
+    }
+    let numbers: Vec<&str> =
+        text.split(|c: char| !c.is_ascii_digit()).filter(|part| !part.is_empty()).collect();
+    let abbreviates = |word: &str, names: &str| {
+        word.len() >= 3 && names.split(' ').any(|name| name.starts_with(word))
+    };
+    let mut words = text
+        .split(|c: char| !c.is_alphabetic())
+        .filter(|word| !word.is_empty() && !FILLERS.contains(word) && !abbreviates(word, WEEKDAYS));
+    let month = match (words.next(), words.next()) {
+        (None, _) => None,
+        (Some(word), None) => {
+            Some((MONTHS.iter().position(|names| abbreviates(word, names))? + 1).to_string())
+        }
+        _ => return None,
+    };
+    let day = match (month.as_deref(), numbers.as_slice()) {
+        (Some(month), [year, day]) if year.len() == 4 => date(year, month, day)?.into(),
+        (Some(month), [day, year]) => date(year, month, day)?.into(),
+        (None, [year, month, day]) if year.len() == 4 => date(year, month, day)?.into(),
+        (None, [a, b, c]) => Day([date(c, b, a), date(c, a, b), date(a, b, c)]),
+        _ => return None,
+    };
+    day.0.iter().any(Option::is_some).then_some(day)
+}
+
+/// Two-digit years range from 1969 to 2068, as in POSIX.
+fn date(year: &str, month: &str, day: &str) -> Option<Date> {
+    let number: i16 = year.parse().ok()?;
+    let year = match year.len() {
+        4 => number,
+        2 => number + if number < 69 { 2000 } else { 1900 },
+        _ => return None,
+    };
+    let short = |text: &str| text.parse().ok().filter(|_| text.len() <= 2);
+    Date::new(year, short(month)?, short(day)?).ok()
+}

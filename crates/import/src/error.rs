@@ -1,0 +1,80 @@
+//! The reasons for refusing a file as a whole.
+
+use fasti_calendar::encoding::EncodingError;
+
+/// Why nothing can be imported from a file.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The file has no content.
+    #[error("the file is empty")]
+    Empty,
+    /// The format is recognized, but not supported for this import.
+    #[error("this is {found}; {remedy}")]
+    Unsupported {
+        /// The format.
+        found: &'static str,
+        /// The way to get a supported file.
+        remedy: &'static str,
+    },
+    /// No row has the required column names.
+    #[error("unrecognized file; expected {0}")]
+    NoHeader(&'static str),
+    /// Two columns have the same name.
+    #[error("row {row}: there are two columns named {name:?}; rename or remove one")]
+    DuplicateColumn {
+        /// The header row.
+        row: usize,
+        /// The name.
+        name: String,
+    },
+    /// A quoted cell has no end.
+    #[error("row {0}: a quotation mark is never closed; the file may be cut off")]
+    OpenQuote(usize),
+    /// The dates do not reveal the order of day and month.
+    #[error("{cell}: {value:?} {}", if *.is_mixed { "has day and month in another order than earlier rows" } else { "can be read as more than one date" })]
+    DateOrder {
+        /// The row and column.
+        cell: String,
+        /// The cell's text.
+        value: String,
+        /// Whether other cells contradict this one.
+        is_mixed: bool,
+    },
+    /// The text cannot be decoded.
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
+    /// An archive or workbook cannot be unpacked.
+    #[error("the file is damaged or password-protected: {0}")]
+    Damaged(String),
+    /// The content exceeds a limit.
+    #[error("the file has more than {max} {unit}; import it in parts")]
+    TooLarge {
+        /// The limit.
+        max: u64,
+        /// The limit's unit.
+        unit: &'static str,
+    },
+}
+
+impl Error {
+    /// The message, with the option that settles the problem. `option` spells a name such as `date_order` for the user.
+    pub fn explain(&self, option: impl Fn(&str) -> String) -> String {
+        match self {
+            Self::DateOrder { .. } => {
+                format!("{self}; set {} to dmy, mdy or ymd", option("date_order"))
+            }
+            Self::Encoding(EncodingError::Undeclared(_) | EncodingError::Invalid(_)) => {
+                format!(
+                    "{self}; set {} to its encoding, such as windows-1251 or gbk",
+                    option("encoding")
+                )
+            }
+            _ => self.to_string(),
+        }
+    }
+
+    pub(crate) fn damaged(error: impl std::fmt::Display) -> Self {
+        Self::Damaged(error.to_string())
+    }
+}

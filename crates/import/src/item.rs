@@ -1,0 +1,40 @@
+//! One event or policy from a file.
+
+use fasti_calendar::Object;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The kind of data in a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "ImportSubject")]
+pub enum Subject {
+    /// Events, tasks and journal entries.
+    Events,
+    /// Policies.
+    Policies,
+}
+
+/// One event or policy from a file.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "ImportItem")]
+pub struct Item {
+    /// A JSCalendar object with its `uid`, or a policy's payload.
+    pub content: Object,
+    /// Its line or row, for messages.
+    #[serde(default)]
+    pub line: usize,
+    /// Its file in an archive or its sheet in a workbook, for messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// The iCalendar METHOD, such as `CANCEL`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub method: Option<String>,
+    /// The Unix time in seconds at which the file's author last changed the event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub modified: Option<i64>,
+    /// For an event that had no UID, the one that release 0.1 gave it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_uid: Option<String>,
+}

@@ -1,0 +1,34 @@
+//! Reads the files that offices import: iCalendar, CSV, xlsx, and zip archives such as Google Takeout.
+//!
+//! The command line and the HTTP API both call [`read`]. It changes nothing: the node merges each [`Item`].
+//!
+//! ```
+//! use fasti_import::{Options, Subject};
+//!
+//! let file = b"Policy ID;Title;Start date\nP-1;Libraries;17.06.2027\n";
+//! let mut items = Vec::new();
+//! let messages = fasti_import::read(file, &Options::new(Subject::Policies), |item| {
+//!     items.push(item);
+//!     true
+//! });
+//! assert_eq!(messages.unwrap(), []);
+//! assert_eq!(items[0].content["start_date"], "2027-06-17");
+//! ```
+
+mod archive;
+pub mod dates;
+mod error;
+mod event_rows;
+mod file;
+mod format;
+mod item;
+mod options;
+mod policy_rows;
+mod report;
+mod table;
+
+pub use error::Error;
+pub use file::read;
+pub use item::{Item, Subject};
+pub use options::Options;
+pub use report::{Message, Report};

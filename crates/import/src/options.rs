@@ -1,0 +1,36 @@
+//! The choices that a file does not make for itself.
+
+use crate::dates::DateOrder;
+use crate::item::Subject;
+
+/// Options for [`read`](crate::read).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Options {
+    /// The kind of data to expect.
+    pub subject: Subject,
+    /// The IANA zone that the user chose for times without a known zone.
+    pub zone: Option<String>,
+    /// The zone of a spreadsheet's times if the user chose none.
+    pub default_zone: String,
+    /// The order of day, month and year, where the file does not reveal it.
+    pub date_order: Option<DateOrder>,
+    /// The label of the text's encoding, such as `windows-1250`.
+    pub encoding: Option<String>,
+    /// The most bytes that an archive or workbook may unpack to.
+    pub unpacked_bytes_max: u64,
+}
+
+impl Options {
+    /// The defaults: UTC, and archives of up to 32 MiB.
+    pub fn new(subject: Subject) -> Self {
+        Self {
+            subject,
+            zone: None,
+            default_zone: "UTC".into(),
+            date_order: None,
+            encoding: None,
+            unpacked_bytes_max: 32 << 20,
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! The result of an import, or of a dry run.
+
+use fasti_calendar::reader::{FINDINGS_MAX, Finding};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The result of an import. A dry run predicts it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ImportReport")]
+pub struct Report {
+    /// The number of items that were read.
+    pub found: usize,
+    /// New items.
+    pub created: usize,
+    /// Items that existed before, whether or not they changed.
+    pub updated: usize,
+    /// Items that existed before and changed.
+    pub changed: usize,
+    /// Outdated items, and messages that do not apply.
+    pub skipped: usize,
+    /// Items whose later edits were kept, and which `overwrite` would replace.
+    pub kept: usize,
+    /// Data that was left out or has no effect. Each list stops after about 10,000 messages.
+    pub problems: Vec<Message>,
+    /// Guesses and decisions to check.
+    pub warnings: Vec<Message>,
+    /// The changed fields of existing items.
+    pub changes: Vec<Message>,
+}
+
+/// A message about a place in a file.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ImportMessage")]
+pub struct Message {
+    /// The file in an archive, or the sheet in a workbook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// The line or row, counted from 1.
+    pub line: usize,
+    /// The event's title or the policy's ID, if known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub item: Option<String>,
+    /// The message.
+    pub reason: String,
+    /// Whether it belongs among the problems.
+    #[serde(skip)]
+    pub is_error: bool,
+}
+
+impl Message {
+    pub(crate) fn new(source: Option<&str>, finding: Finding) -> Self {
+        let Finding { line, title, message, is_error } = finding;
+        Self { source: source.map(str::to_owned), line, item: title, reason: message, is_error }
+    }
+}
+
+impl Report {
+    /// Adds the result of another batch.
+    pub fn add(&mut self, other: Self) {
+        self.found += other.found;
+        self.created += other.created;
+        self.updated += other.updated;
+        self.changed += other.changed;
+        self.skipped += other.skipped;
+        self.kept += other.kept;
+        let lists = [&mut self.problems, &mut self.warnings, &mut self.changes];
+        for (list, more) in lists.into_iter().zip([other.problems, other.warnings, other.changes]) {
+            list.extend(more.into_iter().take(FINDINGS_MAX.saturating_sub(list.len())));
+        }
+    }
+
+    /// Adds the messages from [`read`](crate::read), and sorts all messages by their place.
+    pub fn finish(&mut self, messages: Vec<Message>) {
+        for message in messages {
+            if message.is_error { &mut self.problems } else { &mut self.warnings }.push(message);
+        }
+        for list in [&mut self.problems, &mut self.warnings, &mut self.changes] {
+            list.sort();
+        }
+    }
+}

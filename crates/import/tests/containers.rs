@@ -1,0 +1,121 @@
+//! Archives, workbooks and unsupported formats.
+
+use std::io::{Cursor, Write as _};
+
+use fasti_import::{Error, Options, Subject};
+use serde_json::json;
+use zip::write::SimpleFileOptions;
+
+use crate::{read, refusal};
+
+fn zip(entries: &[(&str, &str)]) -> Vec<u8> {
+    let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, content) in entries {
+        writer.start_file(*name, SimpleFileOptions::default()).unwrap();
+        writer.write_all(content.as_bytes()).unwrap();
+    }
+    writer.finish().unwrap().into_inner()
+}
+
+/// A minimal workbook (ECMA-376). Style 1 is the built-in date format, and style 2 a time format.
+fn workbook(rows: &str) -> Vec<u8> {
+    let relation = |kind: &str, target: &str| {
+        format!(
+            r#"<Relationships><Relationship Id="r1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/{kind}" Target="{target}"/></Relationships>"#
+        )
+    };
+    zip(&[
+        ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
+        (
+            "xl/workbook.xml",
+            r#"<workbook xmlns:r="r"><sheets><sheet name="A" sheetId="1" r:id="r1"/></sheets></workbook>"#,
+        ),
+        ("xl/_rels/workbook.xml.rels", &relation("worksheet", "worksheets/a.xml")),
+        (
+            "xl/styles.xml",
+            r#"<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="20"/></cellXfs></styleSheet>"#,
+        ),
+        ("xl/worksheets/a.xml", &format!("<worksheet><sheetData>{rows}</sheetData></worksheet>")),
+    ])
+}
+
+fn text_cell(reference: &str, text: &str) -> String {
+    format!(r#"<c r="{reference}" t="inlineStr"><is><t>{text}</t></is></c>"#)
+}
+
+fn calendar(start: &str) -> String {
+    format!(
+        "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nUID:{start}\r\nDTSTART:{start}\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
+    )
+}
+
+#[test]
+fn every_calendar_in_an_archive_is_read_and_messages_name_it() {
+    let file = zip(&[
+        ("Takeout/archive_browser.html", "<html>"),
+        ("Takeout/Calendar/A.ics", &calendar("20270607")),
+        ("__MACOSX/Takeout/Calendar/._A.ics", "\0"),
+        ("Takeout/Calendar/B.ICS", &calendar("soon")),
+    ]);
+    let (items, messages) = read(file, &Options::new(Subject::Events)).unwrap();
+    let ([item], [message]) = (&items[..], &messages[..]) else { panic!("{items:?} {messages:?}") };
+    assert_eq!(item.source.as_deref(), Some("Takeout/Calendar/A.ics"));
+    assert_eq!((message.source.as_deref(), message.line), (Some("Takeout/Calendar/B.ICS"), 2));
+}
+
+#[test]
+fn the_unpacked_size_is_bounded_whatever_the_archive_claims() {
+    let mut options = Options::new(Subject::Events);
+    options.unpacked_bytes_max = 10_000;
+    let padding = " ".repeat(6_000);
+    let mut file = zip(&[("a.ics", &padding), ("b.ics", &padding)]);
+    assert!(matches!(read(&file, &options), Err(Error::TooLarge { max: 10_000, .. })));
+    while let Some(at) = file.windows(4).position(|size| size == 6_000_u32.to_le_bytes()) {
+        file[at..at + 4].copy_from_slice(&10_u32.to_le_bytes());
+    }
+    assert!(matches!(read(&file, &options), Err(Error::TooLarge { .. } | Error::Damaged(_))));
+    assert!(matches!(read(workbook(&padding.repeat(2)), &options), Err(Error::TooLarge { .. })));
+    let short_lines = calendar("20270607") + &"A:\n".repeat(1000);
+    assert!(matches!(read(short_lines, &options), Err(Error::TooLarge { unit: "lines", .. })));
+}
+
+#[test]
+fn a_workbook_has_typed_cells_and_a_distant_cell_takes_no_memory() {
+    let header = [("A2", "Subject"), ("B2", "Start Date"), ("C2", "Start Time")]
+        .map(|(at, name)| text_cell(at, name));
+    let row = r#"<c r="A3"><v>1042</v></c><c r="B3" s="1"><v>46545</v></c><c r="C3" s="2"><v>0.59027777777777779</v></c>"#;
+    let far = text_cell("XFD1048576", "x");
+    let file = workbook(&format!(
+        r#"<row r="2">{}</row><row r="3">{row}</row><row r="1048576">{far}</row>"#,
+        header.concat()
+    ));
+    let (items, messages) = read(file, &Options::new(Subject::Events)).unwrap();
+    assert_eq!(
+        [&items[0].content["title"], &items[0].content["start"]],
+        [&json!("1042"), &json!("2027-06-07T14:10:00")]
+    );
+    assert!(messages[0].reason.starts_with("row 1048576, column XFD"), "{messages:?}");
+}
+
+#[test]
+fn an_unsupported_format_gets_one_line_that_names_it() {
+    let truncated = zip(&[("a.ics", &calendar("20270607"))])[..60].to_vec();
+    for (file, name) in [
+        (b"%PDF-1.7\n\xe2\xe3\xcf\xd3".to_vec(), "PDF"),
+        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1".to_vec(), ".xls"),
+        (b"!BDN\0\0".to_vec(), ".pst"),
+        (b"\x1f\x8b\x08".to_vec(), "gzip"),
+        (b"BEGIN:VCARD\r\nFN:A\r\nEND:VCARD".to_vec(), "vCard"),
+        (b"\n<!DOCTYPE html><html>".to_vec(), "HTML"),
+        (b"[\n  {\"title\": 1}]".to_vec(), "JSON"),
+        (b"\x7f\x01\x02\0\0\xff\xfe\xfd".to_vec(), "binary"),
+        (b"\r\n".to_vec(), "empty"),
+        (zip(&[("content.xml", "")]), "OpenDocument"),
+        (zip(&[("word/document.xml", "")]), "Word"),
+        (zip(&[("notes.txt", "")]), "without .ics"),
+        (truncated, "damaged"),
+    ] {
+        let error = refusal(file, &Options::new(Subject::Events));
+        assert!(error.contains(name) && !error.contains('\n'), "{name}: {error}");
+    }
+}
