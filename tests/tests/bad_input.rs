@@ -32,10 +32,10 @@ fn wrong_usage_has_status_2_and_says_what_is_right() {
         ("member invite --office B --ttl soon", "1h30m"),
         ("policy publish policy_begin --policy A", "policy_start"),
         ("policy publish policy_start --policy A --start 2024-02-30", "--start"),
-        ("event add --title A --start tomorrow", "2024-04-01"),
+        ("event add --title A --start soon", "2024-04-01"),
         ("event edit a title", "PATH=VALUE"),
         ("conflicts resolve a", "--keep"),
-        ("report --as-of yesterday", "a day or a moment"),
+        ("report --as-of lately", "a day or a moment"),
         ("status --loud", "--loud"),
     ] {
         let args: Vec<&str> = line.split_whitespace().collect();

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use fasti_tests::{Cluster, fasti, says};
+use fasti_tests::{Cluster, fasti, refuses, says, tests_dir};
 use serde_json::{Value, json};
 
 const FILE: &str = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Other//EN\r\n\
@@ -40,7 +40,10 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
     std::fs::write(&file, FILE).unwrap();
 
     let problem = format!("{name}:13: VFREEBUSY is no event, task or journal, and is not kept\n");
-    assert_eq!(imports(&core, &[name, "--dry-run"], &problem), "2 events can be imported\n");
+    assert_eq!(
+        imports(&core, &[name, "--dry-run"], &problem),
+        "2 events can be imported: 2 new, 0 known before\n"
+    );
     let said = imports(&core, &[name, "--calendar", "other"], &problem);
     assert_eq!(said, "2 events imported: 2 new, 0 known before\n");
     let again = fasti().says(&core, &["event", "import", name, "--json"]).unwrap();
@@ -93,6 +96,12 @@ fn a_file_without_events_says_so() {
     let file = folder.path().join("no.ics");
     std::fs::write(&file, "hello\n").unwrap();
     let name = file.to_str().unwrap();
+    refuses(
+        core,
+        &["event", "import", name],
+        "unrecognized file; expected iCalendar (.ics), or CSV",
+    );
+    std::fs::write(&file, "hello\nBEGIN:VCALENDAR\nEND:VCALENDAR\n").unwrap();
     let said = fasti().says(core, &["event", "import", name]).unwrap();
     assert_eq!(said.status, 1);
     assert!(
@@ -103,4 +112,54 @@ fn a_file_without_events_says_so() {
     assert!(said.err.contains("has no event or task that could be imported"), "{}", said.err);
     let said = fasti().says(core, &["event", "import", "/no/such/file.ics"]).unwrap();
     assert!(said.status == 1 && said.err.contains("can't be read"), "{}", said.err);
+}
+
+#[test]
+fn an_unknown_zone_is_reported_books_no_room_and_is_repaired() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let core = cluster.nodes[0].dir();
+    let file = tests_dir().join("cases/import/zone-unknown.ics");
+    let said = fasti().says(core, &["event", "import", file.to_str().unwrap()]).unwrap();
+    assert_eq!((said.status, said.out.as_str()), (1, "1 event imported: 1 new, 0 known before\n"));
+    assert!(
+        said.err.contains(":4: \"Budget hearing\": time zone \"Europe/Berlim\""),
+        "{}",
+        said.err
+    );
+    says(core, &["resource", "add", "Hall"]);
+    let book = ["booking", "add", "Hall", "--event", "a@example.org", "--time-zone", "UTC"];
+    refuses(core, &book, "Europe/Berlim");
+
+    let listed = fasti().says(core, &["event", "check", "--repair"]).unwrap();
+    assert!(
+        listed.status == 1 && listed.out.contains("--time-zone ZONE a@example.org"),
+        "{listed:?}"
+    );
+    let repaired = says(core, &["event", "check", "--repair", "--time-zone", "Europe/Berlin"]);
+    assert_eq!(repaired, "Budget hearing (a@example.org)\n  repaired, in Europe/Berlin\n");
+    assert_eq!(
+        says(core, &["event", "check"]),
+        "all time zones and recurrence rules are in effect\n"
+    );
+    assert!(says(core, &book).contains("2027-06-07 07:00 - 08:00"));
+
+    let typed = ["--start", "2027-06-07T09:00-06:00", "--end", "4:30pm", "--time-zone", "UTC"];
+    let booked = says(core, &[&["booking", "add", "Hall", "--title", "Call"], &typed[..]].concat());
+    assert!(booked.contains("2027-06-07 15:00 - 16:30"), "{booked}");
+}
+
+#[test]
+fn a_long_list_of_policies_is_imported_once() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let (core, file) = (cluster.nodes[0].dir(), cluster.root().join("policies.csv"));
+    let rows: String = (0..250).map(|number| format!("HB {number};Parks;1.2.2027\n")).collect();
+    std::fs::write(&file, format!("Policy ID;Title;Start\n{rows}")).unwrap();
+    let import = ["policy", "import", file.to_str().unwrap(), "--date-order", "dmy"];
+    refuses(core, &import[..3], "set --date-order to dmy, mdy or ymd");
+    assert_eq!(says(core, &import), "250 policies imported: 250 new, 0 known before\n");
+    let api = cluster.nodes[0].api();
+    assert_eq!(api.event("policy-HB%20249").unwrap().unwrap()["start"], "2027-02-01T00:00:00");
+    assert_eq!(says(core, &import), "250 policies imported: 0 new, 250 known before\n");
+    let events = api.get("/v1/events/policy-HB%20249/history").unwrap();
+    assert_eq!(events["edits"].as_array().unwrap().len(), 1);
 }

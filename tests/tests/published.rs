@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 /// What is published, and how often it was sent as a whole.
 #[derive(Default)]
 struct Shelf {
-    text: String,
+    text: Vec<u8>,
     sent: usize,
     /// It never ends.
     is_endless: bool,
@@ -53,8 +53,8 @@ impl Server {
         ));
     }
 
-    fn answer_with(&self, text: String) {
-        self.shelf.lock().unwrap().text = text;
+    fn answer_with(&self, text: impl Into<Vec<u8>>) {
+        self.shelf.lock().unwrap().text = text.into();
     }
 
     fn sent(&self) -> usize {
@@ -83,7 +83,7 @@ fn answer(mut stream: TcpStream, shelf: &Mutex<Shelf>) -> std::io::Result<()> {
         (shelf.text.clone(), shelf.is_endless)
     };
     let head = format!(
-        "HTTP/1.1 200 OK\r\nContent-Type: text/calendar\r\nETag: {}\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nContent-Type: text/calendar; charset=windows-1250\r\nETag: {}\r\nConnection: close\r\n\r\n",
         tag(&text)
     );
     stream.write_all(head.as_bytes())?;
@@ -92,11 +92,11 @@ fn answer(mut stream: TcpStream, shelf: &Mutex<Shelf>) -> std::io::Result<()> {
             stream.write_all(&[b'x'; 65_536])?;
         }
     }
-    stream.write_all(text.as_bytes())
+    stream.write_all(&text)
 }
 
-fn tag(text: &str) -> String {
-    let sum = text.bytes().fold(7_u64, |sum, byte| sum.wrapping_mul(31) + u64::from(byte));
+fn tag(text: &[u8]) -> String {
+    let sum = text.iter().fold(7_u64, |sum, byte| sum.wrapping_mul(31) + u64::from(*byte));
     format!("\"{sum:x}\"")
 }
 
@@ -154,13 +154,46 @@ fn a_published_calendar_is_followed_and_harms_nothing() {
     };
     server.publish(&[]);
     problem("are gone there at once");
-    server.answer_with("<html>Please log in</html>".into());
+    server.answer_with("<html>Please log in</html>");
     problem("no whole calendar");
-    server.answer_with("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:1\r\n".into());
+    server.answer_with("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:1\r\n");
     problem("no whole calendar");
     server.shelf.lock().unwrap().is_endless = true;
     problem("longer than");
     server.shelf.lock().unwrap().is_endless = false;
     server.publish(&holidays);
     wait("the holidays again", &all);
+}
+
+#[test]
+fn a_sloppy_feed_keeps_its_events_and_its_problems_are_shown() {
+    let server = Server::start();
+    let feed = |stamp: &str, parade: &str| {
+        let event = |lines: &str| format!("BEGIN:VEVENT\nDTSTAMP:{stamp}\n{lines}\nEND:VEVENT\n");
+        let events = [
+            event("SUMMARY:CITY\nDTSTART;VALUE=DATE:20360701"),
+            event("UID:1\nSUMMARY:Fair\nDTSTART;VALUE=DATE:20360702"),
+            event("UID:1\nSUMMARY:Market\nDTSTART;VALUE=DATE:20360703"),
+            event(&format!("UID:2\nSUMMARY:Parade\nDTSTART{parade}")),
+        ];
+        let text = format!("BEGIN:VCALENDAR\n{}END:VCALENDAR\n", events.concat());
+        let (before, after) = text.split_once("CITY").unwrap();
+        [before.as_bytes(), b"\xa3\xf3d\x9f", after.as_bytes()].concat()
+    };
+    server.answer_with(feed("20260101T000000Z", ";TZID=Mars/Olympus:20360704T090000"));
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let core = &cluster.nodes[0];
+    fasti()
+        .prints(core.dir(), &["system", "add", "town", &server.url, "--option", "look_every_s=1"]);
+    let shows = |words: &str| {
+        let shown = || fasti().prints(core.dir(), &["system", "show", "town"]);
+        wait_for(words, || Ok(shown().contains(words)))
+            .unwrap_or_else(|error| panic!("{error}: {}", shown()));
+        wait_for("the events", || Ok(titles(core) == ["Fair", "Market", "Parade", "Łódź"]))
+            .unwrap();
+        assert_eq!(core.api().get("/v1/events").unwrap()["events"].as_array().unwrap().len(), 4);
+    };
+    shows("time zone \"Mars/Olympus\" was not recognized");
+    server.answer_with(feed("20260102T000000Z", ":soon"));
+    shows("DTSTART is no date: \"soon\"");
 }

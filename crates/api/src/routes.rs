@@ -19,8 +19,9 @@ use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
-    idempotency, level, login, members, passwords, person_erasures, policies, probes, publish,
-    records, report, retention, sign_off, sign_on, split, stream, subscriptions, undo, users,
+    idempotency, import, level, login, members, passwords, person_erasures, policies, probes,
+    publish, records, report, retention, sign_off, sign_on, split, stream, subscriptions, undo,
+    users,
 };
 use crate::{caldav, openapi, page};
 
@@ -81,6 +82,9 @@ fn routes() -> Vec<Route> {
         ANYONE   get    "/feeds/{file}"                    feeds::{read, READ};
 
         EDITOR   post   "/v1/publish"                      publish::{publish, PUBLISH};
+        EDITOR   post   "/v1/import/events"                import::{events, EVENTS};
+        EDITOR   post   "/v1/import/policies"              import::{policies, POLICIES};
+        EDITOR   post   "/v1/import/items"                 import::{items, ITEMS};
         READER   get    "/v1/events"                       events::{list, LIST};
         EDITOR   post   "/v1/events"                       events::{create, CREATE};
         READER   get    "/v1/events/{uid}"                 events::{read, READ};

@@ -12,6 +12,7 @@ pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod feeds;
 pub(crate) mod idempotency;
+pub(crate) mod import;
 pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod members;

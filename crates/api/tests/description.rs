@@ -50,6 +50,7 @@ fn every_operation_answers_as_it_is_described() {
     let mut tour = Tour { node, seen: BTreeSet::new() };
     events(&mut tour);
     policies(&mut tour);
+    imports(&mut tour);
     bookings(&mut tour);
     systems(&mut tour);
     callers(&mut tour);
@@ -114,6 +115,18 @@ fn invalid_requests_get_described_errors() {
     for ambiguous in ["GET /v1/policies/A", "GET /v1/status?policy=A"] {
         json(&node, ambiguous, "").assert_problem(403, "not-allowed", "a policy and an event");
     }
+}
+
+fn imports(tour: &mut Tour) {
+    let files = [("events", "Subject,Start Date\nFair,2027-06-07"), ("policies", "id,start\nI,x")];
+    for (subject, file) in files {
+        let (path, csv) = (format!("/v1/import/{subject}"), [("content-type", "text/csv")]);
+        let got = common::send(&tour.node, &format!("POST {path}"), &csv, file);
+        assert_eq!(got.status, 200, "{}", got.text);
+        tour.seen.extend(check("POST", &path, &got));
+    }
+    let item = json!({ "content": { "policy_id": "I", "start_date": "2027-06-07" } });
+    tour.ask("POST /v1/import/items?subject=policies", json!([item]));
 }
 
 fn events(tour: &mut Tour) {

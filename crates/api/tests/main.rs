@@ -7,6 +7,7 @@ mod api;
 mod dav;
 mod description;
 mod guard;
+mod import;
 mod report;
 mod retries;
 mod sessions;

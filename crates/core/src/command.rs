@@ -31,6 +31,7 @@ pub use crate::model::{
     SystemStatus, SystemView, UnconfirmedView, UndoneView, Version, WinnerView, WrittenView,
 };
 pub use crate::model::{EvidenceView, OfficeEvidence, SignOffView, VersionReport, VersionTotals};
+pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 pub use crate::person::{Person, PersonRole};
 use crate::receipt_proof::ReceiptProof;
 use crate::statement::{Admit, Invite, Remove, Succeed};
@@ -216,6 +217,12 @@ requests! {
     TakenOver(bool) {
         /// Write what an external system says of an event.
         ImportEdit(ImportEdit) for Office;
+    }
+
+    /// The effect, or after a dry run the predicted one.
+    FileImported(FileImported) {
+        /// Import one event or policy from a file.
+        FileImport(FileImport) for Office;
     }
 
     /// The event as it stands.

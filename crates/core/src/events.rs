@@ -16,6 +16,7 @@ pub(crate) mod policy_terms;
 pub(crate) mod privacy;
 pub(crate) mod property;
 pub(crate) mod schedule;
+pub(crate) mod schedule_input;
 pub mod scheduling;
 pub(crate) mod series_edit;
 pub(crate) mod status;

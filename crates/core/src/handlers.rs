@@ -8,6 +8,7 @@ pub(crate) mod conflicts;
 pub(crate) mod erase;
 pub(crate) mod erase_person;
 pub(crate) mod events;
+pub(crate) mod file_import;
 pub(crate) mod found;
 pub(crate) mod import;
 mod invitations;

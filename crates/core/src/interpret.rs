@@ -24,6 +24,7 @@ use crate::events::overrides::{self, remove_orphans};
 use crate::events::parsed::Event;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::events::policy::parts;
+use crate::events::schedule_input;
 use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::ids::EntryHash;
@@ -147,13 +148,15 @@ fn edit_current_version(
             "this version of the program fails at merging event {uid:?} ({problem}): upgrade this node, then edit it"
         )));
     }
-    let warnings =
+    schedule_input::normalize(target.fields(), &mut edits)?;
+    let mut warnings =
         Vec::from_iter(privacy::protect_occurrences(log, calendars, &target, &mut edits)?);
     let mut after = Object::new();
     if target.current().is_none() || !edits.is_empty() {
         after = target.after(&edits)?;
         series_edit::complete(target.fields(), &mut after, &mut edits);
         replace_orphans(log, calendars, &target, &mut edits);
+        warnings.extend(schedule_input::warnings(&after, &edits));
     }
     if target.current().is_some() && edits.is_empty() {
         return Ok(Interpretation::Unchanged(target.into_current().map(Box::new)));

@@ -2,6 +2,7 @@
 
 mod bookings;
 mod conflicts;
+mod file_import;
 mod plans;
 mod report;
 mod schemas;
@@ -19,6 +20,7 @@ pub use bookings::{
 };
 pub(crate) use conflicts::conflict_id;
 pub use conflicts::{ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery};
+pub use file_import::{FileImport, FileImported, FileItem, ImportOutcome};
 pub use plans::{ErasurePlan, EventSample, KeepReason, PersonErasureView};
 pub use report::*;
 pub use systems::{

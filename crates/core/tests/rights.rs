@@ -9,10 +9,10 @@ use common::{World, signer};
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject,
-    Discard, EditCalendar, EditResource, Erase, ErasePerson, FourEyes, ImportEdit, KeepEdit,
-    MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS, Reject,
-    RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext, SignOff,
-    Undo, Withdraw,
+    Discard, EditCalendar, EditResource, Erase, ErasePerson, FileImport, FileItem, FourEyes,
+    ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS,
+    Reject, RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext,
+    SignOff, Undo, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -75,6 +75,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             dry_run: false,
         }
         .into(),
+        FileImport { item: Box::new(FileItem::Policy(Object::new())), dry_run: true }.into(),
         Discard { uid: uid.clone(), condition: condition.clone() }.into(),
         EditCalendar { calendar: "team".into(), patch: None }.into(),
         Resolve { conflict: none(), keep: Value::Null }.into(),

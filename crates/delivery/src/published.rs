@@ -1,11 +1,13 @@
 //! A calendar that somebody publishes at an address, such as school holidays, or an office's own from Exchange or Google: it is
 //! followed, and nothing is delivered to it. An answer that is broken, endless or suddenly short changes nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_calendar::{Object, Series, ical};
+use fasti_calendar::ical::{NO_UID, ReadOptions};
+use fasti_calendar::reader::{self, Summary};
+use fasti_calendar::{Object, Series, Zone, encoding};
 use fasti_core::collection::uid_beside;
 use fasti_core::command::ImportEdit;
 use fasti_core::domain::Status;
@@ -13,8 +15,8 @@ use fasti_core::outbox::{Agreed, Subscription, Target, all_agreed};
 use fasti_core::{Disk, EntryHash};
 use http_body_util::Full;
 use hyper::header::{
-    ACCEPT, AUTHORIZATION, ETAG, HeaderName, HeaderValue, IF_MODIFIED_SINCE, IF_NONE_MATCH,
-    LAST_MODIFIED, USER_AGENT,
+    ACCEPT, AUTHORIZATION, CONTENT_TYPE, ETAG, HeaderName, HeaderValue, IF_MODIFIED_SINCE,
+    IF_NONE_MATCH, LAST_MODIFIED, USER_AGENT,
 };
 use hyper::{Method, Request, StatusCode, Uri};
 use jiff::Timestamp;
@@ -37,11 +39,13 @@ const EVENTS_MAX: usize = 20_000;
 const LOOK_EVERY_S_MAX: u64 = 7 * 86_400;
 /// If so many events or more have gone, and they are more than half, somebody has lost them.
 const LOSS_MIN: usize = 3;
+/// The most findings about a feed that its status lists.
+const LISTED_MAX: usize = 3;
 /// While an event's change is on its way elsewhere.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// How it is followed, as the subscription says it.
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Options {
     /// How long to wait for an answer.
@@ -54,6 +58,10 @@ struct Options {
     calendar: Option<String>,
     /// Whether other offices see only when people are busy.
     busy: bool,
+    /// The IANA time zone of times without a known zone.
+    time_zone: Option<String>,
+    /// The text's encoding, if the server does not declare the right one.
+    encoding: Option<String>,
     /// See [`declared_kind`].
     #[serde(rename = "kind")]
     _kind: Option<String>,
@@ -67,6 +75,8 @@ impl Default for Options {
             look_every_s: 900,
             calendar: None,
             busy: false,
+            time_zone: None,
+            encoding: None,
             _kind: None,
         }
     }
@@ -102,6 +112,14 @@ impl Published {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));
         }
+        if options.time_zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
+            return Err(TargetError::new(
+                "time_zone",
+                "expected an IANA time zone such as America/Denver",
+            ));
+        }
+        encoding::decode(b"", options.encoding.as_deref())
+            .map_err(|error| TargetError::new("encoding", error.to_string()))?;
         // What programs write in place of https.
         let url = match target.url.split_once("://") {
             Some(("webcal" | "webcals", rest)) => format!("https://{rest}"),
@@ -113,13 +131,16 @@ impl Published {
     }
 
     pub(crate) fn shown(&self) -> Value {
-        let Options { timeout_s, ca, look_every_s, calendar, busy, .. } = &self.options;
+        let Options { timeout_s, ca, look_every_s, calendar, busy, time_zone, encoding, .. } =
+            &self.options;
         json!({
             "timeout_s": timeout_s,
             "ca": ca,
             "look_every_s": look_every_s,
             "calendar": calendar,
             "busy": busy,
+            "time_zone": time_zone,
+            "encoding": encoding,
         })
     }
 
@@ -130,8 +151,9 @@ impl Published {
     /// Whether there is a calendar.
     pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         let answer = self.ask(&Version::default()).await?;
-        let count = events_in(&answer.body)?.len();
-        Ok(format!("a calendar with {count} events is there"))
+        let (events, summary) = events_in(&answer, &self.options)?;
+        let findings = describe(&summary).map(|text| format!("; {text}")).unwrap_or_default();
+        Ok(format!("a calendar with {} events is there{findings}", events.len()))
     }
 
     async fn ask(&self, known: &Version) -> Result<Answer, DeliveryError> {
@@ -174,26 +196,70 @@ impl Version {
     }
 }
 
-/// The events of an answer, if it is a whole calendar.
-fn events_in(text: &[u8]) -> Result<Vec<Object>, FeedError> {
-    if text.len() >= BYTES_MAX {
+/// The events of an answer and the findings about them, if it is a whole calendar.
+fn events_in(answer: &Answer, options: &Options) -> Result<(Vec<Object>, Summary), FeedError> {
+    if answer.body.len() >= BYTES_MAX {
         return Err(FeedError::TooLarge { max: BYTES_MAX });
     }
-    let end = text.trim_ascii_end();
-    if !end.to_ascii_uppercase().ends_with(b"END:VCALENDAR") {
+    let content_type = answer.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let label = options.encoding.as_deref().or(content_type.and_then(encoding::charset));
+    let text = encoding::decode(&answer.body, label).map_err(FeedError::Encoding)?;
+    if !text.bytes.trim_ascii_end().to_ascii_uppercase().ends_with(b"END:VCALENDAR") {
         return Err(FeedError::Truncated);
     }
     let mut events = Vec::new();
-    let mut is_long = false;
-    // What can't be read of it is somebody else's to mend.
-    ical::read_each(text, |_, event| {
-        is_long = events.len() == EVENTS_MAX;
-        if !is_long {
-            events.push(event);
-        }
-        !is_long
+    let read_options = ReadOptions { zone: options.time_zone.as_deref(), messages: false };
+    let summary = reader::read(&text, &read_options, |entry| {
+        events.push(entry.event);
+        events.len() <= EVENTS_MAX
     });
-    if is_long { Err(FeedError::TooManyEvents { max: EVENTS_MAX }) } else { Ok(events) }
+    if events.len() > EVENTS_MAX {
+        Err(FeedError::TooManyEvents { max: EVENTS_MAX })
+    } else {
+        Ok((events, summary))
+    }
+}
+
+/// The first findings, errors first. They name lines instead of titles, because they are logged.
+fn describe(summary: &Summary) -> Option<String> {
+    let mut findings: Vec<_> = summary.findings.iter().collect();
+    findings.sort_by_key(|finding| !finding.is_error);
+    let listed = findings
+        .iter()
+        .take(LISTED_MAX)
+        .map(|finding| format!("line {}: {}", finding.line, finding.message));
+    let more =
+        (findings.len() > LISTED_MAX).then(|| format!("{} more", findings.len() - LISTED_MAX));
+    (!findings.is_empty()).then(|| listed.chain(more).collect::<Vec<_>>().join(". "))
+}
+
+/// Gives events without a UID the one that they are known by. Release 0.1 derived it from all their lines.
+fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
+    let text = |event: &Object, name: &str| {
+        event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
+    };
+    let identity = |event: &Object| ["title", "start", "due"].map(|name| text(event, name));
+    let current: BTreeSet<String> = events.iter().map(|event| text(event, "uid")).collect();
+    let mut former: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    let mut taken = BTreeSet::new();
+    for Known { event, .. } in
+        known.values().filter(|known| !Status::has_cancellation(&known.event))
+    {
+        match text(event, "fasti:uid") {
+            uid if current.contains(&uid) => drop(taken.insert(uid)),
+            uid if uid.ends_with(NO_UID) => former.entry(identity(event)).or_default().push(uid),
+            _ => {}
+        }
+    }
+    for event in events {
+        let uid = text(event, "uid");
+        if uid.ends_with(NO_UID)
+            && !taken.contains(&uid)
+            && let Some(uid) = former.get_mut(&identity(event)).and_then(Vec::pop)
+        {
+            event.insert("uid".into(), json!(uid));
+        }
+    }
 }
 
 /// Follows one calendar, until it is dropped.
@@ -202,6 +268,8 @@ pub(crate) struct Follower {
     subscription: Arc<Subscription>,
     reports: mpsc::UnboundedSender<Report>,
     version: Version,
+    /// The findings about that version, which stay while it is unchanged.
+    findings: Option<String>,
 }
 
 /// An event as it was published last, and what had changed it here by then.
@@ -216,13 +284,13 @@ impl Follower {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        Self { published, subscription, reports, version: Version::default() }
+        Self { published, subscription, reports, version: Version::default(), findings: None }
     }
 
     pub(crate) async fn run(mut self) {
         loop {
             let (waits, problem) = match self.look().await {
-                Ok(waits) => (waits, None),
+                Ok(waits) => (waits, self.findings.clone()),
                 Err(error) => (false, Some(error.to_string())),
             };
             self.published.obstacle.set(&self.subscription.name, problem);
@@ -239,12 +307,17 @@ impl Follower {
         }
         let version = Version::of(&answer);
         // As long as a large one takes, others have to be served.
-        let events = tokio::task::spawn_blocking(move || events_in(&answer.body)).await;
-        let events = events.map_err(|_| DeliveryError::Panicked)??;
-        let events: BTreeMap<String, Object> =
-            events.into_iter().map(|it| self.placed(it)).collect();
+        let options = self.published.options.clone();
+        let read = tokio::task::spawn_blocking(move || events_in(&answer, &options)).await;
+        let (mut events, summary) = read.map_err(|_| DeliveryError::Panicked)??;
+        self.findings = describe(&summary);
         let known = self.known()?;
-        let gone = self.gone(&known, &events)?;
+        adopt_known_uids(&mut events, &known);
+        let events: BTreeMap<String, Object> =
+            events.into_iter().map(|event| self.placed(event)).collect();
+        // An event that cannot be read is still published, so it keeps its last readable version.
+        let unreadable = summary.unreadable.iter().map(|uid| uid_beside(uid, self.calendar()));
+        let gone = self.gone(&known, &events.keys().cloned().chain(unreadable).collect())?;
         let (mut waits, mut refused) = (false, None);
         for (uid, event) in &events {
             if known.get(uid).is_some_and(|it| it.event == *event) {
@@ -269,16 +342,19 @@ impl Follower {
         refused.map_or(Ok(waits), |(uid, error)| Err(ImportError::Event { uid, error }.into()))
     }
 
+    fn calendar(&self) -> &str {
+        self.published.options.calendar.as_ref().unwrap_or(&self.subscription.name)
+    }
+
     /// An event with its place here. It gets a uid of its own: whoever publishes a calendar has no say in what others wrote.
     fn placed(&self, mut event: Object) -> (String, Object) {
-        let Options { calendar, busy, .. } = &self.published.options;
-        let calendar = calendar.as_ref().unwrap_or(&self.subscription.name);
+        let calendar = self.calendar();
         let known_as = event.get("uid").and_then(Value::as_str).unwrap_or_default().to_owned();
         let uid = uid_beside(&known_as, calendar);
         event.insert("uid".into(), json!(uid));
         event.insert("fasti:uid".into(), json!(known_as));
         event.insert("fasti:calendar".into(), json!(calendar));
-        if *busy {
+        if self.published.options.busy {
             event.insert("privacy".into(), json!("private"));
         }
         (uid, event)
@@ -299,7 +375,7 @@ impl Follower {
     fn gone<'a>(
         &self,
         known: &'a BTreeMap<String, Known>,
-        events: &BTreeMap<String, Object>,
+        published: &BTreeSet<String>,
     ) -> Result<Vec<&'a str>, FeedError> {
         let now = Timestamp::now().as_second();
         let is_ahead = |it: &Known| {
@@ -310,7 +386,7 @@ impl Follower {
         let ahead: Vec<&str> =
             known.iter().filter(|it| is_ahead(it.1)).map(|it| it.0.as_str()).collect();
         let gone: Vec<&str> =
-            ahead.iter().copied().filter(|uid| !events.contains_key(*uid)).collect();
+            ahead.iter().copied().filter(|uid| !published.contains(*uid)).collect();
         if gone.len() >= LOSS_MIN && 2 * gone.len() > ahead.len() {
             return Err(FeedError::MassDeletion { gone: gone.len(), total: ahead.len() });
         }
@@ -336,5 +412,22 @@ impl Follower {
             receipt: serde_json::to_vec(&receipt).unwrap_or_default(),
         };
         import(&self.reports, said).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn events_keep_the_uids_that_release_0_1_gave_them() {
+        let event = |member: &str, uid: &str, title: &str| {
+            let event = json!({ member: uid, "title": title, "start": "2027-06-07T09:00:00" });
+            event.as_object().unwrap().clone()
+        };
+        let known = Known { event: event("fasti:uid", "old@no-uid", "Fair"), heads: Vec::new() };
+        let mut events = [event("uid", "a@no-uid", "Parade"), event("uid", "b@no-uid", "Fair")];
+        adopt_known_uids(&mut events, &BTreeMap::from([("stored".to_owned(), known)]));
+        assert_eq!([&events[0]["uid"], &events[1]["uid"]], ["a@no-uid", "old@no-uid"]);
     }
 }

@@ -6,6 +6,8 @@
 mod calendar;
 pub(crate) mod config;
 mod help;
+mod import;
+mod period;
 mod policy_terms;
 mod run;
 mod sign_off;
@@ -25,6 +27,8 @@ use serde_json::Value;
 
 pub use self::calendar::*;
 pub use self::help::{command, parse};
+pub use self::import::*;
+pub(crate) use self::period::Period;
 pub use self::policy_terms::PolicyTermsArgs;
 pub use self::run::*;
 pub use self::sign_off::*;
@@ -619,7 +623,7 @@ mod tests {
             "policy publish policy_start --policy A --start 2024-02-30",
             "policy publish policy_update --policy A --data [1]",
             "event add --title A",
-            "event add --title A --start tomorrow",
+            "event add --title A --start soon",
             "event add --title A --start 2024-05-06T09:00 --duration 1mo",
             "agenda --time-zone Denver",
             "event add --title A --start 2024-05-06 --json-event -",

@@ -68,6 +68,7 @@ pub(crate) fn check(name: &str) -> Result<(), CommandError> {
         return Err(CommandError::Invalid { path: name.into(), problem });
     }
     let problem = match closest(name) {
+        _ if name == "end" => "events have no end; give a duration such as \"PT1H30M\"".into(),
         Some(meant) => format!("events have no such property; did you mean {meant:?}?"),
         None if name.contains([':', '.']) => return Ok(()),
         None => format!(

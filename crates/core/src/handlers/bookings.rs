@@ -22,7 +22,8 @@ pub(crate) fn book(
     tx: &mut Transaction<'_>,
     request: BookRequest,
 ) -> Result<ResourceId, CommandError> {
-    let BookRequest { resource, uid, event, slots, zone } = request;
+    let BookRequest { resource, uid, mut event, slots, zone } = request;
+    event.iter_mut().for_each(fasti_calendar::normalize);
     tx.refresh_bookings();
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;

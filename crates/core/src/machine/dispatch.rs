@@ -8,8 +8,8 @@ use crate::disk::Pages;
 use crate::error::CommandError;
 use crate::gossip::Gossip;
 use crate::handlers::{
-    approvals, bookings, caldav, conflicts, erase, erase_person, events, import, levels, members,
-    plan, resources, retention, sign_off, split, undo,
+    approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import, import,
+    levels, members, plan, resources, retention, sign_off, split, undo,
 };
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Incarnation, OfficeId};
@@ -101,6 +101,7 @@ impl Dispatcher<'_> {
             }
             Command::DeleteObject(request) => self.write(actor, request, caldav::delete),
             Command::MoveObject(request) => self.write(actor, request, caldav::relocate),
+            Command::FileImport(request) => self.write(actor, request, file_import::import),
             Command::Split(request) => self.write(actor, request, split::split),
             Command::Restore(request) => {
                 self.write(actor, request, |tx, request| undo::restore(tx, &request))

@@ -1,6 +1,6 @@
 //! Resources, the states of their bookings, and the times that an event needs.
 
-use fasti_calendar::{Occurrence, Zone};
+use fasti_calendar::{Diagnostic, Occurrence, Zone, unknown_zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 
@@ -92,6 +92,9 @@ impl Times {
         let series = event
             .series()
             .map_err(|error| invalid("event", format!("it has no time to be booked: {error}")))?;
+        if let Some(name) = unknown_zone(series) {
+            return Err(invalid("timeZone", Diagnostic::UnknownZone(name).to_string()));
+        }
         let zone = event.schedule().booking_zone().unwrap_or("UTC");
         let zone = Zone::iana(zone).ok_or_else(|| {
             invalid("zone", format!("{zone:?} is no IANA time zone, such as America/Denver"))

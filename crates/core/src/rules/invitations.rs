@@ -129,6 +129,9 @@ pub(crate) fn responses(
                 None if calendars.private().is_secret(uid) => {
                     "a confidential event books nothing: make it private"
                 }
+                None if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() => {
+                    "the event's time zone is unknown: choose another one"
+                }
                 None => "not booked",
             }));
         } else {

@@ -60,6 +60,8 @@ pub enum FeedError {
     Moved { status: StatusCode, location: String },
     #[error("it is longer than {max} bytes")]
     TooLarge { max: usize },
+    #[error("{0}; set the option encoding, such as encoding=windows-1251")]
+    Encoding(fasti_calendar::encoding::EncodingError),
     #[error("the answer is no whole calendar")]
     Truncated,
     #[error("it has more than {max} events")]

@@ -17,6 +17,14 @@ pub enum PolicyCall {
     ///   fasti policy publish policy_end --policy YSP-2024 --end 2024-12-31
     #[command(verbatim_doc_comment)]
     Publish(PublishArgs),
+    /// Import policies from a CSV or xlsx file
+    ///
+    /// The columns are policy_id, title, start_date and end_date; other columns become payload fields. Existing policies
+    /// are updated where the file differs. Invalid rows are listed, and the exit status is then 1.
+    ///
+    ///   fasti policy import policies.xlsx --dry-run
+    #[command(verbatim_doc_comment)]
+    Import(PolicyImportArgs),
     /// List policies and their approval states
     List,
     /// Show a policy, its approvals and any changes since approval
@@ -192,14 +200,22 @@ pub enum EventCall {
         #[arg(long, short)]
         yes: bool,
     },
-    /// Import events and tasks from an iCalendar file (.ics)
+    /// Import events and tasks from iCalendar (.ics), a Google Takeout zip, CSV or xlsx
     ///
-    /// Existing events are updated where the file differs. If some items are invalid, the command lists them, imports
-    /// the rest and exits with status 1.
+    /// Existing events take the file's changes and keep later edits. No invitations are sent. If some items are invalid,
+    /// the command lists them, imports the rest and exits with status 1.
     ///
     ///   fasti event import holidays.ics --calendar holidays
     #[command(verbatim_doc_comment)]
     Import(ImportArgs),
+    /// List or repair events whose time zone or recurrence rule has no effect
+    ///
+    /// The exit status is 1 while any such event remains.
+    ///
+    ///   fasti event check --repair
+    ///   fasti event check UID --repair --time-zone Europe/Berlin
+    #[command(verbatim_doc_comment)]
+    Check(CheckArgs),
     /// Export events and tasks as an iCalendar file (.ics)
     ///
     ///   fasti event export > all.ics
@@ -214,12 +230,15 @@ pub struct AddArgs {
     /// The event's title
     #[arg(long, required_unless_present = "json_event")]
     pub title: Option<String>,
-    /// The start: a date, or a local date-time such as 2024-05-06T09:00
+    /// The start, such as 2024-05-06, 2024-05-06T09:00, "6 May 2024 2pm" or tomorrow
     #[arg(long, required_unless_present = "json_event", value_name = "WHEN")]
     pub start: Option<Local>,
     /// The duration, such as 30m, 1h30m or 2d [default: 1d if --start is a date]
     #[arg(long)]
     pub duration: Option<Duration>,
+    /// The end instead of a duration: a time, a date and time, or the last day
+    #[arg(long, value_name = "WHEN", conflicts_with_all = ["duration", "json_event"])]
+    pub end: Option<Local>,
     /// The time zone of --start, such as America/Denver [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
@@ -315,6 +334,9 @@ pub struct BookArgs {
     /// The new event's duration, such as 30m or 1h30m
     #[arg(long, conflicts_with = "event", default_value = "1h")]
     pub duration: Duration,
+    /// The new event's end instead of a duration, such as 10:30
+    #[arg(long, value_name = "WHEN", conflicts_with_all = ["duration", "event"])]
+    pub end: Option<Local>,
     /// The new event's title
     #[arg(long, required_unless_present = "event", conflicts_with = "event")]
     pub title: Option<String>,
@@ -405,7 +427,7 @@ pub struct RestoreEventArgs {
     #[arg(long = "field", value_name = "PATH")]
     pub fields: Vec<String>,
     /// Restore only the occurrence with this original start time (repeatable)
-    #[arg(long = "occurrence", value_name = "START")]
+    #[arg(long = "occurrence", value_parser = without_offset, value_name = "START")]
     pub occurrences: Vec<Local>,
 }
 
@@ -425,10 +447,10 @@ pub struct ReportArgs {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["policy", "as_of"])]
     pub person: Option<String>,
     /// With --person: the first day of records to include
-    #[arg(long, value_name = "DAY", requires = "person")]
+    #[arg(long, value_parser = day, value_name = "DAY", requires = "person")]
     pub from: Option<Date>,
     /// With --person: the last day of records to include
-    #[arg(long, value_name = "DAY", requires = "person")]
+    #[arg(long, value_parser = day, value_name = "DAY", requires = "person")]
     pub to: Option<Date>,
 }
 
@@ -485,9 +507,18 @@ pub struct ImportArgs {
     /// The calendar to import into [default: each event's current calendar, if any]
     #[arg(long)]
     pub calendar: Option<String>,
-    /// Show what would be imported and which items are invalid, and change nothing
+    /// Show the result, and change nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// Replace later edits, and unrelated events with the same UID
+    #[arg(long)]
+    pub overwrite: bool,
+    /// The time zone of times without a known zone [default for spreadsheets: the system time zone]
+    #[arg(long, value_name = "ZONE")]
+    pub time_zone: Option<Zone>,
+    /// The date order and encoding.
+    #[command(flatten)]
+    pub format: FileFormatArgs,
 }
 
 /// `fasti event export`

@@ -96,6 +96,7 @@ fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), Strin
     }
     let texts = match value {
         DeValue::String(text) => vec![text.to_string()],
+        DeValue::Integer(number) if number.radix() == 10 => vec![number.as_str().to_owned()],
         DeValue::Array(all) if matches!(option.get_action(), ArgAction::Append) => all
             .iter()
             .map(|item| item.get_ref().as_str().map(String::from))
@@ -194,6 +195,12 @@ mod tests {
     }
 
     #[test]
+    fn numbers_need_no_quotes() {
+        assert_eq!(run("cache-mb = 64", "run").cache_mb, 64);
+        assert_eq!(run("cache-mb = 1_024", "run").cache_mb, 1024);
+    }
+
+    #[test]
     fn a_node_elsewhere_is_not_run_by_the_file_of_this_machine_unless_told() {
         let text = "http = '0.0.0.0:1'";
         assert_eq!(run(text, "run --dir elsewhere").http.port(), 8377);
@@ -220,7 +227,8 @@ mod tests {
             ("[run]\nhttp = ''", "there is no \"run\""),
             ("config = 'x'", "there is no \"config\""),
             ("no-mdns = 'yes'", "no-mdns takes true or false"),
-            ("http = 8377", "http takes a text, such as http = \"…\""),
+            ("http = true", "http takes a text, such as http = \"…\""),
+            ("http = 8377", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("http = '8377'", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("listen = ['0.0.0.0:8378']", "expected a multiaddress such as /ip4/0.0.0.0/tcp/8378"),
             ("listen = [1]", "listen takes texts"),

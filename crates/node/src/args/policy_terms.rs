@@ -2,10 +2,11 @@
 
 use clap::Args;
 use fasti_core::command::Object;
+use fasti_import::dates::Written;
 use jiff::civil::{Date, Time};
 use serde_json::{Value, json};
 
-use super::{Duration, Zone};
+use super::{Duration, Zone, day};
 
 /// A policy's optional terms. Those that are not given stay as they are.
 #[derive(Debug, Default, Args)]
@@ -18,7 +19,7 @@ pub struct PolicyTermsArgs {
     #[arg(long, conflicts_with = "offices")]
     pub all_offices: bool,
     /// The day by which offices must sign off
-    #[arg(long, value_name = "DATE")]
+    #[arg(long, value_parser = day, value_name = "DATE")]
     pub implement_by: Option<Date>,
     /// A named deadline; without a date, removes it (repeatable)
     #[arg(long = "deadline", value_name = "NAME=DATE", value_parser = deadline)]
@@ -42,7 +43,7 @@ pub struct PolicyTermsArgs {
     #[arg(long, value_name = "NAME", requires = "meeting")]
     pub meeting_room: Option<String>,
     /// Days without a meeting (comma-separated)
-    #[arg(long, value_delimiter = ',', value_name = "DATES", requires = "meeting")]
+    #[arg(long, value_delimiter = ',', value_parser = day, value_name = "DATES", requires = "meeting")]
     pub meeting_except: Vec<Date>,
     /// Remove the meeting
     #[arg(long, conflicts_with = "meeting")]
@@ -81,15 +82,16 @@ impl PolicyTermsArgs {
 }
 
 fn time_of_day(text: &str) -> Result<Time, String> {
-    Time::strptime("%H:%M", text)
-        .or_else(|_| Time::strptime("%H:%M:00", text))
-        .map_err(|_| "expected a 24-hour time such as 9:00 or 14:30".into())
+    let written =
+        Written::parse(text).filter(|written| written.day.is_none() && written.offset.is_none());
+    let time = written.and_then(|written| written.time).filter(|time| time.second() == 0);
+    time.ok_or_else(|| "expected a time such as 9:00, 14:30 or 2pm".into())
 }
 
 fn deadline(text: &str) -> Result<(String, Option<Date>), String> {
     let expected =
         || "expected a name and a date, such as \"Applications due=2027-05-01\"".to_owned();
-    let (name, day) = text.rsplit_once('=').ok_or_else(expected)?;
-    let day = (!day.is_empty()).then(|| day.parse()).transpose().map_err(|_| expected())?;
+    let (name, date) = text.rsplit_once('=').ok_or_else(expected)?;
+    let day = (!date.is_empty()).then(|| day(date)).transpose().map_err(|_| expected())?;
     Ok((name.trim().to_owned(), day))
 }

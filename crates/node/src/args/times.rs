@@ -3,9 +3,10 @@
 use std::fmt;
 use std::str::FromStr;
 
-use jiff::civil::{Date, DateTime};
+use fasti_import::dates::Written;
+use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
-use jiff::tz::TimeZone;
+use jiff::tz::{Offset, TimeZone};
 use jiff::{Span, SpanRelativeTo, Timestamp, ToSpan as _};
 
 /// How long: `30m`, `1h30m` or `7d`; `PT1H30M` (ISO 8601) means the same as `1h30m`.
@@ -37,6 +38,12 @@ impl FromStr for Duration {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.trim();
+        // The minutes of 1h30 need no unit.
+        let minutes = text.split_once('h').filter(|(_, minutes)| {
+            minutes.len() == 2 && minutes.parse::<u8>().is_ok_and(|n| n < 60)
+        });
+        let text = if minutes.is_some() { format!("{text}m") } else { text.to_owned() };
         let span = text.parse::<Span>().ok().filter(|span| {
             // Months differ in length, so that events can't have them.
             let is_whole = span.get_years() == 0 && span.get_months() == 0;
@@ -97,11 +104,16 @@ pub fn some_time(text: &str) -> Result<Duration, String> {
 
 /// A time of today, or as [`Local`].
 pub(super) fn lately(text: &str) -> Result<Local, String> {
-    let today = Timestamp::now().to_zoned_datetime(TimeZone::system()).date();
-    let full = format!("{today}T{text}");
-    full.parse()
-        .or_else(|_| text.parse())
-        .map_err(|error: String| format!("{error}; or a time of today, such as 10:00"))
+    text.parse().map_err(|error: String| format!("{error}; or a time of today, such as 10:00"))
+}
+
+/// A time on an event's own clock, such as a recurrence ID.
+pub(super) fn without_offset(text: &str) -> Result<Local, String> {
+    let local: Local = text.parse()?;
+    match local.has_offset() {
+        true => Err("expected the time in the event's own time zone, without an offset".into()),
+        false => Ok(local),
+    }
 }
 
 /// A time zone by its IANA name, such as `America/Denver`.
@@ -141,29 +153,68 @@ impl FromStr for Zone {
     }
 }
 
-/// A day, `2024-04-01`, or a date and time on the clock of some place, `2024-04-01T09:00`.
+/// A day or a date and time: `2024-04-01`, `2024-04-01T09:00-06:00`, `1 Apr 2024 2pm`, `tomorrow` or `14:00`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Local(String);
+pub struct Local {
+    /// The day, or the date and time with seconds. Relative days are those of the system time zone.
+    text: String,
+    offset: Option<Offset>,
+    anchor: Anchor,
+}
+
+/// How the day was given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Anchor {
+    Date,
+    DaysFromToday(i8),
+    /// A time alone, which is today unless it ends something.
+    Omitted,
+}
 
 impl Local {
     /// Whether it is a day.
     pub fn is_day(&self) -> bool {
-        self.0.len() == 10
+        self.text.len() == 10
+    }
+
+    /// Whether it names its offset from UTC.
+    pub fn has_offset(&self) -> bool {
+        self.offset.is_some()
     }
 
     /// The day that it is, or is on.
     pub fn day(&self) -> Date {
-        self.0.get(..10).and_then(|day| day.parse().ok()).unwrap_or_default()
+        self.text.get(..10).and_then(|day| day.parse().ok()).unwrap_or_default()
     }
 
-    /// The day, or the date and time with seconds.
+    /// The day, or the date and time with seconds. Call [`Self::in_zone`] first, to apply an offset.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.text
     }
 
     /// The date and time, of a day its first one: as events have it (RFC 8984, 1.4.4).
     pub fn date_time(&self) -> String {
-        if self.is_day() { format!("{}T00:00:00", self.0) } else { self.0.clone() }
+        if self.is_day() { format!("{}T00:00:00", self.text) } else { self.text.clone() }
+    }
+
+    /// The same on the clocks of a zone: an offset is applied, and "today" is that zone's.
+    #[must_use]
+    pub fn in_zone(&self, zone: &TimeZone) -> Self {
+        let at = self.start(zone).ok().filter(|_| self.has_offset());
+        match at.map(|at| zone.to_datetime(at)) {
+            Some(at) => Self::new(at.date(), Some(at.time()), None),
+            None => self.dated(zone),
+        }
+    }
+
+    /// Applies an offset, for commands that have no zone and work in UTC.
+    pub(crate) fn in_utc(self) -> Self {
+        if self.has_offset() { self.in_zone(&TimeZone::UTC) } else { self }
+    }
+
+    /// Puts a time that has no day on this day.
+    pub(crate) fn on_day(&self, day: Date) -> Self {
+        if self.anchor == Anchor::Omitted { self.with_day(day) } else { self.clone() }
     }
 
     /// When it begins on clocks of that zone.
@@ -171,7 +222,8 @@ impl Local {
     /// # Errors
     /// It is further away than time goes.
     pub fn start(&self, zone: &TimeZone) -> Result<Timestamp, jiff::Error> {
-        zone.to_timestamp(self.date_time().parse()?)
+        let local: DateTime = self.dated(zone).date_time().parse()?;
+        self.offset.map_or_else(|| zone.to_timestamp(local), |offset| offset.to_timestamp(local))
     }
 
     /// When it is over: a day ends with the next one's beginning.
@@ -179,14 +231,39 @@ impl Local {
     /// # Errors
     /// It is further away than time goes.
     pub fn end(&self, zone: &TimeZone) -> Result<Timestamp, jiff::Error> {
-        let start: DateTime = self.date_time().parse()?;
-        zone.to_timestamp(if self.is_day() { start.checked_add(1.day())? } else { start })
+        if self.is_day() {
+            Self::from(self.dated(zone).day().tomorrow()?).start(zone)
+        } else {
+            self.start(zone)
+        }
+    }
+
+    fn new(day: Date, time: Option<Time>, offset: Option<Offset>) -> Self {
+        let time = time.map(|time| time.strftime("T%H:%M:%S").to_string()).unwrap_or_default();
+        Self { text: format!("{day}{time}"), offset, anchor: Anchor::Date }
+    }
+
+    fn with_day(&self, day: Date) -> Self {
+        Self {
+            text: format!("{day}{}", &self.text[10..]),
+            offset: self.offset,
+            anchor: Anchor::Date,
+        }
+    }
+
+    fn dated(&self, zone: &TimeZone) -> Self {
+        let days = match self.anchor {
+            Anchor::Date => return self.clone(),
+            Anchor::DaysFromToday(days) => days,
+            Anchor::Omitted => 0,
+        };
+        self.with_day(zone.to_datetime(Timestamp::now()).date().saturating_add(days.days()))
     }
 }
 
 impl From<Date> for Local {
     fn from(day: Date) -> Self {
-        Self(day.to_string())
+        Self::new(day, None, None)
     }
 }
 
@@ -194,22 +271,41 @@ impl FromStr for Local {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        if let Ok(day) = day(text) {
-            return Ok(day.into());
-        }
-        match text.parse::<DateTime>() {
-            Ok(at) if text.len() > 10 => Ok(Self(at.strftime("%Y-%m-%dT%H:%M:%S").to_string())),
-            _ => {
-                Err("expected a day or a date and time, such as 2024-04-01 or 2024-04-01T09:00"
-                    .into())
+        let expected = || {
+            "expected a day or a date and time, such as 2024-04-01 or 2024-04-01T09:00".to_owned()
+        };
+        let today = TimeZone::system().to_datetime(Timestamp::now()).date();
+        let (word, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
+        let relative = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
+        let relative = relative.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
+        let (text, anchor) = match relative {
+            Some((_, days)) => (
+                format!("{} {rest}", today.saturating_add(days.days())),
+                Anchor::DaysFromToday(days),
+            ),
+            None => (text.to_owned(), Anchor::Date),
+        };
+        let Written { day, time, offset } = Written::parse(&text).ok_or_else(|| match text.rsplit_once('-') {
+            Some((start, end)) if start.contains(':') && end.contains(':') => {
+                "expected one time, not a range: use --end, or write an offset as in 2024-04-01T09:00-06:00".into()
             }
-        }
+            _ => expected(),
+        })?;
+        let (day, anchor) = match day.map(|day| day.resolve(None)) {
+            Some(Some(day)) if day.year() >= 0 => (day, anchor),
+            Some(Some(_)) => return Err(expected()),
+            Some(None) => {
+                return Err("day and month are ambiguous; write 2024-04-01 or 1 Apr 2024".into());
+            }
+            None => (today, Anchor::Omitted),
+        };
+        Ok(Self { anchor, ..Self::new(day, time, offset.filter(|_| time.is_some())) })
     }
 }
 
-/// A day, `2024-04-01`.
+/// A day: `2024-04-01`, `1 Apr 2024` or `today`.
 pub fn day(text: &str) -> Result<Date, String> {
-    let day = text.parse().ok().filter(|_| text.len() == 10);
+    let day = text.parse().ok().filter(Local::is_day).map(|local| local.day());
     day.ok_or_else(|| "expected a day such as 2024-04-01".into())
 }
 
@@ -235,9 +331,9 @@ impl FromStr for Moment {
         if let Ok(at) = text.parse::<Timestamp>() {
             return Ok(Self(at.to_string()));
         }
-        match text.parse::<Local>() {
-            Ok(day) if day.is_day() => Ok(Self(day.0)),
-            Ok(at) => Ok(Self(at.0 + "Z")),
+        match text.parse::<Local>().map(|local| local.in_zone(&TimeZone::UTC)) {
+            Ok(day) if day.is_day() => Ok(Self(day.text)),
+            Ok(at) => Ok(Self(at.text + "Z")),
             Err(_) => {
                 Err("expected a day or a moment in UTC, such as 2024-04-01 or 2024-04-01T09:00"
                     .into())
@@ -283,6 +379,7 @@ mod tests {
         assert_eq!(read("30m"), told(1800, "PT30M", "30m"));
         assert_eq!(read("1h30m"), told(5400, "PT1H30M", "1h30m"));
         assert_eq!(read("PT1H30M"), told(5400, "PT1H30M", "1h30m"));
+        assert_eq!(read("1h30"), told(5400, "PT1H30M", "1h30m"));
         assert_eq!(read("7d"), told(7 * 86_400, "P7D", "7d"));
         for wrong in ["", "1", "soon", "-1h", "1h ago", "1mo", "P1Y", "5ms"] {
             assert!(read(wrong).unwrap_err().contains("1h30m"), "{wrong}");
@@ -297,11 +394,42 @@ mod tests {
 
     #[test]
     fn days_and_times_need_no_seconds() {
-        let read = |text: &str| text.parse::<Local>().map(|it| it.0);
+        let read = |text: &str| text.parse::<Local>().map(|local| local.text);
         assert_eq!(read("2024-05-06").unwrap(), "2024-05-06");
         assert_eq!(read("2024-05-06T09:00").unwrap(), "2024-05-06T09:00:00");
-        for wrong in ["tomorrow", "2024-02-30", "2024-5-6", "2024-05-06T25:00"] {
+        for wrong in ["soon", "", "2024-02-30", "5/6/2024", "2024-05-06T25:00", "13pm"] {
             assert!(read(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn days_and_times_may_be_written_as_people_say_them() {
+        let read = |text: &str| text.parse::<Local>().map(|local| local.text);
+        for text in ["2027-6-7", "7 Jun 2027", "June 7th, 2027"] {
+            assert_eq!(read(text).unwrap(), "2027-06-07");
+        }
+        for text in ["2027-06-07 2pm", "7 Jun 2027 14:00", "7 June 2027 at 2:00 PM"] {
+            assert_eq!(read(text).unwrap(), "2027-06-07T14:00:00");
+        }
+        assert!(read("2027-06-08 09:00-11:00").unwrap_err().contains("--end"));
+    }
+
+    #[test]
+    fn relative_days_are_those_of_the_given_zone() {
+        let zone = TimeZone::get("Pacific/Kiritimati").unwrap();
+        let today = || zone.to_datetime(Timestamp::now()).date();
+        for (text, days, time) in
+            [("today", 0, ""), ("Tomorrow 9:30", 1, "T09:30:00"), ("2pm", 0, "T14:00:00")]
+        {
+            // The day may end in between.
+            let (before, read, after) =
+                (today(), text.parse::<Local>().unwrap().in_zone(&zone), today());
+            assert!(
+                [before, after]
+                    .map(|day| format!("{}{time}", day + days.days()))
+                    .contains(&read.text),
+                "{text}"
+            );
         }
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod booking;
 pub(crate) mod conflicts;
 pub(crate) mod event;
 pub(crate) mod feed;
+pub(crate) mod import;
 pub(crate) mod keep;
 pub(crate) mod key;
 pub(crate) mod level;

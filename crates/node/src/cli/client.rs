@@ -80,6 +80,7 @@ pub(crate) fn read<T: DeserializeOwned>(answer: &Value) -> anyhow::Result<T> {
 }
 
 /// The running node.
+#[derive(Clone)]
 pub(crate) struct Client {
     agent: Agent,
     node: NodeFile,

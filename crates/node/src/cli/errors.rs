@@ -58,8 +58,8 @@ mod tests {
     fn programs_are_told_what_people_are_told() {
         let wrong = |line: &str| without_decoration(&args::parse(line.split(' ')).unwrap_err());
         assert_eq!(
-            wrong("fasti event add --title A --start tomorrow"),
-            "invalid value 'tomorrow' for '--start <WHEN>': expected a day or a date and time, such as 2024-04-01 or \
+            wrong("fasti event add --title A --start soon"),
+            "invalid value 'soon' for '--start <WHEN>': expected a day or a date and time, such as 2024-04-01 or \
              2024-04-01T09:00"
         );
         assert!(wrong("fasti event").contains("--help"));

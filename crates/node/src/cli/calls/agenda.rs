@@ -24,10 +24,10 @@ const LIMIT: usize = 10_000;
 pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::Result<String> {
     let zone = Zone::or_here(args.time_zone.as_ref());
     let today = zone.rules().to_datetime(Timestamp::now()).date();
-    let from = args.from.clone().unwrap_or_else(|| today.into());
+    let from = args.from.as_ref().map_or_else(|| today.into(), |from| from.in_zone(&zone.rules()));
     let first = from.day();
     let to = match &args.to {
-        Some(to) => to.clone(),
+        Some(to) => to.in_zone(&zone.rules()),
         None => first.checked_add(DAYS.days())?.into(),
     };
     let (from, to, zone) = (from.as_str(), to.as_str(), zone.as_str());

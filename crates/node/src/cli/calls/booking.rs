@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use crate::args::{BookArgs, BookingCall, BookingsArgs, Zone};
+use crate::args::{BookArgs, BookingCall, BookingsArgs, Period, Zone};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table};
 
@@ -30,8 +30,10 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
     match (args.event, args.start) {
         (Some(uid), _) => body["uid"] = json!(uid),
         (None, Some(start)) => {
-            body["event"] = json!({ "@type": "Event", "title": args.title, "start": start.date_time(),
-                "timeZone": zone.as_str(), "duration": args.duration.iso() });
+            let period = Period::new(&start, args.end.as_ref(), zone.clone())?;
+            let duration = period.duration.unwrap_or_else(|| args.duration.iso());
+            body["event"] = json!({ "@type": "Event", "title": args.title, "start": period.start,
+                "timeZone": period.zone.as_str(), "duration": duration });
         }
         (None, None) => {}
     }

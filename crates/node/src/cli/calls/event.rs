@@ -1,6 +1,7 @@
 //! `fasti event`
 
 mod automerge;
+mod check;
 mod erase;
 mod erase_person;
 mod files;
@@ -18,7 +19,7 @@ use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use super::agenda::occurrences;
-use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Zone};
+use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
 use crate::cli::client::Client;
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, written,
@@ -36,7 +37,7 @@ pub(crate) fn call(
         EventCall::Add(args) => {
             let event = match &args.json_event {
                 Some(file) => read_event(file)?,
-                None => new_event(args),
+                None => new_event(args)?,
             };
             written(&client()?.post("/v1/events", &event)?, json)
         }
@@ -44,7 +45,10 @@ pub(crate) fn call(
             let (event, etag) = client()?.ask("GET", &path(&uid), None, None)?;
             Ok(shown(&uid, &event, &etag, json))
         }
-        EventCall::List { from, to } => list(&client()?, from, to, json),
+        EventCall::List { from, to } => {
+            let [from, to] = [from, to].map(|time| time.map(|time| time.in_utc()));
+            list(&client()?, from, to, json)
+        }
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match }) => {
             let patch = match merge {
                 Some(patch) => patch,
@@ -73,7 +77,8 @@ pub(crate) fn call(
             true => erase::list(&client()?, json),
             false => erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, json }),
         },
-        EventCall::Import(args) => files::import(client, &args, json),
+        EventCall::Import(args) => super::import::events(client, &args, json),
+        EventCall::Check(args) => check::check(&client()?, &args, json),
         EventCall::Export(args) => files::export(&client()?, &args, json),
     }
 }
@@ -210,17 +215,19 @@ fn status(event: &Value) -> Cell {
     }
 }
 
-fn new_event(args: AddArgs) -> Value {
+fn new_event(args: AddArgs) -> anyhow::Result<Value> {
     let mut event = json!({ "@type": "Event", "title": args.title });
     let mut duration = args.duration.map(|it| it.iso());
     let mut zone = args.time_zone;
     if let Some(start) = args.start {
-        event["start"] = json!(start.date_time());
-        if start.is_day() {
+        let period = Period::new(&start, args.end.as_ref(), Zone::or_here(zone.as_ref()))?;
+        event["start"] = json!(period.start);
+        duration = period.duration.or(duration);
+        if start.is_day() && args.end.as_ref().is_none_or(Local::is_day) {
             event["showWithoutTime"] = json!(true);
             duration = duration.or_else(|| Some("P1D".into()));
-        } else {
-            zone = zone.or_else(Zone::here);
+        } else if zone.is_some() || Zone::here().is_some() || start.has_offset() {
+            zone = Some(period.zone);
         }
     }
     let zone = zone.map(|it| it.as_str().to_owned());
@@ -230,7 +237,7 @@ fn new_event(args: AddArgs) -> Value {
             event[field] = json!(value);
         }
     }
-    event
+    Ok(event)
 }
 
 fn read_event(file: &Path) -> anyhow::Result<Value> {

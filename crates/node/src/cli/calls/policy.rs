@@ -23,6 +23,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
     };
     match call {
         PolicyCall::Publish(args) => publish(client, args, json),
+        PolicyCall::Import(args) => super::import::policies(|| Ok(client.clone()), &args, json),
         PolicyCall::List => list(client, json),
         PolicyCall::Show { policy } => {
             let answer = client.get(&format!("/v1/policies/{}", path_segment(&policy)))?;

@@ -1,0 +1,274 @@
+//! Importing files: iCalendar, CSV, xlsx and zip.
+
+mod bodies;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use fasti_calendar::Zone;
+use fasti_calendar::merge::Incoming;
+use fasti_core::command::{FileImport, FileImported, FileItem, ImportOutcome};
+use fasti_import::dates::DateOrder;
+use fasti_import::{Item, Message, Options, Report, Subject};
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use tokio::sync::mpsc;
+
+use self::bodies::{File, Items};
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
+use crate::http::problem::{Problem, ProblemDocument};
+use crate::http::response::{MultiStatus, responses};
+use crate::state::AppState;
+
+/// The items that the core is given at a time. Other requests wait behind them.
+const BATCH: usize = 200;
+
+const OUTCOMES: &[(u16, &str)] = &[
+    (200, "Every item was tried. Check `problems` and `warnings`."),
+    (207, "The import stopped partway. Repeating it is safe."),
+];
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EventFileQuery {
+    /// The calendar to import into. By default, existing events stay in theirs.
+    calendar: Option<String>,
+    /// Return the result and change nothing.
+    #[serde(default)]
+    dry_run: bool,
+    /// Replace later edits, and unrelated events with the same UID.
+    #[serde(default)]
+    overwrite: bool,
+    /// The IANA time zone of times without a known zone. For spreadsheets, the default is the office's.
+    time_zone: Option<String>,
+    /// The order of a spreadsheet's dates, if they are ambiguous.
+    date_order: Option<DateOrder>,
+    /// The text's encoding, if it is not Unicode. The default is the `charset` in `Content-Type`.
+    encoding: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PolicyFileQuery {
+    /// Return the result and change nothing.
+    #[serde(default)]
+    dry_run: bool,
+    /// The order of the dates, if they are ambiguous.
+    date_order: Option<DateOrder>,
+    /// The text's encoding, if it is not Unicode. The default is the `charset` in `Content-Type`.
+    encoding: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ItemsQuery {
+    /// The kind of the items.
+    subject: Subject,
+    /// The calendar to import events into. By default, existing events stay in theirs.
+    calendar: Option<String>,
+    /// Return the result and change nothing.
+    #[serde(default)]
+    dry_run: bool,
+    /// Replace later edits of events, and unrelated events with the same UID.
+    #[serde(default)]
+    overwrite: bool,
+}
+
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct ImportResult {
+    #[serde(flatten)]
+    report: Report,
+    /// Present if the node failed partway.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ImportStop")]
+    stopped: Option<ImportStop>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ImportStop {
+    /// The line or row of the first item that failed.
+    line: usize,
+    problem: ProblemDocument,
+}
+
+responses! {
+    pub(crate) enum ImportResponse {
+        Complete(Json<ImportResult>),
+        Stopped(MultiStatus<Json<ImportResult>>),
+    }
+}
+
+pub(crate) const EVENTS: Doc = Doc::new("importEvents", "Import events from a file")
+    .details("Reads iCalendar, a zip archive of it, or CSV or xlsx with Outlook's or Google's columns. Existing events are merged, and no invitations are sent.")
+    .outcomes(OUTCOMES);
+
+pub(crate) async fn events(
+    State(app): State<AppState>,
+    Query(query): Query<EventFileQuery>,
+    file: File,
+) -> Result<ImportResponse, Problem> {
+    let EventFileQuery { calendar, dry_run, overwrite, time_zone, date_order, encoding } = query;
+    if time_zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
+        return Err(Problem::malformed("time_zone is an IANA time zone, such as America/Denver"));
+    }
+    let mut options = Options::new(Subject::Events);
+    options.default_zone = app.zone.name().to_owned();
+    (options.zone, options.date_order, options.encoding) = (time_zone, date_order, encoding);
+    import_file(
+        &app,
+        file,
+        options,
+        ItemsQuery { subject: Subject::Events, calendar, dry_run, overwrite },
+    )
+    .await
+}
+
+pub(crate) const POLICIES: Doc = Doc::new("importPolicies", "Import policies from a spreadsheet")
+    .details("Reads CSV or xlsx with the columns `policy_id`, `title`, `start_date` and `end_date`. Other columns become payload fields.")
+    .outcomes(OUTCOMES);
+
+pub(crate) async fn policies(
+    State(app): State<AppState>,
+    Query(PolicyFileQuery { dry_run, date_order, encoding }): Query<PolicyFileQuery>,
+    file: File,
+) -> Result<ImportResponse, Problem> {
+    let mut options = Options::new(Subject::Policies);
+    (options.date_order, options.encoding) = (date_order, encoding);
+    let query =
+        ItemsQuery { subject: Subject::Policies, calendar: None, dry_run, overwrite: false };
+    import_file(&app, file, options, query).await
+}
+
+pub(crate) const ITEMS: Doc = Doc::new("importItems", "Import items that the client read from a file")
+    .details("Merges items as the file routes do. The command line uses it to import large files in batches.")
+    .outcomes(OUTCOMES);
+
+pub(crate) async fn items(
+    State(app): State<AppState>,
+    Query(query): Query<ItemsQuery>,
+    Items(items): Items,
+) -> Result<ImportResponse, Problem> {
+    let (mut result, mut items) = (ImportResult::default(), items.into_iter());
+    while items.len() > 0 && result.stopped.is_none() {
+        write(&app, items.by_ref().take(BATCH).collect(), &query, &mut result).await?;
+    }
+    Ok(respond(result))
+}
+
+/// Writes items while the file is being read, so that only a few batches are in memory.
+async fn import_file(
+    app: &AppState,
+    file: File,
+    mut options: Options,
+    query: ItemsQuery,
+) -> Result<ImportResponse, Problem> {
+    options.encoding = options.encoding.or(file.charset);
+    let (sender, mut receiver) = mpsc::channel(BATCH);
+    let reading = app.handle.aside(move || {
+        fasti_import::read(&file.bytes, &options, |item| sender.blocking_send(item).is_ok())
+    });
+    let writing = async move {
+        let (mut result, mut batch) = (ImportResult::default(), Vec::new());
+        while result.stopped.is_none() && receiver.recv_many(&mut batch, BATCH).await > 0 {
+            write(app, std::mem::take(&mut batch), &query, &mut result).await?;
+        }
+        Ok::<_, Problem>(result)
+    };
+    let (messages, result) = tokio::join!(reading, writing);
+    let messages = messages?.map_err(|error| {
+        let detail = error.explain(|option| format!("the parameter {option}"));
+        match error {
+            fasti_import::Error::TooLarge { .. } => {
+                Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
+            }
+            _ => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail),
+        }
+    })?;
+    let mut result = result?;
+    result.report.finish(messages);
+    Ok(respond(result))
+}
+
+fn respond(result: ImportResult) -> ImportResponse {
+    match result.stopped {
+        None => ImportResponse::Complete(Json(result)),
+        Some(_) => ImportResponse::Stopped(MultiStatus(Json(result))),
+    }
+}
+
+/// Fails only if the node fails before anything was imported.
+async fn write(
+    app: &AppState,
+    items: Vec<Item>,
+    query: &ItemsQuery,
+    result: &mut ImportResult,
+) -> Result<(), Problem> {
+    let (places, requests): (Vec<Message>, Vec<FileImport>) =
+        items.into_iter().map(|item| request(item, query)).unzip();
+    let (mut report, mut failure) = (Report::default(), None);
+    for (place, answer) in places.into_iter().zip(app.handle.ask_all(requests).await) {
+        report.found += 1;
+        match answer.map_err(Problem::from) {
+            Ok(imported) => count(&mut report, &place, imported),
+            Err(problem)
+                if matches!(problem.status().as_u16(), 400 | 404 | 409 | 412 | 413 | 422) =>
+            {
+                report.problems.push(Message { reason: problem.detail().to_owned(), ..place });
+            }
+            Err(problem) => drop(failure.get_or_insert((place.line, problem))),
+        }
+    }
+    result.report.add(report);
+    match failure {
+        Some((_, problem)) if result.report.created + result.report.updated == 0 => {
+            return Err(problem);
+        }
+        Some((line, problem)) => {
+            result.stopped = Some(ImportStop { line, problem: problem.into_document() })
+        }
+        None => {}
+    }
+    Ok(())
+}
+
+/// The core's request, and a message without a reason that locates the item.
+fn request(item: Item, query: &ItemsQuery) -> (Message, FileImport) {
+    let Item { content, line, source, method, modified, former_uid } = item;
+    let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
+    let name = name.and_then(Value::as_str).map(|name| name.chars().take(80).collect());
+    let item = match query.subject {
+        Subject::Policies => FileItem::Policy(content),
+        Subject::Events => {
+            let modified = modified.and_then(|second| Timestamp::from_second(second).ok());
+            let method = method.map(|method| method.to_ascii_uppercase());
+            let incoming = Incoming { event: content, method, modified };
+            FileItem::Event {
+                incoming,
+                former_uid,
+                calendar: query.calendar.clone(),
+                overwrite: query.overwrite,
+            }
+        }
+    };
+    let place = Message { source, line, item: name, reason: String::new(), is_error: false };
+    (place, FileImport { item: Box::new(item), dry_run: query.dry_run })
+}
+
+fn count(report: &mut Report, place: &Message, imported: FileImported) {
+    let message = |reason: String| Message { reason, ..place.clone() };
+    report.kept += usize::from(imported.kept_edits);
+    report.warnings.extend(imported.warnings.into_iter().map(message));
+    match imported.outcome {
+        ImportOutcome::Created => report.created += 1,
+        ImportOutcome::Unchanged => report.updated += 1,
+        ImportOutcome::Skipped => report.skipped += 1,
+        ImportOutcome::Changed(fields) => {
+            report.updated += 1;
+            report.changed += 1;
+            report.changes.push(message(format!("changes {}", fields.join(", "))));
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
+
+use std::collections::BTreeSet;
+
+use fasti_calendar::ical::{KEPT, fingerprint};
+use fasti_calendar::merge::{self, Incoming, Note};
+use serde_json::{Value, json};
+
+use super::events::apply;
+use crate::error::{CommandError, Condition, Object};
+use crate::events::event;
+use crate::events::overrides::OVERRIDES;
+use crate::events::place::{CALENDAR, KNOWN_AS, uid_beside};
+use crate::events::policy::{self, PolicyEvent, PolicyKind};
+use crate::interpret::{Change, Edit, Interpretation};
+use crate::log::entry::BODY_BYTES_MAX;
+use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
+use crate::rules::policies;
+use crate::statement::{EventEdit, Statement};
+use crate::transaction::Transaction;
+
+/// With the value false, no invitation mail is sent for the event.
+const INVITE: &str = "fasti:invite";
+
+const PENDING: &str =
+    "this change is pending; calendars show the approved version until it is approved";
+
+pub(crate) fn import(
+    tx: &mut Transaction<'_>,
+    request: FileImport,
+) -> Result<FileImported, CommandError> {
+    match *request.item {
+        FileItem::Policy(payload) => import_policy(tx, payload, request.dry_run),
+        FileItem::Event { mut incoming, former_uid, calendar, overwrite } => {
+            let mut warnings = Vec::new();
+            let uid =
+                place(tx, &mut incoming, former_uid, calendar.as_deref(), overwrite, &mut warnings);
+            let stored = tx.event(&uid).ok().map(|copy| copy.event.into_object());
+            let merged = merge::merge(stored.as_ref(), &incoming, overwrite);
+            let kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
+            warnings.extend(merged.notes.iter().map(Note::to_string));
+            let is_skipped = merged.event.is_none() && !merged.notes.is_empty() && !kept_edits;
+            let event = merged.event.or(stored.clone()).filter(|_| !is_skipped).map(|mut event| {
+                event.extend(calendar.map(|calendar| (CALENDAR.to_owned(), json!(calendar))));
+                event
+            });
+            let outcome = match event {
+                None => ImportOutcome::Skipped,
+                event if event == stored => ImportOutcome::Unchanged,
+                Some(mut event) => {
+                    if has_participants(&event) {
+                        event.insert(INVITE.into(), json!(false));
+                    }
+                    let change = Change::Replace(event);
+                    write(tx, &uid, change, |event| event.clone(), request.dry_run, &mut warnings)?
+                }
+            };
+            Ok(FileImported { outcome, warnings, kept_edits })
+        }
+    }
+}
+
+/// Finds the UID to store an event under, and sets it in the event.
+fn place(
+    tx: &Transaction<'_>,
+    incoming: &mut Incoming,
+    former_uid: Option<String>,
+    calendar: Option<&str>,
+    overwrite: bool,
+    warnings: &mut Vec<String>,
+) -> String {
+    let text = |name: &str| incoming.event.get(name).and_then(Value::as_str).unwrap_or_default();
+    let own = match text("uid") {
+        // Outlook's UIDs can exceed the limit.
+        uid if !uid.is_empty() && !event::is_uid(uid) => {
+            format!("{}@long-uid", fingerprint(&[uid]))
+        }
+        uid => uid.to_owned(),
+    };
+    let exists = |uid: &String| tx.event(uid).is_ok();
+    let beside = calendar.map(|calendar| uid_beside(&own, calendar));
+    let mut uid =
+        beside.clone().filter(exists).or(former_uid.filter(exists)).unwrap_or_else(|| own.clone());
+    if let Ok(stored) = tx.event(&uid) {
+        let is_other_calendar =
+            calendar.is_some_and(|calendar| calendar != stored.event.calendar());
+        if !overwrite && merge::is_unrelated(stored.event.object(), incoming, is_other_calendar) {
+            // In another calendar the event keeps its UID for calendar apps. One calendar cannot have it twice.
+            let by_content = || fingerprint(&[&uid, text("title"), text("start")]);
+            uid = beside.clone().filter(|_| is_other_calendar).unwrap_or_else(by_content);
+            if !exists(&uid) {
+                warnings.push(format!(
+                    "UID {own:?} belongs to a different event, {:?}; both are kept, and this one has the UID {uid}",
+                    stored.event.title()
+                ));
+            }
+        }
+    }
+    if beside.as_ref() == Some(&uid) {
+        incoming.event.insert(KNOWN_AS.into(), json!(own));
+    }
+    incoming.event.insert("uid".into(), json!(uid));
+    uid
+}
+
+fn has_participants(event: &Object) -> bool {
+    let patches =
+        event.get(OVERRIDES).and_then(Value::as_object).into_iter().flat_map(Object::values);
+    let mut paths = patches.filter_map(Value::as_object).flat_map(Object::keys);
+    event.contains_key("participants") || paths.any(|path| path.starts_with("participants"))
+}
+
+fn import_policy(
+    tx: &mut Transaction<'_>,
+    mut payload: Object,
+    dry_run: bool,
+) -> Result<FileImported, CommandError> {
+    let uid = policy::uid(payload.get("policy_id").and_then(Value::as_str).unwrap_or_default());
+    let published = tx.event(&uid).ok().and_then(|copy| policy::published(copy.event.object()));
+    for (name, value) in &mut payload {
+        // Cells are text. A number that was published stays a number while it is the same.
+        let known = published.as_ref().and_then(|fields| fields.get(name));
+        if let Some(known) = known.filter(|known| value.as_str() == Some(&known.to_string())) {
+            value.clone_from(known);
+        }
+    }
+    let kind = if published.is_some() { PolicyKind::Update } else { PolicyKind::Start };
+    let publication = PolicyEvent::new(kind, payload)?;
+    let mut warnings = publication.warnings.clone();
+    // These fields omit the type of the last publication, which alone is no change.
+    let fields = |event: &Object| policy::published(event).unwrap_or_default();
+    let outcome = write(tx, &uid, Change::Publish(&publication), fields, dry_run, &mut warnings)?;
+    Ok(FileImported { outcome, warnings, kept_edits: false })
+}
+
+/// Writes a change if it creates the event or alters one of its `fields`.
+fn write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Change<'_>,
+    fields: fn(&Object) -> Object,
+    dry_run: bool,
+    warnings: &mut Vec<String>,
+) -> Result<ImportOutcome, CommandError> {
+    let Interpretation::Edit(edit) = tx.interpret(uid, change, &Condition::Always)? else {
+        return Ok(ImportOutcome::Unchanged);
+    };
+    let effect = edit.effect();
+    let outcome = match &effect.before {
+        None => ImportOutcome::Created,
+        Some(before) => {
+            match changed_fields(&fields(before.object()), &fields(effect.after.object())) {
+                None => return Ok(ImportOutcome::Unchanged),
+                Some(names) => ImportOutcome::Changed(names),
+            }
+        }
+    };
+    // The file's reader has already reported the diagnostics.
+    let diagnosed: Vec<String> = match effect.warnings.is_empty() {
+        true => Vec::new(),
+        false => fasti_calendar::diagnose(effect.after.object())
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
+    };
+    warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
+    if policies::approved(tx.log(), tx.calendars(), uid).is_some() {
+        warnings.push(PENDING.into());
+    }
+    match dry_run {
+        true => check_size(*edit)?,
+        false => drop(apply(tx, uid, Interpretation::Edit(edit))?),
+    }
+    Ok(outcome)
+}
+
+/// The names to show to the user, or `None` if only derived fields differ.
+fn changed_fields(before: &Object, after: &Object) -> Option<Vec<String>> {
+    let names: BTreeSet<&str> = before.keys().chain(after.keys()).map(String::as_str).collect();
+    let differs =
+        |name: &&str| !["updated", INVITE].contains(name) && before.get(*name) != after.get(*name);
+    let mut names: Vec<&str> = names.into_iter().filter(differs).collect();
+    if names.len() > 1 {
+        names.retain(|name| *name != KEPT);
+    }
+    (!names.is_empty()).then(|| names.into_iter().map(str::to_owned).collect())
+}
+
+/// The one check that otherwise happens only when the log appends an edit.
+fn check_size(edit: Edit) -> Result<(), CommandError> {
+    let (uid, shared, ..) = edit.into_parts();
+    let size =
+        Statement::Edit(EventEdit { uid, fields: shared.into_iter().collect() }).encode().1.len();
+    if size > BODY_BYTES_MAX {
+        Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX })
+    } else {
+        Ok(())
+    }
+}

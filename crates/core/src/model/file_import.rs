@@ -1,0 +1,56 @@
+//! The request that imports one item of a file, and its result.
+
+use fasti_calendar::merge::Incoming;
+
+use crate::error::Object;
+
+/// Imports one event or policy from a file.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FileImport {
+    /// The event or policy.
+    pub item: Box<FileItem>,
+    /// Whether to return the result without writing it.
+    pub dry_run: bool,
+}
+
+/// One event or policy from a file.
+#[derive(Clone, Debug, PartialEq)]
+pub enum FileItem {
+    /// An event, or a scheduling message about one.
+    Event {
+        /// The file's version.
+        incoming: Incoming,
+        /// Another UID under which an earlier import may have stored it.
+        former_uid: Option<String>,
+        /// The calendar to import into. By default, an existing event stays in its calendar.
+        calendar: Option<String>,
+        /// Whether the file wins over later edits and over an unrelated event with the same UID.
+        overwrite: bool,
+    },
+    /// A policy's payload. It creates the policy or updates it, and never reinstates it.
+    Policy(Object),
+}
+
+/// The result of a [`FileImport`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileImported {
+    /// The effect on the calendar.
+    pub outcome: ImportOutcome,
+    /// Decisions that the user should know about.
+    pub warnings: Vec<String>,
+    /// Whether later edits were kept that `overwrite` would replace.
+    pub kept_edits: bool,
+}
+
+/// The effect of importing one item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ImportOutcome {
+    /// It is new.
+    Created,
+    /// These fields changed.
+    Changed(Vec<String>),
+    /// It exists and has nothing new.
+    Unchanged,
+    /// It is outdated, or a message that does not apply.
+    Skipped,
+}

@@ -1,0 +1,123 @@
+//! `fasti event check`: lists and repairs stored events whose time zone or recurrence rule has no effect.
+
+use std::fmt::Write as _;
+
+use anyhow::bail;
+use fasti_calendar::{Diagnostic, Zone, diagnose, repair};
+use fasti_core::command::Object;
+use fasti_core::domain::Status;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::args::CheckArgs;
+use crate::cli::client::{Client, Refused};
+use crate::cli::print::{self, BOLD, GREEN, clean};
+
+/// An event with diagnostics.
+#[derive(Serialize)]
+struct Checked {
+    uid: String,
+    title: String,
+    problems: Vec<String>,
+    /// Whether `--repair` settles all its problems with the given options.
+    repairable: bool,
+    repaired: bool,
+    /// Its time zone after the repair.
+    time_zone: Option<String>,
+    #[serde(skip)]
+    needs_zone: bool,
+}
+
+pub(super) fn check(client: &Client, args: &CheckArgs, json: bool) -> anyhow::Result<String> {
+    let mut views = Vec::new();
+    for uid in &args.uids {
+        let (event, etag) = client.ask("GET", &super::path(uid), None, None)?;
+        views.push(json!({ "uid": uid, "etag": etag, "event": event }));
+    }
+    if args.uids.is_empty() {
+        views = super::all(client, None, None)?;
+    }
+    let mut found = Vec::new();
+    for view in &views {
+        let event = view["event"].as_object().filter(|event| Status::of(event) != Status::Canceled);
+        if let Some(event) = event {
+            found.extend(check_one(client, event, view["etag"].as_str(), args)?);
+        }
+    }
+    let text = if json { print::pretty(&json!({ "events": found })) } else { describe(&found) };
+    let left = found.iter().filter(|event| !event.repaired).count();
+    if left == 0 {
+        return Ok(text);
+    }
+    print::out(&text)?;
+    bail!("{left} of the events {} attention", if left == 1 { "needs" } else { "need" })
+}
+
+fn check_one(
+    client: &Client,
+    event: &Object,
+    etag: Option<&str>,
+    args: &CheckArgs,
+) -> anyhow::Result<Option<Checked>> {
+    let diagnostics = diagnose(event);
+    if diagnostics.is_empty() {
+        return Ok(None);
+    }
+    let zone = args.time_zone.as_ref().and_then(|zone| Zone::iana(zone.as_str()));
+    let fixed = repair(event, zone.as_ref());
+    let remaining = fixed.as_ref().map_or_else(|| diagnostics.clone(), diagnose);
+    let text =
+        |event: &Object, name: &str| event.get(name).and_then(Value::as_str).map(str::to_owned);
+    let mut checked = Checked {
+        uid: text(event, "uid").unwrap_or_default(),
+        title: text(event, "title").unwrap_or_default(),
+        problems: diagnostics.iter().map(Diagnostic::to_string).collect(),
+        repairable: remaining.is_empty(),
+        repaired: false,
+        time_zone: fixed.as_ref().and_then(|fixed| text(fixed, "timeZone")),
+        needs_zone: remaining.iter().any(|found| matches!(found, Diagnostic::UnknownZone(_))),
+    };
+    if let Some(fixed) = fixed.filter(|_| args.repair) {
+        match client.ask("PUT", &super::path(&checked.uid), etag, Some(&Value::Object(fixed))) {
+            Ok(_) => checked.repaired = checked.repairable,
+            Err(error)
+                if error.downcast_ref::<Refused>().is_some_and(|refused| refused.status < 500) =>
+            {
+                checked.problems.push(format!("the repair was refused: {error}"));
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Some(checked))
+}
+
+fn describe(found: &[Checked]) -> String {
+    if found.is_empty() {
+        return "all time zones and recurrence rules are in effect\n".into();
+    }
+    let mut text = String::new();
+    for event in found {
+        let (uid, title) = (clean(&event.uid), clean(&event.title));
+        let _ = writeln!(text, "{BOLD}{title}{BOLD:#} ({uid})");
+        let zone = event
+            .time_zone
+            .as_ref()
+            .map(|zone| format!(", in {}", clean(zone)))
+            .unwrap_or_default();
+        if event.repaired {
+            let _ = writeln!(text, "  {GREEN}repaired{GREEN:#}{zone}");
+            continue;
+        }
+        text.extend(event.problems.iter().map(|problem| format!("  {}\n", clean(problem))));
+        let _ = match (event.repairable, event.needs_zone) {
+            (true, _) => writeln!(text, "  --repair can fix this{zone}"),
+            (false, true) => {
+                writeln!(text, "  fix: fasti event check --repair --time-zone ZONE {uid}")
+            }
+            (false, false) => {
+                writeln!(text, "  fix: correct it in a calendar app or with fasti event edit")
+            }
+        };
+    }
+    text
+}
