@@ -345,7 +345,9 @@ fn definitions(
     let start = start.unwrap_or(DateTime::constant(1970, 1, 1, 0, 0, 0, 0));
     let own = event.get("timeZones").and_then(Value::as_object);
     let mut found = Vec::new();
-    let lines = components.iter().flat_map(|it| &it.lines);
+    // Timestamps are in UTC, whatever zone they name.
+    let is_time = |line: &&Line| !matches!(line.name.as_str(), "DTSTAMP" | "LAST-MODIFIED");
+    let lines = components.iter().flat_map(|it| &it.lines).filter(is_time);
     for name in lines.filter_map(Line::tzid) {
         if !written.insert(name.clone()) {
             continue;

@@ -77,17 +77,18 @@ fn walk(folder: &Path, files: &mut Vec<PathBuf>) {
 /// The lines of a file, put together where they were folded. Written apart from the program that is tested.
 fn unfolded(bytes: &[u8]) -> Vec<String> {
     let mut lines: Vec<Vec<u8>> = Vec::new();
-    for line in bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).split(|byte| *byte == b'\n') {
+    let end = if bytes.trim_ascii_end().contains(&b'\n') { b'\n' } else { b'\r' };
+    for line in bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).split(|byte| *byte == end) {
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         match (line.first(), lines.last_mut()) {
             (Some(b' ' | b'\t'), Some(last)) => last.extend_from_slice(&line[1..]),
             _ => lines.push(line.to_vec()),
         }
     }
-    let latin1 = |bytes: &[u8]| bytes.iter().map(|byte| char::from(*byte)).collect();
+    let legacy = |bytes: &[u8]| encoding_rs::WINDOWS_1252.decode(bytes).0.into_owned();
     lines
         .into_iter()
-        .map(|it| String::from_utf8(it).unwrap_or_else(|e| latin1(e.as_bytes())))
+        .map(|it| String::from_utf8(it).unwrap_or_else(|e| legacy(e.as_bytes())))
         .collect()
 }
 
@@ -130,6 +131,26 @@ fn has_lines_of(written: &[&str], came: &[Vec<&str>]) -> bool {
     })
 }
 
+/// The UID lines of the components that are not standard in a way that reading corrects.
+fn nonstandard<'a>(lines: &[String], came: &[Vec<&'a str>]) -> BTreeSet<&'a str> {
+    let has_calendar_zone = lines.iter().any(|line| line.starts_with("X-WR-TIMEZONE"));
+    let is_nonstandard = |component: &&Vec<&str>| {
+        let line = |name: &str| component.iter().find(|line| line.starts_with(name)).copied();
+        let is_floating = line("DTSTART").is_some_and(|start| {
+            !start.contains("TZID") && start.rsplit(':').next().is_some_and(|time| time.len() == 15)
+        });
+        let is_all_day = line("DTSTART;VALUE=DATE:").is_some();
+        let has_utc_end = line("RRULE").is_some_and(|rule| rule.contains("0000Z"));
+        component.iter().any(|line| line.contains("QUOTED-PRINTABLE"))
+            || is_floating && (has_calendar_zone || line("DTEND;TZID").is_some())
+            || is_all_day && has_utc_end
+            || !is_all_day && line("RECURRENCE-ID;VALUE=DATE:").is_some()
+            || !is_all_day && line("X-MICROSOFT-CDO-ALLDAYEVENT:TRUE").is_some()
+    };
+    let lines = came.iter().filter(is_nonstandard).flatten().copied();
+    lines.filter(|line| line.starts_with("UID")).collect()
+}
+
 fn meaning(event: &Object) -> Object {
     let mut event = event.clone();
     event.shift_remove("fasti:icalendar");
@@ -139,13 +160,14 @@ fn meaning(event: &Object) -> Object {
 #[test]
 #[ignore = "needs Python with packages from PyPI: .ci/test has them"]
 fn every_event_comes_back_with_its_meaning_and_its_lines() {
-    let (mut events, mut with_all_lines) = (0, 0);
+    let (mut events, mut with_all_lines, mut corrected) = (0, 0, 0);
     for file in corpus() {
         let name = file.display();
         let bytes = std::fs::read(&file).unwrap();
         let contents = ical::read(&bytes);
         let lines = unfolded(&bytes);
         let came = components(&lines);
+        let nonstandard = nonstandard(&lines, &came);
         for problem in &contents.problems {
             assert!((1..=lines.len() + bytes.len()).contains(&problem.line), "{name}: {problem}");
             assert!(!problem.reason.is_empty());
@@ -158,13 +180,26 @@ fn every_event_comes_back_with_its_meaning_and_its_lines() {
             let lines = unfolded(text.as_bytes());
             let written = components(&lines);
             events += 1;
-            with_all_lines += usize::from(written.iter().all(|it| has_lines_of(it, &came)));
+            // An event that shared its UID with another one gets a suffix.
+            let shared = event["uid"].as_str().and_then(|uid| Some(uid.rsplit_once('-')?.0));
+            let has_new_uid =
+                || contents.events.iter().any(|(_, other)| other["uid"].as_str() == shared);
+            if written.iter().all(|it| has_lines_of(it, &came)) {
+                with_all_lines += 1;
+            } else if has_new_uid()
+                || written.iter().flatten().any(|line| nonstandard.contains(line))
+            {
+                corrected += 1;
+            } else {
+                println!("lines differ in {name}: {}", event["uid"]);
+            }
             assert_independent_reader_agrees(&text, written.len(), &name.to_string());
         }
     }
-    println!("{with_all_lines} of {events} events have all their lines");
+    println!("{with_all_lines} of {events} events have all their lines, {corrected} are corrected");
     assert!(events > 13_000, "only {events} events");
-    assert!(with_all_lines * 1000 >= events * 998, "{with_all_lines} of {events}");
+    assert!(corrected < 100, "{corrected} events are corrected");
+    assert!((with_all_lines + corrected) * 1000 >= events * 998, "{with_all_lines} of {events}");
 }
 
 fn assert_independent_reader_agrees(text: &str, components: usize, name: &str) {

@@ -130,6 +130,21 @@ fn an_all_day_series_ends_on_the_authors_day() {
 }
 
 #[test]
+fn a_start_without_a_zone_has_that_of_its_end() {
+    let lines = "DTSTART:20270607T090000\nDTEND;TZID=Europe/Berlin:20270607T100000";
+    assert_eq!(starts(&read(calendar("", &[lines]))), "06-07 07:00");
+}
+
+#[test]
+fn an_occurrence_that_was_deleted_after_its_change_stays_deleted() {
+    let series =
+        "SEQUENCE:2\nDTSTART:20270607T090000Z\nRRULE:FREQ=DAILY;COUNT=2\nEXDATE:20270608T090000Z";
+    let changed = "SEQUENCE:1\nRECURRENCE-ID:20270608T090000Z\nDTSTART:20270608T100000Z";
+    let event = read(calendar("", &[series, changed]));
+    assert_eq!([starts(&event), starts(&ical::as_read(&event))], ["06-07 09:00"; 2]);
+}
+
+#[test]
 fn line_ends_and_encodings_do_not_change_the_text() {
     let with = |summary: &str| calendar("", &[&format!("DTSTART:20270607T090000Z\n{summary}")]);
     let plain = with("SUMMARY:Bürger\n büro\\n€");

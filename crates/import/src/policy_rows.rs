@@ -52,7 +52,9 @@ impl Reader {
         if id.text.starts_with('#') && id.text.ends_with(['!', '?']) || id.text == "#N/A" {
             return Err(id.error("is a formula error"));
         }
-        let mut payload = Object::from_iter([("policy_id".to_owned(), json!(id.text))]);
+        // A no-break space would make an ID that looks the same but names another policy.
+        let name = id.text.replace(['\u{a0}', '\u{202f}'], " ");
+        let mut payload = Object::from_iter([("policy_id".to_owned(), json!(name))]);
         payload.extend(row.get("title").map(|cell| ("title".to_owned(), json!(cell.text))));
         for field in LAYOUT.dates {
             if let Some(cell) = row.get(field) {
@@ -72,12 +74,12 @@ impl Reader {
             payload.entry(field_name(name)).or_insert_with(|| json!(cell.text));
         }
         // Two rows would overwrite each other in every import.
-        if let Some(first) = self.rows_by_id.get(id.text) {
+        if let Some(first) = self.rows_by_id.get(&name) {
             return Err(
                 id.error(&format!("is also the ID in row {first}; keep one row per policy"))
             );
         }
-        self.rows_by_id.insert(id.text.to_owned(), row.number());
+        self.rows_by_id.insert(name, row.number());
         Ok(payload)
     }
 }

@@ -36,6 +36,11 @@ fn separators_titles_case_and_encodings_do_not_matter() {
 }
 
 #[test]
+fn a_no_break_space_in_an_id_is_a_space() {
+    assert_eq!(contents("id,title\nHB\u{a0}1042,Parks", &policies())[0]["policy_id"], "HB 1042");
+}
+
+#[test]
 fn dates_are_read_in_any_unambiguous_spelling() {
     for date in [
         "2027-06-17",

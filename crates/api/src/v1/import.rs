@@ -1,6 +1,7 @@
 //! Importing files: iCalendar, CSV, xlsx and zip.
 
 mod bodies;
+mod legacy;
 
 use axum::Json;
 use axum::extract::State;
@@ -206,6 +207,7 @@ async fn write(
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
+    let items = legacy::find_former_uids(app, items).await?;
     let (places, requests): (Vec<Message>, Vec<FileImport>) =
         items.into_iter().map(|item| request(item, query)).unzip();
     let (mut report, mut failure) = (Report::default(), None);

@@ -156,6 +156,9 @@ fn assign_zones(
     let calendar_zone = context.calendar_zone.filter(|_| floats || is_series_floating);
     let default =
         calendar_zone.filter(|name| is_known(name)).or(context.chosen_zone).or(calendar_zone);
+    let end_zone = component.line("DTEND").filter(|line| floats && is_local(line));
+    let end_zone = end_zone.and_then(Line::tzid).filter(|name| is_known(name));
+    let default = end_zone.as_deref().or(default);
     let start_zone =
         component.line("DTSTART").or_else(|| component.line("DUE")).and_then(Line::tzid);
     rewrite(component, |line| {

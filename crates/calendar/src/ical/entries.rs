@@ -136,7 +136,7 @@ fn read_family(
 fn latest_versions<'a>(family: &Family<'a>, problems: &mut Vec<Problem>) -> Vec<&'a Component> {
     let mut components = family.components.clone();
     components.reverse();
-    components.sort_by_key(|component| Reverse(families::sequence(component)));
+    components.sort_by_key(|component| Reverse(component.sequence()));
     let mut seen = BTreeSet::new();
     components.retain(|component| {
         let is_latest = seen.insert(component.line("RECURRENCE-ID").map(|line| line.text.clone()));

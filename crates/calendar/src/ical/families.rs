@@ -70,10 +70,6 @@ pub(super) fn former_uid(component: &Component) -> Option<String> {
     })
 }
 
-pub(super) fn sequence(component: &Component) -> u64 {
-    value(component, "SEQUENCE").parse().unwrap_or(0)
-}
-
 fn value<'a>(component: &'a Component, name: &str) -> &'a str {
     component.line(name).map_or("", |line| line.value.trim())
 }
@@ -96,7 +92,7 @@ fn content(component: &Component) -> String {
 fn separate(mut family: Family<'_>) -> Vec<Family<'_>> {
     let is_main = |component: &Component| component.line("RECURRENCE-ID").is_none();
     let mains = family.components.iter().copied().filter(|component| is_main(component));
-    let Some(latest) = mains.max_by_key(|main| sequence(main)) else { return vec![family] };
+    let Some(latest) = mains.max_by_key(|main| main.sequence()) else { return vec![family] };
     let (mut others, mut seen) = (Vec::new(), BTreeSet::new());
     family.components.retain(|component| {
         if !is_main(component) || is_version_of(component, latest) {
@@ -124,7 +120,7 @@ fn is_version_of(one: &Component, other: &Component) -> bool {
     // Feeds stamp each event with the time at which they generate it.
     let same_day = value(one, "DTSTAMP").get(..8) == value(other, "DTSTAMP").get(..8);
     let (same_title, same_start) = (same("SUMMARY"), same("DTSTART"));
-    sequence(one) != sequence(other)
+    one.sequence() != other.sequence()
         || same_title && same_start
         || (same_title || same_start) && !(same_day && same("LAST-MODIFIED"))
 }

@@ -135,6 +135,11 @@ impl Component {
         self.lines.iter().filter(move |line| line.name == name)
     }
 
+    /// Its SEQUENCE, which is 0 by default.
+    pub(crate) fn sequence(&self) -> u64 {
+        self.line("SEQUENCE").and_then(|line| line.value.trim().parse().ok()).unwrap_or(0)
+    }
+
     /// Adds a line without parameters.
     pub fn put(&mut self, name: &str, value: &str) {
         self.lines.push(Line::new(name, &[], value));

@@ -39,6 +39,11 @@ pub(super) fn event(
             bad.push(problem(component_of, "RECURRENCE-ID is no date".into()));
             continue;
         };
+        // Thunderbird leaves an override in the file when its occurrence is deleted later.
+        let is_excluded = patches.get(&id).is_some_and(|patch| patch.get("excluded").is_some());
+        if is_excluded && component_of.sequence() < main.sequence() {
+            continue;
+        }
         match component(component_of, zones, bad) {
             Ok(other) => {
                 let mut patch = patch(&object, other.object, &id);

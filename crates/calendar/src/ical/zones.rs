@@ -89,9 +89,10 @@ impl<'a> Zones<'a> {
         Self { ignored: dropped, is_stored: true, ..Self::of(definitions.iter()) }
     }
 
-    /// The name of the file's only definition, which is the author's zone.
+    /// The name of the file's only definition besides UTC, which is the author's zone.
     pub(super) fn only_name(&self) -> Option<&str> {
-        self.defined.keys().next().filter(|_| self.defined.len() == 1).map(String::as_str)
+        let mut names = self.defined.keys().filter(|name| !name.ends_with("UTC"));
+        names.next().filter(|_| names.next().is_none()).map(String::as_str)
     }
 
     /// Finds a zone that the current event uses.

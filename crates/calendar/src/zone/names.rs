@@ -67,5 +67,5 @@ fn windows(name: &str) -> Option<WindowsTimezone> {
 fn display_name(name: &str) -> (Option<&str>, &str) {
     let parts = name.strip_prefix('(').and_then(|rest| rest.split_once(')'));
     let (prefix, places) = parts.map_or((None, name), |(prefix, places)| (Some(prefix), places));
-    (prefix, places.split([',', '/']).next().unwrap_or_default().trim())
+    (prefix, places.split([',', '/', '(']).next().unwrap_or_default().trim())
 }

@@ -1,0 +1,61 @@
+//! Finds the events that release 0.1 imported without a UID.
+//!
+//! It derived their UIDs from all lines, including the time of the download, so a later file cannot repeat them.
+
+use fasti_calendar::Zone;
+use fasti_calendar::ical::NO_UID;
+use fasti_core::{CommandError, Reader};
+use fasti_import::Item;
+use jiff::ToSpan as _;
+
+use crate::state::AppState;
+
+/// The hex digits in such a UID.
+const DIGITS: usize = 8;
+
+/// Points each item that had no UID to the stored event with its title and start, if there is one.
+pub(super) async fn find_former_uids(
+    app: &AppState,
+    mut items: Vec<Item>,
+) -> Result<Vec<Item>, CommandError> {
+    if items.iter().all(|item| item.former_uid.is_none()) {
+        return Ok(items);
+    }
+    let read = move |reader: Reader<'_>| {
+        for item in &mut items {
+            if let Some(uid) = find(&reader, item)? {
+                item.former_uid = Some(uid);
+            }
+        }
+        Ok(items)
+    };
+    app.handle.read(read).await
+}
+
+fn find(reader: &Reader<'_>, item: &Item) -> Result<Option<String>, CommandError> {
+    let text = |name: &str| item.content.get(name)?.as_str();
+    // Further events with the same title and start are numbered, and must not all match one stored event.
+    let is_first = text("uid")
+        .and_then(|uid| uid.strip_suffix(NO_UID))
+        .is_some_and(|hash| !hash.contains('-'));
+    let around = text("start").and_then(|start| {
+        let start = Zone::utc().to_timestamp(start.parse().ok()?)?;
+        Some(start.checked_sub(24.hours()).ok()?..start.checked_add(24.hours()).ok()?)
+    });
+    let (Some(former), Some(around), true) = (&item.former_uid, around, is_first) else {
+        return Ok(None);
+    };
+    if reader.event(former)?.is_some() {
+        return Ok(None);
+    }
+    let mut uids = reader.near(&around)?;
+    uids.retain(|uid| uid.strip_suffix(NO_UID).is_some_and(|hash| hash.len() == DIGITS));
+    uids.sort();
+    for uid in uids {
+        let stored = reader.event(&uid)?.map(|view| view.event).unwrap_or_default();
+        if ["title", "start"].iter().all(|name| stored.get(*name) == item.content.get(*name)) {
+            return Ok(Some(uid));
+        }
+    }
+    Ok(None)
+}
