@@ -34,6 +34,7 @@ use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::Personal;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::events::policy::parts;
+use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
 use crate::ids::EntryHash;
@@ -253,6 +254,7 @@ fn edit_current_version(
             "this version of the program fails at merging event {uid:?} ({problem}): upgrade this node, then edit it"
         )));
     }
+    schedule_input::normalize(target.fields(), &mut edits)?;
     let mut warnings =
         Vec::from_iter(privacy::protect_occurrences(log, calendars, &target, &mut edits)?);
     if let Some(user) = writer.user {
@@ -267,6 +269,7 @@ fn edit_current_version(
             after = target.after(&edits)?;
         }
         replace_orphans(log, calendars, &target, &mut edits);
+        warnings.extend(schedule_input::warnings(&after, &edits));
     }
     if target.current().is_some() && edits.is_empty() {
         return Ok(Interpretation::Unchanged(target.into_current().map(Box::new)));
