@@ -138,6 +138,37 @@ fn a_meeting_that_another_program_manages_sends_no_mail() {
 
 /// RFC 6638, section 7.1.
 #[test]
+fn saving_an_outsiders_meeting_sends_no_mail() {
+    let office = Office::new(&[]);
+    let invitation = include_str!("meetings/cases/strangers-meeting.ics");
+    office.ann.write("theirs.ics", invitation).unwrap();
+    drain(office.node());
+    office.ann.request("DELETE", "theirs.ics", &[], "").unwrap();
+    office.save(&[meeting("", &[GUEST])]);
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+    assert_eq!(office.sink.count(), 1);
+}
+
+#[test]
+fn a_file_import_sends_no_mail_even_from_the_organizer() {
+    let office = Office::new(&[]);
+    for (lines, start) in [("", "20360310"), ("SEQUENCE:1\n", "20360311")] {
+        let file = calendar(&[meeting(lines, &[GUEST]).replace("20360310", start)]);
+        let headers = [("content-type", "application/octet-stream")];
+        let response =
+            office.ann.at("/v1/import/events").request("POST", "", &headers, &file).unwrap();
+        assert_eq!(response.status, 200, "{}", response.body);
+        drain(office.node());
+    }
+    let stored = office.node().api().get("/v1/events/meeting").unwrap();
+    assert_eq!(stored["start"], "2036-03-11T16:00:00");
+    assert_eq!(office.methods(GUEST), [""; 0]);
+
+    office.save(&[meeting("SEQUENCE:2\n", &[GUEST])]);
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+}
+
+#[test]
 fn an_attendee_whom_the_app_invites_gets_no_mail() {
     let office = Office::new(&[]);
     let agents = format!(

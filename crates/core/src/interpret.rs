@@ -216,9 +216,10 @@ fn edit_shared_layer(
     condition: &Condition,
     time: i64,
 ) -> Result<Interpretation, CommandError> {
+    let is_from_file = matches!(change, Change::ReplaceFromFile(_));
     match change::resolve(log, calendars, &target, change, condition)? {
         Resolved::Current(mut edits) => {
-            if has_participants(target.fields(), &edits) {
+            if !is_from_file && has_participants(target.fields(), &edits) {
                 let by = (writer.user, writer.is_from_app);
                 ownership::set_inviter(log, calendars, &target, by, &mut edits);
             }

@@ -144,6 +144,13 @@ fn only_its_owner_changes_or_exposes_a_private_event() {
             (403, 403)
         );
     }
+    for (uid, query) in [("private", ""), ("secret", ""), ("private", "?overwrite=true")] {
+        let import = dee.0.at(&format!("/v1/import/events{query}"));
+        let headers = [("content-type", "application/octet-stream")];
+        let file = case("alone").replace("alone", uid);
+        let report = import.request("POST", "", &headers, &file).unwrap().body;
+        assert!(report.contains("private to another user") && !report.contains(WORD), "{report}");
+    }
     assert_eq!(dee.api("PATCH /v1/calendars/doctors", &json!({ "privacy": "public" })).0, 403);
     assert!(!dee.read("/v1/calendars").to_string().contains("doctors"));
     assert_eq!(bob.api("PATCH /v1/events/series", &json!({ "privacy": "secret" })).0, 403);

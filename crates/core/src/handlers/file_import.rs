@@ -16,7 +16,7 @@ use crate::events::policy::{self, PolicyEvent, PolicyKind};
 use crate::interpret::{Change, Edit, Interpretation, Parts};
 use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
-use crate::rules::policies;
+use crate::rules::{meetings, policies};
 use crate::statement::{EventEdit, Statement};
 use crate::transaction::Transaction;
 
@@ -31,8 +31,14 @@ pub(crate) fn import(
         FileItem::Policy(payload) => import_policy(tx, payload, request.dry_run),
         FileItem::Event { mut incoming, former_uid, calendar, overwrite } => {
             let mut warnings = Vec::new();
-            let uid =
-                place(tx, &mut incoming, former_uid, calendar.as_deref(), overwrite, &mut warnings);
+            let uid = place(
+                tx,
+                &mut incoming,
+                former_uid,
+                calendar.as_deref(),
+                overwrite,
+                &mut warnings,
+            )?;
             let stored = tx.event(&uid).ok().map(|copy| copy.event.into_object());
             let merged = merge::merge(stored.as_ref(), &incoming, overwrite);
             let kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
@@ -49,7 +55,7 @@ pub(crate) fn import(
                     if has_participants(&event) {
                         event.insert(INVITE.into(), json!(false));
                     }
-                    let change = Change::Replace(event);
+                    let change = Change::ReplaceFromFile(event);
                     write(tx, &uid, change, |event| event.clone(), request.dry_run, &mut warnings)?
                 }
             };
@@ -66,7 +72,7 @@ fn place(
     calendar: Option<&str>,
     overwrite: bool,
     warnings: &mut Vec<String>,
-) -> String {
+) -> Result<String, CommandError> {
     let text = |name: &str| incoming.event.get(name).and_then(Value::as_str).unwrap_or_default();
     let own = match text("uid") {
         // Outlook's UIDs can exceed the limit.
@@ -79,6 +85,12 @@ fn place(
     let beside = calendar.map(|calendar| uid_beside(&own, calendar));
     let mut uid =
         beside.clone().filter(exists).or(former_uid.filter(exists)).unwrap_or_else(|| own.clone());
+    // Warnings quote the stored event.
+    let check_visible = |uid: &str| {
+        meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
+            .map_err(|_| meetings::private_to_another_user(uid))
+    };
+    check_visible(&uid)?;
     if let Ok(stored) = tx.event(&uid) {
         let is_other_calendar =
             calendar.is_some_and(|calendar| calendar != stored.event.calendar());
@@ -86,6 +98,7 @@ fn place(
             // In another calendar the event keeps its UID for calendar apps. One calendar cannot have it twice.
             let by_content = || fingerprint(&[&uid, text("title"), text("start")]);
             uid = beside.clone().filter(|_| is_other_calendar).unwrap_or_else(by_content);
+            check_visible(&uid)?;
             if !exists(&uid) {
                 warnings.push(format!(
                     "UID {own:?} belongs to a different event, {:?}; both are kept, and this one has the UID {uid}",
@@ -98,7 +111,7 @@ fn place(
         incoming.event.insert(KNOWN_AS.into(), json!(own));
     }
     incoming.event.insert("uid".into(), json!(uid));
-    uid
+    Ok(uid)
 }
 
 fn has_participants(event: &Object) -> bool {

@@ -27,6 +27,8 @@ pub(crate) enum Change<'a> {
     Publish(&'a PolicyEvent),
     /// Creates or replaces the whole event.
     Replace(Object),
+    /// Like [`Self::Replace`], but it never turns invitation mail on.
+    ReplaceFromFile(Object),
     /// A JSON Merge Patch (RFC 7396).
     Patch(Object),
     Cancel,
@@ -94,7 +96,7 @@ pub(super) fn resolve(
             let is_change = edits.keys().any(|path| !is_verbatim(path));
             Ok(if is_change { edits } else { FieldEdits::new() })
         }
-        Change::Replace(event) => {
+        Change::Replace(event) | Change::ReplaceFromFile(event) => {
             // A file exported from a calendar app has no ETag, but has the effective version's notes.
             let text = event.get("description");
             let is_echo = |copy: &WorkingCopy| copy.event.object().get("description") == text;

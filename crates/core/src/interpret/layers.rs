@@ -94,6 +94,9 @@ impl Divider<'_> {
             Change::Replace(event) => {
                 Change::Replace(personal::split(event, current, &mut self.personal).shared)
             }
+            Change::ReplaceFromFile(event) => {
+                Change::ReplaceFromFile(personal::split(event, current, &mut self.personal).shared)
+            }
             Change::Patch(patch) => match current {
                 Some(current) => {
                     let had_members = !patch.is_empty();
