@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::ical;
-use fasti_core::OfficeId;
-use fasti_core::command::{CopyOwner, ImportEdit, Object};
+use fasti_core::command::{
+    Condition, CopyOwner, FirstDeliveries, ImportEdit, Object, Patch, Person, PersonRole, Put,
+};
 use fasti_core::domain::{Participant, Response, is_external_meeting};
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
+use fasti_core::{Command, OfficeId};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -315,4 +317,58 @@ fn an_invitation_imported_before_roles_were_known_keeps_following_its_copy() {
     assert_eq!(offices.field("start"), "2036-03-10T18:00:00");
     assert_eq!(offices.field("fasti:invite"), false);
     assert_eq!(offices.response("Bob"), Some(Response::Accepted));
+}
+
+/// A user's request at Denver.
+fn ask_as(offices: &mut Offices, name: &str, command: impl Into<Command>) {
+    let person = Person { name: name.into(), role: PersonRole::Editor };
+    offices
+        .world
+        .ask(offices.denver, Command::By { person, command: Box::new(command.into()) })
+        .unwrap();
+}
+
+/// The title that the calendar named "ann" would get.
+fn delivered_title(offices: &mut Offices) -> Value {
+    let subscription = Box::new(NewSubscription {
+        name: "ann".into(),
+        target: Target { url: "microsoft://ann".into(), options: "{}".into() },
+        filter: Filter::default(),
+        start: Start::Beginning,
+        secret: Secret(vec![7; 32]),
+    });
+    let query = FirstDeliveries { subscription, after: String::new() };
+    offices.world.ask(offices.denver, query).unwrap().0[0].event["title"].clone()
+}
+
+#[test]
+fn a_calendar_that_gets_only_busy_can_neither_change_nor_expose_the_event() {
+    let mut offices = Offices::new();
+    let mut event = without_people();
+    event.insert("privacy".into(), json!("private"));
+    ask_as(&mut offices, "dee", Put { uid: UID.into(), event, condition: Condition::Always });
+    let before = offices.meeting();
+
+    let mut renamed = without_people();
+    renamed.extend([("title".into(), json!("Free")), ("privacy".into(), json!("public"))]);
+    offices.import("ann", CopyOwner::Shared, Some(renamed));
+    offices.has("ann", &[("SEQUENCE:1", "CLASS:PUBLIC\nSEQUENCE:2")]);
+    offices.import("ann", CopyOwner::Shared, None);
+    assert_eq!(offices.meeting(), before);
+    assert_eq!(delivered_title(&mut offices), "Busy");
+}
+
+#[test]
+fn the_calendar_that_an_event_came_from_keeps_its_details() {
+    let mut offices = Offices::new();
+    offices.has("ann", &[]);
+    let patch = Object::from_iter([("privacy".into(), json!("private"))]);
+    let request = Patch { uid: UID.into(), patch, condition: Condition::Always };
+    ask_as(&mut offices, "ann@example.org", request);
+    assert_eq!(delivered_title(&mut offices), "Budget");
+    offices.has("ann", &[("Budget", "Budget 2037")]);
+    assert_eq!(
+        (offices.field("title"), offices.field("privacy")),
+        (json!("Budget 2037"), json!("private"))
+    );
 }

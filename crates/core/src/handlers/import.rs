@@ -57,6 +57,21 @@ pub(crate) fn import(
     Ok(history::heads(tx.log(), tx.calendars(), uid))
 }
 
+/// Handles a change to the stand-in for a private event. Removing it from a room's calendar still releases the room.
+pub(crate) fn ignore(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    room: Option<ResourceId>,
+) -> Result<Vec<EntryHash>, CommandError> {
+    if let Some(room) = room.filter(|_| edit.event.as_ref().is_none_or(Status::has_cancellation)) {
+        tx.refresh_bookings();
+        claims::release(tx, &edit.uid, &[room])?;
+    } else if is_moved_or_renamed(edit) {
+        tx.resend(&edit.uid);
+    }
+    Ok(history::heads(tx.log(), tx.calendars(), &edit.uid))
+}
+
 /// Marks a meeting as external if this system created it before its copy was known to be an invitee's.
 fn mark_earlier_import(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<(), CommandError> {
     let uid = &edit.uid;

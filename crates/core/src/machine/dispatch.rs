@@ -14,8 +14,9 @@ use crate::handlers::{
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Incarnation, OfficeId};
 use crate::interpret::Change;
-use crate::model::{ClockView, ImportEdit, PrivateVisibility};
+use crate::model::{ClockView, CopyOwner, ImportEdit, PrivateVisibility};
 use crate::outbox::{self, Outbox};
+use crate::person::Tag;
 use crate::reader::Reader;
 use crate::replica::Replica;
 use crate::rules::{self, history};
@@ -375,18 +376,30 @@ impl Dispatcher<'_> {
     /// Returns false if the system must send its copy again later.
     fn import(&mut self, edit: ImportEdit) -> Result<bool, CommandError> {
         let (id, uid) = (edit.subscription, &edit.uid);
-        let actor = Actor::system(&self.outbox.subscription(&id.to_string())?.name);
+        let subscription = self.outbox.subscription(&id.to_string())?;
+        let actor = Actor::system(&subscription.name);
+        let is_stand_in =
+            rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);
         // While a delivery is in flight, the system's copy may already be outdated.
         if self.recovery.is_catching_up() || !self.outbox.may_take_over(id, uid)? {
             return Ok(false);
         }
         let (branch_log, room) = (Incarnation(self.rng.next()), self.outbox.room(id));
         let existed = !history::heads(self.log, self.calendars, uid).is_empty();
+        let is_source = !is_stand_in
+            && (edit.owner == CopyOwner::Organizer
+                || self.calendars.event(self.log, uid).is_none());
+        let source = actor.name().filter(|_| is_source).map(Tag::of);
         let tx = &mut self.transaction(actor);
         let heads = match room {
+            _ if is_stand_in => import::ignore(tx, &edit, room)?,
             Some(room) => import::import_from_room(tx, &edit, branch_log, room)?,
             None => import::import(tx, &edit, branch_log)?,
         };
+        // Otherwise making the event private would replace the original with its stand-in.
+        if source.is_some() && self.calendars.event(self.log, uid).is_some() {
+            self.calendars.people_mut().update(uid, |people| people.source = source);
+        }
         // The system's copy can differ from the result even if nothing changed here.
         let is_behind = edit.before.is_none()
             || room.is_some() && edit.owner.invitee().is_none()

@@ -7,10 +7,10 @@ use crate::actor::Actor;
 use crate::error::{CommandError, Object};
 use crate::events::address;
 use crate::events::meeting::Meeting;
-use crate::events::origin::is_invited_elsewhere;
+use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
 use crate::events::place::CALENDAR_UIDS;
 use crate::events::privacy::Privacy;
-use crate::model::PrivateVisibility;
+use crate::model::{CopyOwner, ImportEdit, PrivateVisibility};
 use crate::person::{Tag, User};
 use crate::present::{Access, UserInput};
 use crate::replica::Replica;
@@ -84,8 +84,27 @@ pub(crate) fn restricted(calendars: &CalendarState, uid: &str) -> Option<EventPe
 
 /// Whether a subscription gets the details of a restricted event: it asked for them, or the event came from it.
 pub(crate) fn shares_with(people: &EventPeople, subscription: &Subscription) -> bool {
-    subscription.target.gets_private_details()
-        || people.owner == Actor::system(&subscription.name).name().map(Tag::of)
+    let system = Actor::system(&subscription.name).name().map(Tag::of);
+    subscription.target.gets_private_details() || [people.owner, people.source].contains(&system)
+}
+
+/// Whether an edit comes from a system that has only the stand-in for a private event, and so must not change it.
+pub(crate) fn is_edit_of_stand_in(
+    log: &Replica,
+    calendars: &CalendarState,
+    subscription: &Subscription,
+    edit: &ImportEdit,
+) -> bool {
+    let Some(people) = restricted(calendars, &edit.uid) else { return false };
+    let is_real_copy = match edit.owner {
+        CopyOwner::Shared => false,
+        // Adding an attendee to a stand-in makes it an organizer's copy too.
+        CopyOwner::Organizer => calendars
+            .event(log, &edit.uid)
+            .is_some_and(|copy| is_external_meeting(copy.event.object())),
+        CopyOwner::Attendee(_) | CopyOwner::Room(_) => true,
+    };
+    !is_real_copy && !shares_with(&people, subscription)
 }
 
 /// How much of an event or a calendar an actor sees.
