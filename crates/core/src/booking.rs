@@ -123,7 +123,8 @@ impl Bookings {
         if register.take(graph, at, author, what, folds) {
             self.stale.insert(id);
         }
-        self.changed.append(&mut register.changed);
+        // `append` would rebuild the whole set, which makes startup quadratic.
+        self.changed.extend(std::mem::take(&mut register.changed));
         self.note_asked(id);
     }
 
@@ -152,7 +153,7 @@ impl Bookings {
         while let Some(id) = self.stale.pop_first() {
             if let Some(register) = self.registers.get_mut(&id) {
                 register.fold_anew(graph);
-                self.changed.append(&mut register.changed);
+                self.changed.extend(std::mem::take(&mut register.changed));
             }
             self.note_asked(id);
         }

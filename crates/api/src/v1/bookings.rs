@@ -97,6 +97,8 @@ pub(crate) struct ListQuery {
     /// The maximum number of bookings.
     #[schemars(range(min = 1, max = BOOKINGS), extend("default" = BOOKINGS))]
     limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -166,6 +168,10 @@ pub(crate) struct BookingPage {
     bookings: Vec<BookingView>,
     /// Whether the limit cut off further bookings.
     more: bool,
+    /// With `more`: the value of `after` for the next page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    next: Option<String>,
 }
 
 /// An event's bookings after a change.
@@ -267,7 +273,7 @@ pub(crate) async fn free(
     Ok(Json(FreeTimes { resource, free }))
 }
 
-pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[404, 409]);
+pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[404, 409, 422]);
 
 pub(crate) async fn list(
     State(app): State<AppState>,
@@ -285,9 +291,11 @@ pub(crate) async fn list(
         to: moment("to", asked.to)?,
         state: asked.state,
         limit,
+        after: asked.after,
     };
     let (bookings, more) = app.handle.ask(query).await?;
-    Ok(Json(BookingPage { bookings, more }))
+    let next = bookings.last().filter(|_| more).map(BookingView::cursor);
+    Ok(Json(BookingPage { bookings, more, next }))
 }
 
 pub(crate) const BOOK: Doc = Doc::new("book", "Book a resource for an event")

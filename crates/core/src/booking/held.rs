@@ -1,6 +1,6 @@
 //! Who holds and who waits: what operations on a resource come to, one after the other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::times::{Key, Span, Times};
 use crate::booking::resource::Terms;
@@ -59,14 +59,6 @@ impl Claims {
         self.0.get(key.book as usize)?.get(key.slot as usize)?.as_ref()
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (Key, &Claimed)> {
-        let numbered = |book: usize, slot: usize| Key { book: book as u32, slot: slot as u32 };
-        self.0.iter().enumerate().flat_map(move |(book, slots)| {
-            let slots = slots.iter().enumerate();
-            slots.filter_map(move |(slot, it)| Some((numbered(book, slot), it.as_ref()?)))
-        })
-    }
-
     fn insert(&mut self, key: Key, claimed: Claimed) -> Option<Claimed> {
         let (book, slot) = (key.book as usize, key.slot as usize);
         if self.0.len() <= book {
@@ -74,6 +66,8 @@ impl Claims {
         }
         let slots = &mut self.0[book];
         if slots.len() <= slot {
+            // Most bookings have one claim, and a vector would start with room for four.
+            slots.reserve_exact(usize::from(slots.is_empty()));
             slots.resize(slot + 1, None);
         }
         slots[slot].replace(claimed)
@@ -97,6 +91,8 @@ pub(crate) struct Held {
     pub(crate) claims: Claims,
     pub(crate) holding: Times,
     waiting: Times,
+    /// The claims that wait or are displaced permanently.
+    pub(crate) displaced: BTreeSet<Key>,
     authors: BTreeMap<OfficeId, Author>,
     /// Claims that hold or wait, by author.
     open: Vec<u32>,
@@ -113,6 +109,7 @@ impl Held {
             claims: Claims::default(),
             holding: Times::default(),
             waiting: Times::default(),
+            displaced: BTreeSet::new(),
             authors: BTreeMap::new(),
             open: Vec::new(),
             count: 0,
@@ -247,6 +244,10 @@ impl Held {
 
     fn set(&mut self, key: Key, claimed: Claimed) {
         self.changed.push(key);
+        match claimed.state {
+            State::Waits | State::Out(_) => self.displaced.insert(key),
+            State::Held | State::Released => self.displaced.remove(&key),
+        };
         let before = self.claims.insert(key, claimed);
         for (it, adds) in [(before, false), (Some(claimed), true)] {
             let Some(it) = it else { continue };

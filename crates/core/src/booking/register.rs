@@ -7,7 +7,7 @@ use super::fold::{Fold, GRANTED_CLAIMS_MAX};
 use super::held::{Held, State};
 use super::said::{Booked, Said, What};
 use super::tenures::Tenure;
-use super::times::{Key, Span};
+use super::times::{Key, Span, Times};
 use crate::booking::resource::{Book, ClaimId, Define, Description, GRANTS_MAX, Slot};
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::{Graph, Index};
@@ -29,6 +29,8 @@ pub(crate) struct ResourceBookings {
     books: Vec<Booked>,
     by_hash: BTreeMap<EntryHash, u32>,
     by_uid: BTreeMap<String, Vec<u32>>,
+    /// The slots of all claims, whatever their state.
+    by_time: Times,
     fold: Fold,
     /// Events of whose bookings something else has become.
     pub(super) changed: BTreeSet<String>,
@@ -51,6 +53,7 @@ impl ResourceBookings {
             books: Vec::new(),
             by_hash: BTreeMap::new(),
             by_uid: BTreeMap::new(),
+            by_time: Times::default(),
             changed: BTreeSet::new(),
         }
     }
@@ -77,6 +80,9 @@ impl ResourceBookings {
         let number = self.books.len() as u32;
         self.books.push(Booked { hash, at, author, uid, slots, releases, counts: true });
         self.by_hash.insert(hash, number);
+        for key in self.keys(number) {
+            self.by_time.add(key, self.span(key));
+        }
         self.by_uid.entry(book.uid.clone()).or_default().push(number);
         number
     }
@@ -241,6 +247,16 @@ impl ResourceBookings {
         books.filter(|it| self.book(*it).counts)
     }
 
+    /// The claims whose slots overlap a span, in no particular order.
+    pub(crate) fn overlapping(&self, span: Span) -> impl Iterator<Item = Key> {
+        self.by_time.overlapping(span).map(|(key, _)| key).filter(|key| self.book(key.book).counts)
+    }
+
+    /// The number of the booking in an entry.
+    pub(crate) fn book_in(&self, entry: &EntryHash) -> Option<u32> {
+        self.by_hash.get(entry).copied()
+    }
+
     /// The claims of a booking.
     pub(crate) fn keys(&self, book: u32) -> impl Iterator<Item = Key> + use<> {
         self.book(book).keys(book)
@@ -288,12 +304,10 @@ impl ResourceBookings {
 
     /// The claims that are displaced, and that nobody gave up.
     pub(crate) fn displaced(&self) -> impl Iterator<Item = Key> {
-        let is_displaced = |state: State| matches!(state, State::Waits | State::Out(_));
-        let displaced = self.held().claims.iter().filter(move |(_, it)| is_displaced(it.state));
         let lapsed = self.fold.lapsed.intersection(&self.fold.asked);
         let lapsed =
             lapsed.flat_map(|book| self.keys(*book)).filter(|it| self.state(*it).is_none());
-        displaced.map(|it| it.0).chain(lapsed).filter(|key| !self.is_given_up(*key))
+        self.held().displaced.iter().copied().chain(lapsed).filter(|key| !self.is_given_up(*key))
     }
 
     /// Whether somebody gave up an occurrence of an event without booking another time for it.

@@ -52,7 +52,7 @@ impl Times {
             let early = span.start.saturating_sub(1 << class);
             let lowest = |start| (start, Key { book: 0, slot: 0 });
             times
-                .range(lowest(early)..lowest(span.end))
+                .range(lowest(early.min(span.end))..lowest(span.end))
                 .map(|((start, key), end)| (*key, Span { start: *start, end: *end }))
                 .filter(move |(_, it)| it.overlaps(span))
         })

@@ -235,11 +235,9 @@ impl Dispatcher<'_> {
             Command::Resources(query) => {
                 query.reply(|_| Ok(views::bookings::resources(log, calendars, actor)))
             }
-            Command::Bookings(query) => query.reply(|query| {
-                let only =
-                    query.resource.as_ref().map(|name| rules::bookings::find(calendars, name));
-                Ok(views::bookings::bookings(log, calendars, actor, only.transpose()?, &query))
-            }),
+            Command::Bookings(query) => {
+                query.reply(|query| views::bookings::bookings(log, calendars, actor, &query))
+            }
             Command::Free(query) => query.reply(|query| views::bookings::free(calendars, &query)),
 
             Command::Members(query) => {

@@ -65,6 +65,15 @@ pub struct BookingsQuery {
     pub state: Option<BookingState>,
     /// How many at most.
     pub limit: usize,
+    /// Continue after the booking with this [`BookingView::cursor`].
+    pub after: Option<String>,
+}
+
+impl BookingView {
+    /// The value of [`BookingsQuery::after`] for the next page.
+    pub fn cursor(&self) -> String {
+        format!("{}.{}", self.entry, self.id)
+    }
 }
 
 /// The state of a booking at this node.

@@ -101,32 +101,58 @@ pub(crate) fn bookings(
     log: &Replica,
     calendars: &CalendarState,
     actor: &Actor,
-    only: Option<ResourceId>,
     query: &BookingsQuery,
-) -> (Vec<BookingView>, bool) {
+) -> Result<(Vec<BookingView>, bool), CommandError> {
+    let only = query.resource.as_ref().map(|name| bookings::find(calendars, name)).transpose()?;
+    let after = query.after.as_ref().map(|cursor| position(calendars, cursor)).transpose()?;
     let limit = query.limit.clamp(1, BOOKINGS_MAX);
     let (mut page, mut titles) = (Vec::new(), Titles::new());
-    let registers =
-        calendars.bookings().registers().filter(|it| only.is_none_or(|only| only == it.id));
+    let registers = calendars.bookings().registers().filter(|register| {
+        only.is_none_or(|only| only == register.id)
+            && after.is_none_or(|(resource, _)| resource <= register.id)
+    });
     for register in registers {
-        let is_wanted = |key: &Key| {
-            let slot = register.slot(*key);
-            query.from.is_none_or(|from| slot.end > from)
-                && query.to.is_none_or(|to| slot.start < to)
-                && query.state.is_none_or(|it| it == state(register, *key))
-        };
-        let books = register.books(query.uid.as_deref());
-        let mut keys: Vec<Key> =
-            books.flat_map(|book| register.keys(book)).filter(is_wanted).collect();
-        keys.sort_by_key(|key| (register.slot(*key), register.id(*key)));
+        let order = |key: &Key| (register.slot(*key), register.id(*key));
+        let last = after.filter(|(resource, _)| *resource == register.id).map(|(_, key)| key);
+        let mut keys = matching(register, query);
+        keys.retain(|key| last.is_none_or(|last| order(key) > order(&last)));
+        keys.sort_by_key(order);
         for key in keys {
             if page.len() == limit {
-                return (page, true);
+                return Ok((page, true));
             }
             page.push(booking(log, calendars, actor, register, key, &mut titles));
         }
     }
-    (page, false)
+    Ok((page, false))
+}
+
+/// The claims on one resource that pass a query's filters.
+fn matching(register: &ResourceBookings, query: &BookingsQuery) -> Vec<Key> {
+    let span = Span { start: query.from.unwrap_or(i64::MIN), end: query.to.unwrap_or(i64::MAX) };
+    let mut keys: Vec<Key> = match query.uid.as_deref() {
+        None if query.state == Some(BookingState::Displaced) => register.displaced().collect(),
+        None => register.overlapping(span).collect(),
+        uid => register.books(uid).flat_map(|book| register.keys(book)).collect(),
+    };
+    keys.retain(|key| {
+        register.span(*key).overlaps(span)
+            && query.state.is_none_or(|wanted| wanted == state(register, *key))
+    });
+    keys
+}
+
+/// The claim behind a [`BookingView::cursor`].
+fn position(calendars: &CalendarState, cursor: &str) -> Result<(ResourceId, Key), CommandError> {
+    let find = || {
+        let (entry, claim) = cursor.split_once('.')?;
+        let entry = entry.parse().ok()?;
+        calendars.bookings().registers().find_map(|register| {
+            let mut keys = register.keys(register.book_in(&entry)?);
+            Some((register.id, keys.find(|key| id(register, *key) == claim)?))
+        })
+    };
+    find().ok_or_else(|| invalid("after", "expected the value of `next` from the previous page"))
 }
 
 /// All of an event's bookings, including canceled ones.
@@ -137,7 +163,7 @@ pub(crate) fn all_of_event(
     uid: String,
 ) -> Vec<BookingView> {
     let query = BookingsQuery { uid: Some(uid), limit: BOOKINGS_MAX, ..BookingsQuery::default() };
-    bookings(log, calendars, actor, None, &query).0
+    bookings(log, calendars, actor, &query).map(|(page, _)| page).unwrap_or_default()
 }
 
 /// When a resource is free.

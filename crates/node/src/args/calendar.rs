@@ -371,7 +371,13 @@ pub struct BookingsArgs {
     /// Filter by state: tentative, settled, displaced or cancelled
     #[arg(long)]
     pub state: Option<String>,
-    /// The time zone for displayed times [default: the system time zone]
+    /// Only bookings from this day or local date-time on
+    #[arg(long, value_name = "WHEN")]
+    pub from: Option<Local>,
+    /// Only bookings up to this day or local date-time
+    #[arg(long, value_name = "WHEN")]
+    pub to: Option<Local>,
+    /// The time zone for --from, --to and displayed times [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }

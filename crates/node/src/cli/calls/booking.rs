@@ -46,23 +46,31 @@ fn booked(answer: &Value, zone: &Zone, json: bool) -> anyhow::Result<String> {
 }
 
 fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<String> {
+    let zone = Zone::or_here(args.time_zone.as_ref());
+    let from = args.from.as_ref().map(|from| from.start(&zone.rules())).transpose()?;
+    let to = args.to.as_ref().map(|to| to.end(&zone.rules())).transpose()?;
+    let [from, to] = [from, to].map(|time| time.map(|time| time.to_string()));
     let mut path = String::from("/v1/bookings?limit=1000");
-    for (name, value) in [("resource", &args.resource), ("state", &args.state)] {
+    let filters =
+        [("resource", &args.resource), ("state", &args.state), ("from", &from), ("to", &to)];
+    for (name, value) in filters {
         if let Some(value) = value {
             let _ = write!(path, "&{name}={}", path_segment(value));
         }
     }
-    let answer = client.get(&path)?;
-    if json {
-        return Ok(pretty(&answer));
+    let (mut page, mut all) = (client.get(&path)?, Vec::<BookingView>::new());
+    loop {
+        all.extend(read::<Vec<_>>(&page["bookings"])?);
+        let Some(next) = page["next"].as_str() else { break };
+        page = client.get(&format!("{path}&after={}", path_segment(next)))?;
     }
-    let all: Vec<BookingView> = read(&answer["bookings"])?;
-    let mut out = match all.is_empty() {
-        true => "no bookings\n".into(),
-        false => bookings(&all, &Zone::or_here(args.time_zone.as_ref())),
-    };
-    if answer["more"] == true {
-        out.push_str("and more: name a resource, or a state\n");
+    if json {
+        return Ok(pretty(&json!({ "bookings": all, "more": page["more"] })));
+    }
+    let mut out = if all.is_empty() { "no bookings\n".into() } else { bookings(&all, &zone) };
+    // A node that runs release 0.1 has no further pages.
+    if page["more"] == true {
+        out.push_str("more bookings exist; narrow the list with --from and --to\n");
     }
     Ok(out)
 }
