@@ -54,6 +54,7 @@ pub struct Handle {
     requests: mpsc::Sender<Request>,
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     readers: Arc<Semaphore>,
+    long_lists: Arc<Semaphore>,
     services: Arc<Services>,
 }
 
@@ -69,8 +70,13 @@ impl Handle {
         let (request_sender, requests) = mpsc::channel(REQUESTS_MAX);
         let appended = broadcast::Sender::new(BATCHES_MAX);
         let readers = Arc::new(Semaphore::new(READERS_MAX));
-        let handle =
-            Self { requests: request_sender, appended: appended.downgrade(), readers, services };
+        let handle = Self {
+            requests: request_sender,
+            appended: appended.downgrade(),
+            readers,
+            long_lists: Arc::new(Semaphore::new(1)),
+            services,
+        };
         (handle, CoreEnd { requests, appended })
     }
 
@@ -117,6 +123,16 @@ impl Handle {
     /// The core's, or [`CommandError::Unavailable`] if it is gone.
     pub async fn ask<R: command::Request>(&self, request: R) -> Result<R::Answer, CommandError> {
         R::from_reply(answered(self.send(request.into()).await?).await)
+    }
+
+    /// Like [`Self::ask`], for one part of a long list. The core gets one such request at a time, so a write waits for at
+    /// most one of them.
+    pub(crate) async fn ask_in_turn<R: command::Request>(
+        &self,
+        request: R,
+    ) -> Result<R::Answer, CommandError> {
+        let _turn = self.long_lists.acquire().await;
+        self.ask(request).await
     }
 
     /// Asks the core for all of it, in this order: what comes together shares a transaction.

@@ -1,6 +1,7 @@
 //! What members say of policies, and what of it stands: a fold over their entries, each judged by what lies under it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -229,6 +230,10 @@ impl Approvals {
 
     pub(crate) fn policies(&self) -> impl Iterator<Item = (&String, &Policy)> {
         self.policies.iter()
+    }
+
+    pub(crate) fn policies_after(&self, uid: &str) -> impl Iterator<Item = (&String, &Policy)> {
+        self.policies.range::<str, _>((Bound::Excluded(uid), Bound::Unbounded))
     }
 
     /// The policies whose end may depend on this one's start.

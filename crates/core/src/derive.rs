@@ -98,8 +98,8 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         calendars.projection_mut().renumber(&uid, number_of(&uid));
     }
     for uid in stale_policies {
-        let is_contested = policies::is_contested(log, calendars, &uid);
-        calendars.conflicts_mut().set_policy(uid, is_contested);
+        let contest = policies::contest(log, calendars, &uid);
+        calendars.conflicts_mut().set_policy(uid, contest);
     }
     for uid in rebooked {
         for (mark, is_set) in moved::detect(log, calendars, &uid) {

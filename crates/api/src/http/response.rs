@@ -136,6 +136,13 @@ impl<R: IntoResponse> Rendered<R> {
     }
 }
 
+impl<T> Rendered<Json<T>> {
+    /// The caller ensures that the body is the JSON of a `T`.
+    pub(crate) fn streamed(body: Body) -> Self {
+        Self(([(header::CONTENT_TYPE, "application/json")], body).into_response(), PhantomData)
+    }
+}
+
 impl<R> IntoResponse for Rendered<R> {
     fn into_response(self) -> Response {
         self.0

@@ -78,7 +78,7 @@ pub(crate) fn open<'a>(
 ) -> impl Iterator<Item = Conflict> + 'a {
     let index = calendars.conflicts();
     let of_events = index.marks().filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
-    let policies = index.policies().iter().map(|uid| Conflict::Policy { uid: uid.clone() });
+    let policies = index.policies().keys().map(|uid| Conflict::Policy { uid: uid.clone() });
     let bookings = calendars.bookings().registers().flat_map(move |register| {
         // No one decides on the bookings of a removed office.
         let mut is_member = BTreeMap::new();

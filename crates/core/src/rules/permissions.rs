@@ -162,7 +162,9 @@ pub(crate) fn check_decision(
     choice: &Value,
 ) -> Result<(), CommandError> {
     actor.require(PersonRole::Editor, "decide this")?;
-    if let Some(uid) = conflict.event().filter(|_| !matches!(conflict, Conflict::Moved { .. })) {
+    // Only public events can be approved.
+    let is_about_details = !matches!(conflict, Conflict::Moved { .. } | Conflict::Policy { .. });
+    if let Some(uid) = conflict.event().filter(|_| is_about_details) {
         super::meetings::check_editable(log, calendars, actor, uid)?;
     }
     match (conflict, choice.as_str().unwrap_or_default()) {

@@ -11,6 +11,7 @@ use crate::log::graph::Index;
 use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
 use crate::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::conflicts::Contest;
 use crate::state::working_copy::WorkingCopy;
 
 /// The event of a policy ID. Any other event can be named by its UID.
@@ -68,6 +69,34 @@ pub(crate) fn uids(
     published.into_iter().chain(decided.map(|(uid, _)| uid.clone())).collect()
 }
 
+/// The first `limit` of [`uids`] after a UID.
+pub(crate) fn uids_after(
+    log: &Replica,
+    calendars: &CalendarState,
+    after: &str,
+    limit: usize,
+) -> BTreeSet<String> {
+    let decided = calendars.approvals().policies_after(after);
+    let decided = decided.filter(|(_, policy)| !policy.said.is_empty());
+    let mut found: BTreeSet<String> = decided.map(|(uid, _)| uid.clone()).take(limit).collect();
+    let (prefix, mut published) = (policy::uid(""), Vec::new());
+    let mut from = after.max(&prefix).to_owned();
+    while published.len() < limit {
+        // A disk cannot be read again from inside a range.
+        let mut candidates = Vec::new();
+        calendars.projection().each_uid(&from, |uid| {
+            let is_candidate = uid.starts_with(&prefix);
+            candidates.extend((is_candidate && uid != from).then_some(uid));
+            is_candidate && candidates.len() < limit
+        });
+        let Some(last) = candidates.last() else { break };
+        from.clone_from(last);
+        published.extend(candidates.into_iter().filter(|uid| id_of(log, calendars, uid).is_some()));
+    }
+    found.extend(published);
+    found.into_iter().take(limit).collect()
+}
+
 /// The current approval state, if the event exists.
 pub(crate) fn current(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<PolicyView> {
     let WorkingCopy { etag, event, .. } = calendars.event(log, uid)?;
@@ -82,9 +111,10 @@ pub(crate) fn approved(log: &Replica, calendars: &CalendarState, uid: &str) -> O
     policy.approved.into_iter().next().map(|version| version.content)
 }
 
-/// Whether approvers disagree, or the event was edited after its approval.
-pub(crate) fn is_contested(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    current(log, calendars, uid).is_some_and(|policy| policy.changed || policy.disputed)
+/// `None` unless approvers disagree, or the event was edited after its approval.
+pub(crate) fn contest(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Contest> {
+    let policy = current(log, calendars, uid).filter(|policy| policy.changed || policy.disputed)?;
+    Some(Contest { version: policy.version, is_disputed: policy.disputed })
 }
 
 /// Whether any accepted proposal or decision is about the event.

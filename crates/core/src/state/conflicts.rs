@@ -19,11 +19,18 @@ pub(crate) struct Conflicts {
     /// A copy of [`Table::Conflicts`]: UIDs, with marks in their stored form.
     marks: BTreeSet<(String, String)>,
     /// Policies that are disputed, or were edited after their approval.
-    policies: BTreeSet<String>,
+    policies: BTreeMap<String, Contest>,
     stale_policies: BTreeSet<String>,
     stale_bookings: BTreeSet<String>,
     /// The forked histories that admins have reviewed, by the entry of each review.
     reviews: BTreeMap<Index, Vec<EntryHash>>,
+}
+
+/// What listing and counting need to know of a contested policy, as of the last step.
+pub(crate) struct Contest {
+    /// The version of its working copy.
+    pub(crate) version: String,
+    pub(crate) is_disputed: bool,
 }
 
 /// A possible conflict within one event.
@@ -58,7 +65,7 @@ impl Conflicts {
         let mut index = Self {
             pages,
             marks,
-            policies: BTreeSet::new(),
+            policies: BTreeMap::new(),
             stale_policies: BTreeSet::new(),
             stale_bookings: BTreeSet::new(),
             reviews: BTreeMap::new(),
@@ -134,16 +141,15 @@ impl Conflicts {
         }
     }
 
-    pub(crate) fn policies(&self) -> &BTreeSet<String> {
+    pub(crate) fn policies(&self) -> &BTreeMap<String, Contest> {
         &self.policies
     }
 
-    pub(crate) fn set_policy(&mut self, uid: String, is_contested: bool) {
-        if is_contested {
-            self.policies.insert(uid);
-        } else {
-            self.policies.remove(&uid);
-        }
+    pub(crate) fn set_policy(&mut self, uid: String, contest: Option<Contest>) {
+        match contest {
+            Some(contest) => self.policies.insert(uid, contest),
+            None => self.policies.remove(&uid),
+        };
     }
 
     pub(super) fn recheck_policies(&mut self, uids: impl IntoIterator<Item = String>) {

@@ -42,7 +42,7 @@ pub(crate) fn page(
                 .to_decide
                 .is_none_or(|wanted| wanted == can_decide(log, calendars, actor, conflict))
         })
-        .map(|conflict| (id(log, calendars, &conflict), conflict))
+        .map(|conflict| (indexed_id(log, calendars, &conflict), conflict))
         .filter(|(id, _)| *id > query.after)
         .collect();
     selected.sort_by(|(a, _), (b, _)| a.cmp(b));
@@ -82,7 +82,7 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
         // Each version is a new conflict, so a decision applies only to what the user saw.
         Conflict::Policy { uid } => {
             let version = policies::current(log, calendars, uid).map(|policy| policy.version);
-            conflict_id(uid, &format!("/approval/{}", version.unwrap_or_default()))
+            policy_id(uid, &version.unwrap_or_default())
         }
         Conflict::Booking { resource, key } => {
             let register = calendars.bookings().register(resource);
@@ -92,6 +92,20 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
             conflict_id(&format!("{}/{}", log.author, log.incarnation.0), &seq.to_string())
         }
     }
+}
+
+/// Like [`id`], but as of the last step, which avoids reading every policy.
+fn indexed_id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
+    if let Conflict::Policy { uid } = conflict
+        && let Some(contest) = calendars.conflicts().policies().get(uid)
+    {
+        return policy_id(uid, &contest.version);
+    }
+    id(log, calendars, conflict)
+}
+
+fn policy_id(uid: &str, version: &str) -> String {
+    conflict_id(uid, &format!("/approval/{version}"))
 }
 
 pub(crate) fn view(
@@ -142,8 +156,8 @@ fn can_decide(
     actor: &Actor,
     conflict: &Conflict,
 ) -> bool {
-    let is_disputed =
-        |uid| policies::current(log, calendars, uid).is_some_and(|policy| policy.disputed);
+    let contests = calendars.conflicts().policies();
+    let is_disputed = |uid: &str| contests.get(uid).is_some_and(|contest| contest.is_disputed);
     let choice = match conflict {
         Conflict::Policy { uid } if !is_disputed(uid) => "restore",
         // A resource's owner may cancel another office's claim, but is not asked to.

@@ -33,15 +33,22 @@ pub(crate) fn page(
     actor: &Actor,
     query: &Policies,
 ) -> Vec<PolicyView> {
-    let matches = |uid: &String| {
-        let policy = calendars.approvals().policy(uid);
-        *uid > query.after
-            && (!query.proposed || policy.is_some_and(|policy| !policy.proposals.is_empty()))
-            && (!query.approved || policy.is_some_and(|policy| policy.approvals().next().is_some()))
-    };
-    let uids = policies::uids(log, calendars, &|_| true).into_iter().filter(matches);
-    let views = uids.filter_map(|uid| view(log, calendars, actor, calendars.event(log, &uid)?));
-    views.take(POLICIES_AT_ONCE).collect()
+    let view = |uid: &str| view(log, calendars, actor, calendars.event(log, uid)?);
+    if query.proposed || query.approved {
+        let matching = calendars.approvals().policies_after(&query.after).filter(|(_, policy)| {
+            (!query.proposed || !policy.proposals.is_empty())
+                && (!query.approved || policy.approvals().next().is_some())
+        });
+        return matching.filter_map(|(uid, _)| view(uid)).take(POLICIES_AT_ONCE).collect();
+    }
+    let (mut page, mut after) = (Vec::new(), query.after.clone());
+    while page.len() < POLICIES_AT_ONCE {
+        let uids = policies::uids_after(log, calendars, &after, POLICIES_AT_ONCE - page.len());
+        let Some(last) = uids.last() else { break };
+        after.clone_from(last);
+        page.extend(uids.iter().filter_map(|uid| view(uid)));
+    }
+    page
 }
 
 fn view(
