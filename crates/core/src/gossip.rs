@@ -39,6 +39,9 @@ use crate::time::{Instant, Now, Rng, SECOND};
 /// seconds: what a lost push costs at worst, for 72 bytes.
 const HEARTBEAT: u64 = 10 * SECOND;
 
+/// An acknowledgment crosses a network of 1,000 offices in about 90 seconds.
+const ACKNOWLEDGMENT_MS_MAX: i64 = 180_000;
+
 #[derive(Debug, Default)]
 struct Peer {
     /// The number of its current start.
@@ -227,6 +230,14 @@ impl Gossip {
     pub(crate) fn is_in_touch(&self, office: &OfficeId) -> bool {
         let linked = |peer: &Peer| peer.unlinked.as_ref().is_some_and(|it| !it.contains(office));
         self.is_connected(office) || self.overlay.mesh && self.peers.values().any(linked)
+    }
+
+    /// In a large network, most offices have no link with each other and an idle one sends nothing. It counts as reachable
+    /// until it fails to acknowledge an entry. `lag` is the age of the oldest such entry.
+    pub(crate) fn seems_reachable(&self, office: &OfficeId, lag: impl FnOnce() -> i64) -> bool {
+        let lost_link = self.overlay.neighbours.contains(office)
+            && self.last_seen.get(office).copied() >= self.latest.last_heard(office);
+        !self.overlay.mesh && !self.peers.is_empty() && !lost_link && lag() < ACKNOWLEDGMENT_MS_MAX
     }
 
     /// When we last heard from an office, or through others: wall clock, milliseconds since 1970.

@@ -24,7 +24,7 @@ use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
     WrittenView,
 };
-use crate::notice::{SignedNotice, Topic};
+use crate::notice::{Acknowledgement, SignedNotice, Topic};
 use crate::person::PersonRole;
 use crate::present::{Audience, Presented, present};
 use crate::replica::Replica;
@@ -187,7 +187,9 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                 name: member.name.clone(),
                 roles: member.roles.clone(),
                 this,
-                connected: this || gossip.is_in_touch(office),
+                connected: this
+                    || gossip.is_in_touch(office)
+                    || gossip.seems_reachable(office, || lag(log, ack.as_ref(), wall)),
                 acknowledged: behind == 0,
                 behind,
                 last_seen: if this { Some(wall) } else { gossip.last_seen(office) },
@@ -197,6 +199,22 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
             }
         })
         .collect()
+}
+
+/// The age in milliseconds of the oldest entry that an acknowledgment lacks.
+fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
+    let (graph, Some(ack)) = (log.graph(), ack) else { return i64::MAX };
+    let held = graph.clock(ack.heads.iter().filter_map(|head| graph.index(head)));
+    // Heads that this node lacks may cover everything.
+    if ack.heads.iter().any(|head| graph.index(head).is_none()) {
+        return 0;
+    }
+    let first_missing = |(branch, count): (u32, u32)| {
+        let acknowledged = held.get(&branch).copied().unwrap_or(0);
+        (acknowledged < count).then(|| graph.nth(branch, acknowledged)).flatten()
+    };
+    let missing = graph.now().into_iter().filter_map(first_missing);
+    missing.map(|at| wall.saturating_sub(graph.node(at).time)).max().unwrap_or(0)
 }
 
 pub(crate) fn status(
