@@ -3,6 +3,7 @@
 
 mod collections;
 mod preview;
+mod ranges;
 mod records;
 mod search;
 mod times;
@@ -163,9 +164,9 @@ impl Reader<'_> {
         let limit = query.limit.clamp(1, PAGE_MAX);
         let after = query.after.as_deref().unwrap_or_default();
         let (mut page, mut more, mut bytes) = (Vec::new(), false, 0);
-        self.each_view(after, version, |view| {
+        let mut visit = |view: EventView<EventText>| {
             if from.is_some() || to.is_some() {
-                let span = Schedule::of(&view.event.object()).local_span();
+                let span = Schedule::of(&times_of(&view.event)).local_span();
                 let Some((start, end)) = span else { return true };
                 let over = from.is_some_and(|from| end <= from && start < from);
                 if over || to.is_some_and(|to| start >= to) {
@@ -178,7 +179,16 @@ impl Reader<'_> {
                 page.push(view);
             }
             !more
-        })?;
+        };
+        let Some(candidates) = ranges::candidates(self.0, from, to, after)? else {
+            self.each_view(after, version, visit)?;
+            return Ok((page, more));
+        };
+        for uid in candidates {
+            if self.text_view(&uid, version)?.is_some_and(|view| !visit(view)) {
+                break;
+            }
+        }
         Ok((page, more))
     }
 

@@ -74,6 +74,7 @@ pub(super) fn backfill(log: &Replica, calendars: &mut CalendarState) {
     for uid in &uids {
         let Some(copy) = calendars.projection().working_copy(uid) else { continue };
         update(log, calendars, uid, &copy.event, true);
+        calendars.projection_mut().complete_index(uid);
         if calendars.private().contains(uid) {
             let at = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
             let name = at.filter(|at| log.origin_of(*at) == log.origin());

@@ -18,7 +18,7 @@ const PER_USER: &[u8] = b"private per user";
 /// While the rows of an older store are being added: the last UID that is done.
 const BACKFILL: &[u8] = b"people backfill";
 /// Present once every event has its row.
-const COMPLETE: &[u8] = b"people complete";
+pub(crate) const COMPLETE: &[u8] = b"people complete";
 
 pub(crate) struct PeopleIndex {
     pages: Pages,

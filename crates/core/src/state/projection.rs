@@ -200,6 +200,11 @@ impl Projection {
         true
     }
 
+    /// Adds the index rows that release 0.1 did not write for an event.
+    pub(crate) fn complete_index(&mut self, uid: &str) {
+        rows::index_first_occurrences(&mut self.pages, uid);
+    }
+
     /// Attributes an unchanged event to a later change.
     pub(crate) fn renumber(&mut self, uid: &str, number: u64) {
         rows::renumber(&mut self.pages, uid, number);

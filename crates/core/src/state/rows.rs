@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Kind, Span};
+use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -11,7 +12,8 @@ use super::working_copy::WorkingCopy;
 use crate::disk::{Pages, Table};
 use crate::error::Object;
 use crate::events::parsed::Event;
-use crate::events::place::{Place, known_as};
+use crate::events::place::{Place, is_calendar, known_as};
+use crate::events::schedule::Schedule;
 use crate::ids::OfficeId;
 use crate::model::{ApprovalStatus, Rsvp, Version};
 use crate::person::Tag;
@@ -19,6 +21,10 @@ use crate::present::{Content, Shown, Versions};
 
 /// The length of the span of what has no time of its own.
 pub(crate) const UNDATED: u8 = 255;
+
+/// Added to a length in [`Table::Times`] for rows that index only a first occurrence, by its local time. They exist for
+/// versions without a finite span: endless series, unusable schedules, and events that were removed from their calendar.
+pub(crate) const FIRST_OCCURRENCE: u8 = 128;
 
 /// The value of a row in [`Table::Times`] for an effective version. The event may have a second row, for its working copy.
 pub(crate) const EFFECTIVE_SPAN: &[u8] = &[1];
@@ -294,7 +300,38 @@ fn found_by(
     if let Some((length, first)) = stored.span {
         rows.insert((Table::Times, time_key(length, first, uid)), Vec::new());
     }
+    let firsts = first_occurrences(uid, stored, effective);
+    rows.extend(firsts.into_iter().map(|key| ((Table::Times, key), Vec::new())));
     rows
+}
+
+/// An event's keys under [`FIRST_OCCURRENCE`].
+fn first_occurrences(uid: &str, stored: &Stored, effective: &EffectiveRow) -> Vec<Vec<u8>> {
+    let working = Some((stored.span, &stored.event)).filter(|_| !is_calendar(uid));
+    let other = effective.event.as_ref().map(|(_, text)| (effective.span, text));
+    let key = |(span, text): (Option<(u8, i64)>, &String)| {
+        if span.is_some_and(|(length, _)| length < Span::ENDLESS) {
+            return None;
+        }
+        let (start, end) = Schedule::of(&serde_json::from_str(text).ok()?).local_span()?;
+        let [start, end] = [start, end].map(local_seconds);
+        let length = end.abs_diff(start).next_power_of_two().trailing_zeros() as u8;
+        Some(time_key(FIRST_OCCURRENCE + length, start, uid))
+    };
+    working.into_iter().chain(other).filter_map(key).collect()
+}
+
+/// A local time as seconds since 1970, as if it were in UTC.
+pub(crate) fn local_seconds(time: DateTime) -> i64 {
+    time.duration_since(DateTime::constant(1970, 1, 1, 0, 0, 0, 0)).as_secs()
+}
+
+/// Adds the rows under [`FIRST_OCCURRENCE`] for an event that release 0.1 stored.
+pub(super) fn index_first_occurrences(pages: &mut Pages, uid: &str) {
+    let Some(stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) else { return };
+    for key in first_occurrences(uid, &stored, &EffectiveRow::read(pages, uid)) {
+        pages.put(Table::Times, &key, Vec::new());
+    }
 }
 
 /// Two offices may give two events one name at once. Both are shown, one under another name.
