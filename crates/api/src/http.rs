@@ -1,6 +1,7 @@
 //! Building blocks for routes: extractors, typed responses, errors, and how each appears in the OpenAPI description.
 
 pub(crate) mod body;
+pub(crate) mod compression;
 pub(crate) mod conditions;
 pub(crate) mod extract;
 pub(crate) mod json;

@@ -252,6 +252,7 @@ pub(crate) fn router(app: AppState) -> Router {
         })
         .layer(from_fn_with_state(app.clone(), browser::guard))
         .layer(from_fn_with_state(app.clone(), audit_log::write))
+        .layer(crate::http::compression::layer())
         .with_state(app)
 }
 

@@ -8,6 +8,7 @@ mod dav;
 mod description;
 mod guard;
 mod import;
+mod long_lists;
 mod report;
 mod retries;
 mod sessions;
