@@ -2,11 +2,12 @@
 <script lang="ts">
   import { tick } from 'svelte';
   import { withQuery } from '../lib/api';
+  import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
   import { atDay, atHour, localNow } from '../lib/time';
-  import type { Booking, Resource } from '../lib/types';
+  import type { Resource } from '../lib/types';
   import { drafts, nextHour } from './drafts.svelte';
   import { formOf, spanOf, wrongWith } from './form';
   import { around, truthOf } from './free';
@@ -32,7 +33,7 @@
   /** Whether the room is free, as long as one is named. */
   const range = $derived(form && (said?.room !== undefined || said?.anyRoom) ? around(spanOf(form)) : null);
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
-  const bookings = reading(() => range && withQuery('/v1/bookings', range), (it: { bookings: Booking[] }) => it.bookings);
+  const bookings = readBookings(() => range);
   const truth = (it: Resource) => (it.free && form ? truthOf(it, bookings.value ?? [], spanOf(form), undefined) : null);
   const room = $derived(
     said?.anyRoom

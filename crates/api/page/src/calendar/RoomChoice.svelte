@@ -1,11 +1,12 @@
 <!-- Which room: each says whether it is free before anybody saves, and the free ones come first. -->
 <script lang="ts">
   import { withQuery } from '../lib/api';
+  import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
   import { atDay, atHour } from '../lib/time';
-  import type { Booking, Resource } from '../lib/types';
+  import type { Resource } from '../lib/types';
   import FindTime from './FindTime.svelte';
   import { around, truthOf } from './free';
   import type { Span } from './moving';
@@ -26,7 +27,7 @@
 
   const range = $derived(span && around(span));
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
-  const bookings = reading(() => range && withQuery('/v1/bookings', range), (it: { bookings: Booking[] }) => it.bookings);
+  const bookings = readBookings(() => range);
   const choices = $derived(
     (rooms.value ?? directory.rooms)
       .map((it) => ({ it, truth: span && rooms.value ? truthOf(it, bookings.value ?? [], span, uid) : null }))

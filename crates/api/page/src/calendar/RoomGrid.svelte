@@ -1,6 +1,7 @@
 <!-- A day of all rooms, and of offices if they are asked for: who has them, and free times as buttons. -->
 <script lang="ts">
   import { withQuery } from '../lib/api';
+  import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
@@ -29,7 +30,7 @@
   const [from, to] = $derived([`${day}T00:00:00`, `${dayAfter(day)}T00:00:00`]);
   const range = $derived(rangeOf(from, to));
   const rooms = reading(() => withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
-  const bookings = reading(() => withQuery('/v1/bookings', range), (it: { bookings: Booking[] }) => it.bookings);
+  const bookings = readBookings(() => range);
   const agenda = reading(
     () => (withOffices ? withQuery('/v1/events', { expand: 'true', version: 'effective', from, to, zone: readersZone, limit: 1000 }) : null),
     (it: Agenda) => it,

@@ -1,10 +1,11 @@
 // All that takes place on some days: events with their rooms, and policies.
 
 import { withQuery } from '../lib/api';
+import { readBookings } from '../lib/bookings';
 import type { Change } from '../lib/live.svelte';
 import { reading } from '../lib/read.svelte';
 import { readersZone } from '../lib/time';
-import type { Agenda, Booking } from '../lib/types';
+import type { Agenda } from '../lib/types';
 import { entriesOf, occurrencesOf } from './entries';
 import { flagsOf, policySpans } from './flags';
 import { rangeOf } from './free';
@@ -17,7 +18,7 @@ export function readSchedule(days: () => { from: string; to: string }, isShown =
   const local = () => ({ from: `${days().from}T00:00:00`, to: `${days().to}T00:00:00`, zone: readersZone });
   const matters = ({ entries }: Change) => entries > 0 && isShown();
   const agenda = reading(() => withQuery('/v1/events', { expand: 'true', version: 'effective', ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
-  const bookings = reading(() => withQuery('/v1/bookings', rangeOf(local().from, local().to)), (it: { bookings: Booking[] }) => it.bookings, matters);
+  const bookings = readBookings(() => rangeOf(local().from, local().to), matters);
   // To learn that there are none draws nothing anew.
   const booked = $derived(bookings.value?.length ? bookings.value : NONE);
   const entries = $derived(agenda.value ? entriesOf(occurrencesOf(agenda.value), booked) : NONE);

@@ -1,7 +1,8 @@
 // The offices, calendars, rooms and approved policies that there are: read once for all views.
 
+import { ApprovedPolicies } from './approved';
 import { palette } from './colours';
-import type { Change } from './live.svelte';
+import { live } from './live.svelte';
 import { reading, type Read } from './read.svelte';
 import { login } from './session.svelte';
 import { t } from './texts';
@@ -24,8 +25,11 @@ class Directory {
     this.#calendars = reading(() => login.isKnown && '/v1/calendars', (it: { calendars: CalendarInfo[] }) => it.calendars);
     this.#rooms = reading(() => login.isKnown && '/v1/resources', (it: { resources: Resource[] }) => it.resources);
     this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
-    const isOfPolicy = ({ uids }: Change) => [...uids].some((it) => it.startsWith('policy-'));
-    this.#approved = reading(() => login.isKnown && '/v1/policies?approved=true', (it: { policies: Policy[] }) => it.policies, isOfPolicy);
+    const approved = new ApprovedPolicies();
+    // `reading` does not report every change to its filter.
+    $effect(() => live.listen((change) => approved.note(change) && this.#approved.soon()));
+    const take = (list: { policies: Policy[] }): Policy[] => list.policies;
+    this.#approved = reading(() => login.isKnown && '/v1/policies?approved=true', take, () => false, undefined, approved.fetch);
   }
 
   approved = $derived.by(() => this.#approved.value ?? []);

@@ -9,6 +9,11 @@ const SLOW_MS = 250;
 /** Asking takes a phone as long as drawing a frame: what is known is drawn first. */
 const DRAWN_MS = 50;
 
+/** Gets the JSON text for a path. */
+export type Fetch = (path: string, signal: AbortSignal) => Promise<string>;
+
+export const onePage: Fetch = async (path, signal) => (await ask('GET', path, undefined, {}, signal)).text;
+
 export class Read<T> {
   value = $state.raw<T | undefined>(undefined);
   problem = $state<string | null>(null);
@@ -16,6 +21,7 @@ export class Read<T> {
   askedAt = $state(0);
   #text: string | null = null;
   #take: (answer: never) => T;
+  #fetch: Fetch;
   #path: string | null = null;
   /** What `value` is the answer to. */
   #answered: string | null = null;
@@ -25,8 +31,9 @@ export class Read<T> {
   #isOld = false;
   #later: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(take: (answer: never) => T) {
+  constructor(take: (answer: never) => T, fetch: Fetch = onePage) {
     this.#take = take;
+    this.#fetch = fetch;
   }
 
   /** Reads this from now on. What is known of it from before shows at once. */
@@ -63,7 +70,7 @@ export class Read<T> {
     const asked = (this.#asked = new AbortController());
     const begun = performance.now();
     try {
-      const { text } = await ask('GET', path, undefined, {}, asked.signal);
+      const text = await this.#fetch(path, asked.signal);
       keep(path, text);
       if (asked.signal.aborted) return;
       this.#show(path, text, begun);
@@ -114,8 +121,9 @@ export function reading<A, T = A>(
   take: (answer: A) => T,
   matters: (change: Change) => boolean = ({ entries }) => entries > 0,
   everyMs?: number,
+  fetch?: Fetch,
 ): Read<T> {
-  const read = new Read<T>(take);
+  const read = new Read<T>(take, fetch);
   const asked = $derived(path() || null);
   // An effect depends on what is read in it before it waits for anything: the path has to be read here.
   $effect(() => {
