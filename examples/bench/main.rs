@@ -12,6 +12,7 @@
 mod caldav;
 mod decades;
 mod deliver;
+mod growth;
 mod in_process;
 mod large;
 mod machine;
@@ -80,6 +81,8 @@ enum What {
     Decades,
     /// One policy's report, short proof and bundle among the edits of ten years, also after a removal
     Proofs,
+    /// Startup, memory and every list with bookings, policies and meetings, at two sizes
+    Growth,
     /// One core by itself: applying and opening
     InProcess,
 }
@@ -164,6 +167,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Proofs) {
         note("proofs", proofs::measure(fasti, args.edits).context("proofs")?);
+    }
+    if wants(What::Growth) {
+        note("growth", growth::measure(fasti).context("growth")?);
     }
     if wants(What::InProcess) {
         note("in_process", json!(in_process::run(&[1_000, 10_000, 100_000])?));
