@@ -377,7 +377,7 @@ impl Node for State {
     }
 
     fn target_fault(&self, target: &Target) -> Option<(String, String)> {
-        let good = target.url.starts_with("https://");
+        let good = target.url.starts_with("https://") || target.url.starts_with("caldavs://");
         (!good).then(|| ("callback_url".into(), "expected https://".into()))
     }
 

@@ -185,15 +185,15 @@ impl Deliverer {
         }
     }
 
-    /// Returns the UIDs of a synced calendar's held changes, and imports them if `accept` is set.
-    /// To reject the changes, deliver those events again.
+    /// Returns the UIDs of a synced calendar's held changes, and imports them if `accept` is true.
+    /// To reject the changes, pass false and deliver those events again. `None` only lists them.
     ///
     /// # Errors
     /// If the calendar cannot be read or an import fails. Changes that were not imported stay held.
     pub async fn resolve_held(
         &self,
         subscription: Arc<Subscription>,
-        accept: bool,
+        accept: Option<bool>,
     ) -> Result<Vec<String>, DeliveryError> {
         let system = self.system(&subscription)?;
         let System::Calendar(mirror) = &*system else { return Ok(Vec::new()) };

@@ -195,6 +195,7 @@ mod slow {
         a_private_meeting_books_its_room_and_reveals_nothing
         an_outside_meeting_is_followed_and_never_written
         copies_that_fasti_wrote_cannot_cancel_a_meeting
+        an_emptied_room_stays_held_until_a_decision
     }
 
     fn a_room_is_booked_only_by_what_it_accepted(service: Service) {
@@ -296,6 +297,30 @@ mod slow {
         delivers_all(node);
         assert_eq!(node.titles().len(), 1);
         assert!(!writes(&ann).iter().any(|request| request.contains(&ann.address)));
+    }
+
+    fn an_emptied_room_stays_held_until_a_decision(service: Service) {
+        for (keep, expected) in [("remote", 0), ("fasti", 1)] {
+            let [ann, room] = calendars(service, ["ann", "room"]);
+            let uids = [0, 1, 2]
+                .map(|day| organize(&ann, &meeting("Budget", hour(day, 9), false, &[&room])).1);
+            let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+            let node = &cluster.nodes[0];
+            connect_room(node, &room);
+            let bookings = || uids.each_ref().map(|uid| booked(node, uid, &room));
+            becomes(node, bookings, [1; 3]);
+            node.call(&["system", "pause", "room"]).unwrap();
+            assert!(room.titles().iter().all(|(id, _)| room.edit(id, &Edit::Delete)));
+            node.call(&["system", "resume", "room"]).unwrap();
+            let problem = || text(&node.api().get("/v1/subscriptions/room").unwrap()["problem"]);
+            becomes(node, || problem().contains("3 events were gone"), true);
+
+            write(node, "PATCH", &uids[0], json!({ "title": "Renamed" }));
+            two_polls_pass(node, &room);
+            assert!(problem().contains("3 events were gone"), "{}", problem());
+            node.call(&["system", "resolve", "room", "--keep", keep]).unwrap();
+            becomes(node, || (problem(), bookings()), (String::new(), [expected; 3]));
+        }
     }
 
     /// Fasti 0.1 appended "@outlook" to the UID of an event from Outlook.

@@ -284,7 +284,7 @@ impl Targets for Adapter {
     fn resolve_held(
         &self,
         _: Arc<Subscription>,
-        _: bool,
+        _: Option<bool>,
     ) -> Pending<Result<Vec<String>, ServiceError>> {
         Box::pin(async { Ok(Vec::new()) })
     }

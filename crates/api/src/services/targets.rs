@@ -45,11 +45,11 @@ pub trait Targets: Send + Sync + 'static {
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Pending<Result<SyncPreview, ServiceError>>;
 
-    /// The UIDs of a synced calendar's held changes. With `accept`, they are imported first.
+    /// The UIDs of a synced calendar's held changes. They are accepted or rejected first, unless `accept` is `None`.
     fn resolve_held(
         &self,
         subscription: Arc<Subscription>,
-        accept: bool,
+        accept: Option<bool>,
     ) -> Pending<Result<Vec<String>, ServiceError>>;
 }
 

@@ -548,8 +548,11 @@ pub(crate) async fn resolve(
     JsonObject(ResolveHeldChangesBody { keep, dry_run }): JsonObject<ResolveHeldChangesBody>,
 ) -> Result<(Extension<Did>, Json<HeldChanges>), Problem> {
     let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let held =
-        app.handle.services().targets.resolve_held(subscription, keep == Side::Remote && !dry_run);
+    let held = app
+        .handle
+        .services()
+        .targets
+        .resolve_held(subscription, (!dry_run).then_some(keep == Side::Remote));
     let uids = held.await.map_err(|reason| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
     })?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fasti_calendar::Object;
 use fasti_core::command::{CopyOwner, ImportEdit, Version};
-use fasti_core::domain::Status;
+use fasti_core::domain::{Status, is_external_meeting};
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::{EntryHash, Reader};
 use futures::future::join_all;
@@ -133,15 +133,19 @@ impl Importer {
     }
 
     /// See [`crate::Deliverer::resolve_held`].
-    pub(crate) async fn resolve_held(mut self, accept: bool) -> Result<Vec<String>, DeliveryError> {
+    pub(crate) async fn resolve_held(
+        mut self,
+        accept: Option<bool>,
+    ) -> Result<Vec<String>, DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
         mirror.open(self.subscription.id).await?;
         let _turn = mirror.turn.write().await;
         self.load_known()?;
         let mut failure = None;
-        if accept {
+        if let Some(accept) = accept {
             for uid in &self.held {
-                let error = match self.accept(uid).await {
+                let outcome = if accept { self.accept(uid).await } else { self.reject(uid).await };
+                let error = match outcome {
                     Ok(true) => continue,
                     Ok(false) => ImportError::DeliveryInProgress.into(),
                     Err(Refusal::Permanent(error)) => error,
@@ -155,6 +159,23 @@ impl Importer {
             Some(error) => Err(error.into()),
             None => Ok(self.held.into_iter().collect()),
         }
+    }
+
+    /// Ends the hold on a copy that Fasti does not write back. Other holds end with their delivery.
+    async fn reject(&self, uid: &str) -> Result<bool, Refusal> {
+        let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
+        let Some((receipt, heads)) = agreed else { return Ok(true) };
+        let here = Reader(&*self.mirror.disk)
+            .event(uid)
+            .map_err(|error| Refusal::Temporary(error.into()))?;
+        let is_writable =
+            here.is_none_or(|here| self.mirror.may_write(&receipt.owner, &here.event));
+        if is_writable || receipt.owner.invitee().is_none() {
+            return Ok(true);
+        }
+        let event = self.event_in(&receipt.text).map_err(Refusal::Permanent)?;
+        let Some(receipt) = receipt.released() else { return Ok(true) };
+        self.import(uid, Some(event.clone()), Some((event, heads)), receipt).await
     }
 
     /// Imports the server's current state of a held event.
@@ -591,7 +612,10 @@ impl Importer {
             agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
         if let Some((before, _)) = &mut before
             && !is_held
+            && receipt.owner.invitee().is_none()
             && let Ok(Some(here)) = Reader(&*mirror.disk).event_in(&uid, Version::Effective)
+            // The organizer's copy replaces such a meeting as a whole.
+            && !(receipt.owner == CopyOwner::Organizer && is_external_meeting(&here.event))
         {
             mirror.remote.align(&here.event, before, &mut event);
         }

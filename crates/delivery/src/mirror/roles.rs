@@ -46,7 +46,8 @@ impl Mirror {
         } else {
             lock(&self.unsent).remove(&delivery.uid);
         }
-        receipt.released()
+        // Nothing restores this copy, so ending its hold would lose a decline.
+        receipt.released().filter(|_| Status::has_cancellation(&delivery.event))
     }
 }
 

@@ -34,9 +34,9 @@ pub(super) fn replace_external(
         keep_booked(calendars, target.uid(), &mut wanted);
         edits = event::carried_over(fields, &wanted);
         // Writing a value again settles its conflict with a concurrent import of another copy.
+        // Writing the privacy makes this office keep all private details, even those that are shared now.
         for (path, leaf) in event::flatten(copy)? {
-            if fields.get(&path) == Some(&leaf) && path != Privacy::FIELD && !event::is_kept(&path)
-            {
+            if fields.get(&path) == Some(&leaf) && !event::is_kept(&path) {
                 edits.entry(path).or_insert(Some(leaf));
             }
         }

@@ -63,7 +63,7 @@ impl Targets for TargetService {
     fn resolve_held(
         &self,
         subscription: Arc<Subscription>,
-        accept: bool,
+        accept: Option<bool>,
     ) -> Pending<Result<Vec<String>, ServiceError>> {
         let deliverer = self.0.clone();
         Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept).await?) })
