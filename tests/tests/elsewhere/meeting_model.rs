@@ -178,7 +178,7 @@ impl Model {
             }
             9..12 if meeting.is_series => _ = guest.edit(&id, &Edit::Skip(start)),
             12..16 if !is_room => {
-                _ = guest.edit(&occurrence(guest, &id, start), &Edit::Move(moved(start)))
+                _ = guest.edit(&occurrence(guest, &id, start), &Edit::Move(moved(start)));
             }
             16..18 => {
                 let patch = json!({ privacy_field(guest.service): if meeting.is_private { json!("confidential") } else { json!("private") } });
