@@ -5,6 +5,7 @@ UID, the sorted [start, end] pairs in that range. Dates and floating times count
 that the library cannot read are left out.
 """
 
+import contextlib
 import datetime
 import json
 import sys
@@ -41,17 +42,15 @@ def answer(path: Path, ranges: dict[str, list[int]]) -> dict[str, list[list[int]
     icalendar.use_zoneinfo()
     try:
         [calendar] = icalendar.Calendar.from_ical(path.read_bytes(), multiple=True)
-    except Exception:
+    except Exception:  # noqa: BLE001 (malformed files raise many kinds of errors)
         return {}
     by_uid: dict[str, list[Any]] = {}
     for event in calendar.walk("VEVENT"):
         by_uid.setdefault(str(event.get("UID", "")).strip(), []).append(event)
     found = {}
     for uid in by_uid.keys() & ranges.keys():
-        try:
+        with contextlib.suppress(Exception):
             found[uid] = occurrences(calendar, by_uid[uid], *ranges[uid])
-        except Exception:
-            continue
     return found
 
 
