@@ -27,6 +27,11 @@ const POLICY: &str = "fasti:policy";
 /// Groups that say when something was written, and by what: new with each edit.
 const STAMPS: [&str; 2] = ["DTSTAMP", "LAST-MODIFIED"];
 
+const ATTACH: &str = "ATTACH";
+/// Starts the hash that stands for an inline file in a preserved line.
+const FILE_MARK: &str = "#fasti-file-";
+/// Shorter Base64 values stay in preserved lines.
+const SMALL_FILE_BYTES_MAX: usize = 4096;
 /// The parameter that says who invites an attendee (RFC 6638, section 7.1).
 const AGENT: &str = "SCHEDULE-AGENT";
 
@@ -130,7 +135,11 @@ pub(super) fn keep(came: &Groups, event: &Object) -> Value {
         // A component that came without a UID is written with the one that it was given.
         let is_new_uid = key.1 == "UID" && came.is_empty();
         if came != written && !is_new_uid {
-            kept.insert(name(key), json!([came, written]));
+            let lines = match key.1 == ATTACH {
+                true => json!([without_files(came), without_files(written)]),
+                false => json!([came, written]),
+            };
+            kept.insert(name(key), lines);
         }
     }
     kept.entry(CREATED).or_insert(json!([[], []]));
@@ -171,11 +180,16 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
             lines.map(|line| line.as_str().map(str::to_owned)).collect()
         };
         let (Some(came), Some(before)) = (list(0), list(1)) else { continue };
+        let key = (place.to_owned(), group.to_owned());
+        let restored = |lines| match group == ATTACH {
+            true => with_files(lines, groups.get(&key)),
+            false => Some(lines),
+        };
+        let (Some(came), Some(before)) = (restored(came), restored(before)) else { continue };
         // Others may have written anything into the event: it must not end the component.
         if !came.iter().all(|line| is_line(group, line)) {
             continue;
         }
-        let key = (place.to_owned(), group.to_owned());
         let now = groups.remove(&key).unwrap_or_default();
         let agents = if group == "ATTENDEE" { schedule_agents(&came) } else { BTreeMap::new() };
         let mut lines = match (now == before, came.len() == before.len()) {
@@ -198,6 +212,37 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
         }
     }
     groups
+}
+
+/// Replaces each inline file with its hash, because the event's `links` already hold it.
+fn without_files(lines: &[String]) -> Vec<String> {
+    let shortened = |line: &String| match inline_file(line) {
+        Some((head, data)) => format!("{head}:{FILE_MARK}{}", file_hash(data)),
+        None => line.clone(),
+    };
+    lines.iter().map(shortened).collect()
+}
+
+/// Reverses [`without_files`] with the files in `written`. `None` if the event no longer has one of them.
+fn with_files(lines: Vec<String>, written: Option<&Vec<String>>) -> Option<Vec<String>> {
+    let files = written.into_iter().flatten().filter_map(|line| inline_file(line));
+    let files: BTreeMap<String, &str> = files.map(|(_, data)| (file_hash(data), data)).collect();
+    let restored = |line: String| match line.rsplit_once(FILE_MARK) {
+        Some((head, hash)) if head.ends_with(':') => Some(format!("{head}{}", files.get(hash)?)),
+        _ => Some(line),
+    };
+    lines.into_iter().map(restored).collect()
+}
+
+/// Splits an `ATTACH` line before its Base64 value, if that is long.
+fn inline_file(line: &str) -> Option<(&str, &str)> {
+    let (head, data) = line.rsplit_once(':')?;
+    (data.len() > SMALL_FILE_BYTES_MAX && head.to_ascii_uppercase().contains("BASE64"))
+        .then_some((head, data))
+}
+
+fn file_hash(data: &str) -> String {
+    hex::encode(&Sha256::digest(data)[..16])
 }
 
 /// The `SCHEDULE-AGENT` of each attendee that has one, by lowercase URI.
