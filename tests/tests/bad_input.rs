@@ -125,7 +125,7 @@ fn programs_are_told_what_is_wrong_with_their_requests() {
         event.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         event.to_string()
     };
-    let long = "x".repeat(300_000);
+    let long = "x".repeat(3_100_000);
     let deep = format!("{}1{}", "[".repeat(200), "]".repeat(200));
     let table: [(&str, &str, String, u16, &str); 25] = [
         ("GET", "/v1/events/none", String::new(), 404, "GET /v1/events lists"),

@@ -26,6 +26,7 @@ mod flood;
 mod https;
 mod icalendar;
 mod invitations;
+mod large_events;
 mod layers;
 mod level_two;
 mod levels;

@@ -82,7 +82,7 @@ fn json_parsing_is_bounded_by_bytes() {
         (0..450_000).map(|name| (name.to_string(), json!(0))).collect();
     let batch =
         json!([{"start": "2030-01-01T00:00:00", format!("x:{}", "y".repeat(1000)): fields}]);
-    assert!(post(node, "/v1/events", &batch.to_string()).1.contains("at most 4096 fields"));
+    assert!(post(node, "/v1/events", &batch.to_string()).1.contains("at most 32768 fields"));
     // Punctuation inside strings costs nothing extra.
     let event = json!({"start": "2030-01-01T00:00:00", "description": "[{,:\"".repeat(15_000)});
     assert_eq!(post(node, "/v1/events", &json!(vec![event; 20]).to_string()).0, 201);

@@ -43,7 +43,7 @@ use self::request::{Asked, Refusal, prefers};
 use self::xml::{CALDAV, DAV, Element, Name};
 use crate::guard::auth::Caller;
 use crate::http::body;
-use crate::http::body::{BATCH_BYTES_MAX, EVENT_BYTES_MAX};
+use crate::http::body::BATCH_BYTES_MAX;
 use crate::state::AppState;
 
 /// What this speaks (RFC 4918, section 10.1).
@@ -308,10 +308,20 @@ fn unsupported() -> Refusal {
     Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, "d:supported-report", "", detail)))
 }
 
-/// What is far too large is refused as what is a little too large is.
+/// Reads an iCalendar object. Oversized attachments do not count toward the limit, because they are not stored.
 async fn read_event(body: Body) -> Result<Bytes, Refusal> {
-    body::read(body, EVENT_BYTES_MAX).await.map_err(|problem| match problem.status() {
-        StatusCode::PAYLOAD_TOO_LARGE => objects::too_large(),
-        _ => Refusal::Problem(problem),
-    })
+    let too_large = || {
+        let max = fasti_core::event::ICALENDAR_BYTES_MAX;
+        objects::too_large(&format!("the event has more than {max} bytes in iCalendar"))
+    };
+    let bytes =
+        body::read(body, BATCH_BYTES_MAX).await.map_err(|problem| match problem.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => too_large(),
+            _ => Refusal::Problem(problem),
+        })?;
+    let text = fasti_core::attachments::shorten_icalendar(&bytes);
+    match text.len() > fasti_core::event::ICALENDAR_BYTES_MAX {
+        true => Err(too_large()),
+        false => Ok(Bytes::from(text.into_owned())),
+    }
 }

@@ -220,11 +220,11 @@ fn bodies_are_limited_in_type_and_size() {
     {
         send(&node, request, &form, START).assert_problem(415, "media-type", "application/json");
         json(&node, request, "{").assert_problem(400, "malformed", "JSON");
-        let long = format!(r#"{{"title":"{}"}}"#, "x".repeat(256 * 1024));
-        json(&node, request, &long).assert_problem(413, "too-large", "262144 bytes");
+        let long = format!(r#"{{"title":"{}"}}"#, "x".repeat(4 << 20));
+        json(&node, request, &long).assert_problem(413, "too-large", "4194304 bytes");
     }
     json(&node, "PUT /v1/events/a", "[]").assert_problem(400, "malformed", "object");
-    // 400 KiB: too long for an event, not for a batch.
+    // 400 KiB: too long for a CloudEvent, not for a batch.
     let items = vec![START; 5_000].join(",");
     assert_eq!(json(&node, "POST /v1/publish", &format!("[{items}]")).status, 201);
     let one = [("content-type", "application/cloudevents+json")];

@@ -104,7 +104,7 @@ pub enum CommandError {
         problem: String,
     },
     /// It doesn't fit into one entry.
-    #[error("the change takes {size} bytes and at most {max} fit into an entry")]
+    #[error("the event takes {size} bytes to store, and at most {max} fit{}", size_remedy(*max))]
     TooLarge {
         /// Its size in bytes.
         size: usize,
@@ -289,4 +289,12 @@ impl From<DiskError> for CommandError {
         let why = std::error::Error::source(&error).map(ToString::to_string);
         Self::Unavailable(why.unwrap_or_else(|| error.to_string()))
     }
+}
+
+/// Ends the message of a limit that feature level 2 raises.
+pub(crate) const NEEDS_LEVEL_2: &str = "; large events require feature level 2";
+
+/// The limit of level 1 is the only one below a megabyte.
+fn size_remedy(max: usize) -> &'static str {
+    if max < 1 << 20 { NEEDS_LEVEL_2 } else { "" }
 }

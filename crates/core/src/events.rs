@@ -1,6 +1,7 @@
 //! What an event says: JSCalendar as fields, and the fields in Automerge; where events are; policies as events.
 
 pub mod address;
+pub mod attachments;
 pub(crate) mod calendar_object;
 pub(crate) mod document;
 pub mod event;

@@ -1,6 +1,7 @@
 //! The commands that write, as functions over a [`Transaction`](crate::transaction::Transaction).
 
 pub(crate) mod approvals;
+pub(crate) mod attachments;
 pub(crate) mod bookings;
 pub(crate) mod caldav;
 pub(crate) mod claims;

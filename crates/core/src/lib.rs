@@ -90,7 +90,7 @@ mod transaction;
 mod views;
 
 pub use booking::resource;
-pub use events::{address, event, policy, scheduling};
+pub use events::{address, attachments, event, policy, scheduling};
 pub use gossip::{message, overlay};
 pub use log::{entry, row};
 pub use membership::{join, ticket};

@@ -26,8 +26,8 @@ use crate::error::CommandError;
 use crate::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
 use crate::level::{Feature, Level};
 use crate::log::entry::{
-    About, BODY_BYTES_MAX, Body, Bundle, Entry, Erased, Link, PARENTS_MAX, RULES, Run, Signature,
-    Signer, Verifier, check_bundle,
+    About, Body, Bundle, Capacity, Entry, Erased, Link, PARENTS_MAX, RULES, Run, Signature, Signer,
+    Verifier, check_bundle,
 };
 use crate::log::graph::bodies::Said;
 use crate::log::graph::{Graph, Index};
@@ -206,6 +206,11 @@ impl Replica {
 
     pub(crate) fn levels(&self) -> &Levels {
         &self.levels
+    }
+
+    /// The limits on this node's next edit or approval.
+    pub(crate) fn capacity(&self) -> Capacity {
+        Capacity::at(self.levels.active())
     }
 
     pub(crate) fn erasures(&self) -> &Erasures {
@@ -444,9 +449,6 @@ impl Replica {
         log: LogId,
     ) -> Result<EntryHash, CommandError> {
         let (kind, encoded) = statement.encode();
-        if encoded.len() > BODY_BYTES_MAX {
-            return Err(CommandError::TooLarge { size: encoded.len(), max: BODY_BYTES_MAX });
-        }
         let (seq, prev) = next_place(&self.graph, self.network, &log);
         if seq > 1 {
             parents.retain(|hash| *hash != prev);
@@ -454,6 +456,11 @@ impl Replica {
         let indexes: Vec<_> =
             parents.iter().chain([&prev]).filter_map(|hash| self.graph.index(hash)).collect();
         self.levels.require_kind(&self.graph, kind, &indexes)?;
+        if encoded.len() > Capacity::BASE.bytes || statement.operations() > Capacity::BASE.fields {
+            let capacity = self.levels.capacity(&self.graph, kind, &indexes);
+            capacity.check_bytes(encoded.len())?;
+            capacity.check_fields(statement.operations() as usize)?;
+        }
         let about = statement.subject(&self.network);
         let counter = match kind {
             EDIT => state
@@ -501,6 +508,7 @@ impl Replica {
         }
         bundle::check_chains(&self.context(), &runs)?;
         let order = bundle::causal_order(&self.graph, &runs)?;
+        bundle::check_sizes(&runs, self.capacity() != Capacity::BASE)?;
         let bulk = order.len() > BULK_THRESHOLD;
         let mut costs: Vec<RunCost> = runs.iter().map(NewRun::cost).collect();
         let mut remaining: Vec<_> = runs.into_iter().map(NewRun::into_entries).collect();

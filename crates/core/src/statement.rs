@@ -11,7 +11,7 @@ use crate::codec;
 use crate::events::event::{self, Leaf};
 use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::level::{Activate, Feature};
-use crate::log::entry::{About, Link, Signature, Signer, Verifier};
+use crate::log::entry::{About, Capacity, Link, Signature, Signer, Verifier};
 use crate::log::graph::{Graph, Index};
 use crate::receipts::{RECEIPTS, Receipt, SIGN_OFFS, SignOff};
 use crate::retention::Keep;
@@ -165,7 +165,7 @@ impl EventEdit {
     /// Whether it is as [`crate::events::event`] has events, in its one order.
     pub(crate) fn is_sound(&self) -> bool {
         event::is_uid(&self.uid)
-            && (1..=event::FIELDS_MAX).contains(&self.fields.len())
+            && (1..=Capacity::LARGE.fields as usize).contains(&self.fields.len())
             && self.fields.is_sorted_by(|a, b| a.0 < b.0)
             && self.fields.iter().all(|(path, leaf)| {
                 event::is_path(path) && leaf.as_ref().is_none_or(Leaf::is_sound)
@@ -245,6 +245,11 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
 pub(crate) fn is_erasable(kind: u16) -> bool {
     // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.
     kind == EDIT || APPROVALS.contains(&kind) || kind >= ACTIVATE
+}
+
+/// Whether feature level 2 raises the size limit of this kind: edits, and the statements that quote an event.
+pub(crate) fn may_be_large(kind: u16) -> bool {
+    matches!(kind, EDIT | 11 | 12 | 22)
 }
 
 /// Whether a node applies entries of this kind again at startup. The results of the other kinds are stored, because their

@@ -14,6 +14,7 @@ mod found;
 mod garbage;
 mod hostile;
 mod interleavings;
+mod large;
 mod levels;
 mod lost;
 mod mailer;

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use fasti_calendar::{Object, Zone, ical};
-use fasti_core::entry::BODY_BYTES_MAX;
 use fasti_core::outbox::Target;
 use futures::future::BoxFuture;
 use http_body_util::Full;
@@ -30,7 +29,7 @@ pub(crate) const ANSWERS_MAX: usize = 1000;
 /// Events of a calendar: as many as a network is made for.
 pub(crate) const EVENTS_MAX: usize = 100_000;
 /// Longest text of an event that is read: what no entry can hold need not be understood.
-const TEXT_BYTES_MAX: usize = 2 * BODY_BYTES_MAX;
+const TEXT_BYTES_MAX: usize = fasti_core::event::ICALENDAR_BYTES_MAX;
 const LOOK_EVERY_S_MAX: u64 = 3600;
 
 /// An answer to come.

@@ -16,8 +16,8 @@ use std::io::{self, Read, Write};
 /// Bytes of records after which a block ends: enough to compress well.
 pub(crate) const BLOCK_BYTES: usize = 1024 * 1024;
 
-/// Largest block, compressed or not: a full one, and a record as large as there is none.
-pub(crate) const BLOCK_BYTES_MAX: usize = 4 * BLOCK_BYTES;
+/// The largest block, compressed or not. One row of a backup can hold several concurrent versions of a large event.
+pub(crate) const BLOCK_BYTES_MAX: usize = 16 * BLOCK_BYTES;
 
 /// Fast, and close to what the slow ones reach: most of a log is hashes and signatures.
 const ZSTD_LEVEL: i32 = 3;

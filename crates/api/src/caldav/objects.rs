@@ -98,11 +98,8 @@ fn forbidden(precondition: &str, detail: &str) -> Refusal {
     Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, precondition, "", detail)))
 }
 
-pub(crate) fn too_large() -> Refusal {
-    forbidden(
-        "c:max-resource-size",
-        "the event is too large: leave attachments out, or link to them",
-    )
+pub(crate) fn too_large(detail: &str) -> Refusal {
+    forbidden("c:max-resource-size", detail)
 }
 
 fn invalid_object(problem: &ObjectError) -> Refusal {
@@ -121,7 +118,7 @@ fn refused(refusal: CommandError) -> Refusal {
     let (detail, mut content) = (refusal.to_string(), Xml::fragment());
     let (status, precondition) = match refusal {
         CommandError::UnknownEvent(_) => return Refusal::not_found(),
-        CommandError::TooLarge { .. } => return too_large(),
+        CommandError::TooLarge { .. } => return too_large(&detail),
         CommandError::Invalid { path, problem } => {
             return forbidden("c:valid-calendar-data", &format!("{path}: {problem}"));
         }

@@ -5,7 +5,6 @@ use axum::http::StatusCode;
 use fasti_calendar::Kind;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::DEFAULT_CALENDAR;
-use fasti_core::entry::BODY_BYTES_MAX;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -272,7 +271,9 @@ impl View<'_> {
             (Target::Calendar(_), "supported-collation-set") => {
                 COLLATIONS.iter().for_each(|it| xml.leaf("c:supported-collation", it));
             }
-            (Target::Calendar(_), "max-resource-size") => xml.say(&BODY_BYTES_MAX.to_string()),
+            (Target::Calendar(_), "max-resource-size") => {
+                xml.say(&self.reader.upload_bytes_max().ok()?.to_string())
+            }
             (Target::Calendar(_), "max-instances") => {
                 xml.say(&super::data::INSTANCES_MAX.to_string());
             }

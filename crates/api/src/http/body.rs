@@ -13,8 +13,11 @@ use serde_json::Value;
 
 use crate::http::problem::Problem;
 
-/// Most bytes of one event: far more than people write, and it still fits into an entry.
+/// The limit on ordinary request bodies, in bytes. Longer ones wait for room.
 pub(crate) const EVENT_BYTES_MAX: usize = 256 * 1024;
+
+/// The limit on one event in JSON, in bytes. The core enforces the lower limit on its stored size.
+pub(crate) const LARGE_EVENT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Most bytes of a batch of events.
 pub(crate) const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -71,7 +74,7 @@ pub(crate) async fn parsed<T: DeserializeOwned>(
     headers: &HeaderMap,
     body: Body,
 ) -> Result<T, Problem> {
-    typed(Value::Object(read_object(headers, body, &["application/json"]).await?))
+    typed(Value::Object(object(asked(headers, body).await?)?))
 }
 
 /// Converts a parsed body to the handler's type.
@@ -157,19 +160,24 @@ pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Problem> {
 /// Reads one thing, or an array of several, which may be as long as a batch.
 pub(crate) async fn read_one_or_many(body: Body) -> Result<Value, Problem> {
     let bytes = read(body, BATCH_BYTES_MAX).await?;
-    if parsed_size(&bytes) > PARSED_BYTES_MAX {
-        let detail = "the body has too many JSON values; split it into smaller batches";
-        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
-    }
-    match parse(&bytes)? {
+    match parse_large(&bytes)? {
         Value::Array(items) if items.len() > BATCH_ITEMS_MAX => {
             let detail = format!("a batch has at most {BATCH_ITEMS_MAX} items; split it up");
             Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail))
         }
         Value::Array(items) => Ok(Value::Array(items)),
-        _ if bytes.len() > EVENT_BYTES_MAX => Err(too_large(EVENT_BYTES_MAX)),
+        _ if bytes.len() > LARGE_EVENT_BYTES_MAX => Err(too_large(LARGE_EVENT_BYTES_MAX)),
         one => Ok(one),
     }
+}
+
+/// Parses a body of more than [`EVENT_BYTES_MAX`] within bounded memory.
+pub(crate) fn parse_large(json: &[u8]) -> Result<Value, Problem> {
+    if parsed_size(json) > PARSED_BYTES_MAX {
+        let detail = "the body has too many JSON values; split it into smaller batches";
+        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
+    }
+    parse(json)
 }
 
 /// Estimates the memory that parsing takes, which can be a hundred times the text's size.
@@ -213,7 +221,7 @@ pub(crate) async fn read_object(
     accepted: &[&str],
 ) -> Result<Object, Problem> {
     require_media_type(headers, accepted)?;
-    object(parse(&read(body, EVENT_BYTES_MAX).await?)?)
+    object(parse_large(&read(body, LARGE_EVENT_BYTES_MAX).await?)?)
 }
 
 pub(crate) fn object(value: Value) -> Result<Object, Problem> {

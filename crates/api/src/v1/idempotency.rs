@@ -106,9 +106,9 @@ pub(crate) async fn at_most_once(
         return Ok(next.run(request).await);
     }
     let (parts, body) = request.into_parts();
-    let bytes = body::read(body, body::EVENT_BYTES_MAX).await?;
+    let bytes = body::read(body, body::LARGE_EVENT_BYTES_MAX).await?;
     // The handler reports a malformed body.
-    let value = body::parse(&bytes).unwrap_or_default();
+    let value = body::parse_large(&bytes).unwrap_or_default();
     let key = KeyHeader::parse(&parts)?.key(&value).ok_or_else(Problem::unexpected)?;
     if !app.handle.ask(ClaimKey { key }).await? {
         return Err(CommandError::AlreadyProcessed.into());

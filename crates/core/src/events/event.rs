@@ -15,13 +15,18 @@ use crate::error::{CommandError, Object, invalid};
 use crate::events::property;
 use crate::events::schedule::Schedule;
 use crate::events::status::Status;
+use crate::log::entry::Capacity;
 
 /// Longest uid in bytes: the recommendation of RFC 7986 for UIDs.
 pub const UID_BYTES_MAX: usize = 255;
 /// Longest path of a field in bytes.
 pub const PATH_BYTES_MAX: usize = 1024;
-/// Most fields of an event.
+/// The most fields of an event at feature level 1.
 pub const FIELDS_MAX: usize = 4096;
+/// The limit on an event's stored size in bytes. Such an event fits into one entry from feature level 2 on.
+pub const EVENT_BYTES_MAX: usize = 3_000_000;
+/// The limit on an uploaded iCalendar object from feature level 2 on, in bytes.
+pub const ICALENDAR_BYTES_MAX: usize = 2 << 20;
 /// The limit on [`repeated_bytes`].
 const REPEATED_BYTES_MAX: usize = 16 << 20;
 /// How deep objects and arrays may be nested.
@@ -154,10 +159,42 @@ pub fn flatten(object: &Object) -> Result<Flat, CommandError> {
 
 /// Checked while flattening, because each path repeats the names of all its parents.
 fn check_count(fields: usize) -> Result<(), CommandError> {
-    if fields > FIELDS_MAX {
-        return Err(invalid("", format!("an event has at most {FIELDS_MAX} fields")));
+    Capacity::LARGE.check_fields(fields)
+}
+
+/// Refuses an event that outgrows the limits, even over several edits. An event that merging made
+/// too large can still be canceled or shortened.
+pub(crate) fn check_size(
+    fields: &Flat,
+    before: &Flat,
+    capacity: Capacity,
+) -> Result<(), CommandError> {
+    let size = stored_bytes(fields);
+    if size > EVENT_BYTES_MAX && size > stored_bytes(before) {
+        return Err(CommandError::TooLarge { size, max: EVENT_BYTES_MAX });
     }
-    Ok(())
+    capacity.check_fields(fields.len())
+}
+
+/// At least the size of these fields in an entry, and about their size in JSON. A cancellation adds nothing.
+fn stored_bytes(fields: &Flat) -> usize {
+    let escapes = |text: &str| -> usize {
+        let extra = |byte| match byte {
+            b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
+            ..0x20 => 5,
+            _ => 0,
+        };
+        text.bytes().map(extra).sum()
+    };
+    let value_bytes = |leaf: &Leaf| match leaf {
+        Leaf::Text(text) => text.len() + escapes(text),
+        Leaf::Json(json) => json.len(),
+        Leaf::Bool(_) | Leaf::Int(_) | Leaf::Float(_) => 10,
+    };
+    let counted = fields
+        .iter()
+        .filter(|(path, _)| !Status::FIELDS.contains(&path.as_str()) && *path != "fasti:removed");
+    counted.map(|(path, leaf)| path.len() + value_bytes(leaf) + 8).sum()
 }
 
 /// The approximate size of a series in iCalendar, which repeats it for each changed occurrence.

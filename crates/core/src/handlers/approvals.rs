@@ -11,7 +11,6 @@ use crate::approvals::{
 };
 use crate::error::{CommandError, Condition, Object, invalid};
 use crate::interpret::{Change, check_condition, check_not_part};
-use crate::log::entry::BODY_BYTES_MAX;
 use crate::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
     withdraws_as_proposer,
@@ -91,7 +90,7 @@ pub(crate) fn reject(
     }
     let content = content(event.object());
     // The revert cannot be taken back, so the rejection must be known to fit first.
-    if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > BODY_BYTES_MAX {
+    if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > tx.log().capacity().bytes {
         return Err(CommandError::NotAllowed(format!(
             "the change to policy {:?} is too large to record in a rejection; restore the approved version in the conflict list",
             policy.policy

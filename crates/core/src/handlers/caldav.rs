@@ -64,8 +64,11 @@ pub(crate) fn put(
     if schedule_tag.is_some() && condition == Condition::Always {
         condition = Condition::Exists;
     }
-    events::save(tx, Save { uid, event, place, condition })
-        .map_err(|error| with_item_etag(tx, existing, error))
+    super::attachments::retry_without(tx, &uid, event, |tx, event| {
+        let (uid, place, condition) = (uid.clone(), place.clone(), condition.clone());
+        events::save(tx, Save { uid, event, place, condition })
+    })
+    .map_err(|error| with_item_etag(tx, existing, error))
 }
 
 pub(crate) fn delete(

@@ -16,7 +16,6 @@ use crate::events::policy;
 use crate::events::privacy::Privacy;
 use crate::ids::ResourceId;
 use crate::interpret::{Change, Target, check_uid};
-use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::EventView;
 use crate::present::{Audience, Content, Versions, present};
 use crate::retention::Kept;
@@ -124,9 +123,7 @@ fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<()
 fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, CommandError> {
     let edits: FieldEdits = event::replace(&Flat::new(), fields);
     let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
-    if size > BODY_BYTES_MAX {
-        return Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX });
-    }
+    tx.log().capacity().check_bytes(size)?;
     Target::load(tx.log(), tx.calendars(), uid).after(&edits)
 }
 

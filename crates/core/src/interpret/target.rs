@@ -7,6 +7,7 @@ use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{Place, is_calendar};
 use crate::events::policy::{self, parts};
 use crate::ids::EntryHash;
+use crate::log::entry::Capacity;
 use crate::replica::{Branch, Replica};
 use crate::rules::effective;
 use crate::state::CalendarState;
@@ -17,6 +18,7 @@ pub(crate) struct Target<'a> {
     uid: &'a str,
     fields: Flat,
     current: Option<WorkingCopy>,
+    capacity: Capacity,
 }
 
 /// A change, resolved against its target.
@@ -36,7 +38,7 @@ pub(super) enum Resolved {
 impl<'a> Target<'a> {
     pub(crate) fn load(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Self {
         let fields = calendars.visible_fields(log.graph(), uid);
-        Self { uid, fields, current: calendars.event(log, uid) }
+        Self { uid, fields, current: calendars.event(log, uid), capacity: log.capacity() }
     }
 
     pub(crate) fn uid(&self) -> &'a str {
@@ -127,9 +129,7 @@ impl<'a> Target<'a> {
         if !is_calendar(self.uid) {
             event::validate(&object, self.current().map(|copy| copy.event.object()))?;
         }
-        if fields.len() > event::FIELDS_MAX {
-            return Err(invalid("", format!("an event has at most {} fields", event::FIELDS_MAX)));
-        }
+        event::check_size(&fields, &self.fields, self.capacity)?;
         Ok(object)
     }
 }

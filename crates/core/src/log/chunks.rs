@@ -16,8 +16,8 @@ use crate::log::read::Entries;
 use crate::log::row::Row;
 
 /// Bytes of entries in a chunk. Large enough that a round trip is worth it and that zstd and
-/// Automerge's batches gain (some 500 changes), small enough to start applying at once; always room for
-/// the largest entry.
+/// Automerge's batches gain (some 500 changes), small enough to start applying at once; a larger
+/// entry gets a chunk of its own, with the rest of its run.
 pub const CHUNK_BYTES_MAX: usize = 256 * 1024;
 const _: () = assert!(CHUNK_BYTES_MAX > BODY_BYTES_MAX + 1024);
 

@@ -7,7 +7,9 @@ use ed25519_dalek::{Signer as _, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use crate::error::{CommandError, NEEDS_LEVEL_2, invalid};
 use crate::ids::{EntryHash, LogId, NetworkId, OfficeId};
+use crate::level::Level;
 
 /// The merge rules that this program writes and understands. An entry says under which rules it was
 /// made; one made under later rules is held and passed on but not applied, so that a network of mixed
@@ -15,12 +17,54 @@ use crate::ids::{EntryHash, LogId, NetworkId, OfficeId};
 /// be upgraded.
 pub const RULES: u8 = 1;
 
-/// Largest body of an entry in bytes. A chunk always has room for one, and a policy with a hundred
-/// fields of a paragraph each fits.
+/// The largest statement at feature level 1, in bytes. From level 2 on, edits and approvals may
+/// have [`LARGE_BODY_BYTES_MAX`].
 pub const BODY_BYTES_MAX: usize = 128 * 1024;
 
-/// How much an edit's counter may be above those of the edits that it knew: room for each field of the largest event.
+/// The largest edit or approval from feature level 2 on, in bytes. It fits into a bundle together
+/// with the rest of its run, and into a block of a backup.
+pub const LARGE_BODY_BYTES_MAX: usize = 3 << 20;
+
+/// How far an edit's counter may exceed those of its ancestors at feature level 1: one step per field.
 pub const COUNTER_STEP_MAX: u32 = 4096;
+
+/// Like [`COUNTER_STEP_MAX`], from feature level 2 on.
+pub const LARGE_COUNTER_STEP_MAX: u32 = 32_768;
+
+/// The limits on one edit or approval.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Capacity {
+    pub(crate) bytes: usize,
+    pub(crate) fields: u32,
+}
+
+impl Capacity {
+    pub(crate) const BASE: Self = Self { bytes: BODY_BYTES_MAX, fields: COUNTER_STEP_MAX };
+    pub(crate) const LARGE: Self =
+        Self { bytes: LARGE_BODY_BYTES_MAX, fields: LARGE_COUNTER_STEP_MAX };
+
+    pub(crate) fn at(level: Level) -> Self {
+        if level > Level::BASE { Self::LARGE } else { Self::BASE }
+    }
+
+    pub(crate) fn check_bytes(self, size: usize) -> Result<(), CommandError> {
+        if size <= self.bytes {
+            return Ok(());
+        }
+        // Activating level 2 helps only up to its own limit.
+        let max = if size > LARGE_BODY_BYTES_MAX { LARGE_BODY_BYTES_MAX } else { self.bytes };
+        Err(CommandError::TooLarge { size, max })
+    }
+
+    pub(crate) fn check_fields(self, count: usize) -> Result<(), CommandError> {
+        let max = self.fields;
+        if count <= max as usize {
+            return Ok(());
+        }
+        let remedy = if self == Self::BASE { NEEDS_LEVEL_2 } else { "" };
+        Err(invalid("", format!("an event has at most {max} fields{remedy}")))
+    }
+}
 
 /// Longest name of a person in bytes.
 pub const PERSON_BYTES_MAX: usize = 64;
@@ -35,6 +79,7 @@ pub const ENTRIES_MAX: usize = 8 * 1024;
 /// Most bytes of a bundle, by a count that is never below what they are when encoded (`check_bundle`). An honest
 /// one has less, if each of its entries is a run of its own; and it fits into a frame (4 MiB) whoever passes it on.
 pub const BUNDLE_BYTES_MAX: usize = 4_000_000;
+const _: () = assert!(BUNDLE_BYTES_MAX > LARGE_BODY_BYTES_MAX + 32 * PARENTS_MAX + (512 << 10));
 
 const ENTRY_DOMAIN: &[u8] = b"fasti/entry/1\0";
 const SIGN_DOMAIN: &[u8] = b"fasti/sign/1\0";
@@ -229,7 +274,7 @@ impl Run {
         }
         for link in &self.links {
             if let Ok(body) = &link.body {
-                if body.statement.len() > BODY_BYTES_MAX {
+                if body.statement.len() > LARGE_BODY_BYTES_MAX {
                     return Err("an entry's body is too large");
                 }
                 if !is_person(&body.person) {

@@ -3,10 +3,11 @@
 use crate::disk::{Pages, Table};
 use crate::error::{CommandError, apart};
 use crate::gossip::Gossip;
+use crate::level::Level;
 use crate::model::ClockView;
 use crate::outbox::Outbox;
 use crate::replica::Replica;
-use crate::state::rows::MAY_WRITE;
+use crate::state::rows::{LEVEL, MAY_WRITE};
 use crate::time::{Instant, Now, SECOND};
 
 /// The minimum time between notices about subscriptions. Each costs a signature and a disk sync.
@@ -19,11 +20,19 @@ pub(super) struct Announcer {
     clock_warning: Option<bool>,
     /// The write access that readers last got.
     may_write: Option<bool>,
+    /// The feature level that readers last got.
+    level: Option<Level>,
 }
 
 impl Announcer {
     pub(super) fn new(now: Instant) -> Self {
-        Self { systems_due: now, has_systems_news: true, clock_warning: None, may_write: None }
+        Self {
+            systems_due: now,
+            has_systems_news: true,
+            clock_warning: None,
+            may_write: None,
+            level: None,
+        }
     }
 
     /// Tells peers the delivery status of this office's subscriptions.
@@ -60,11 +69,15 @@ impl Announcer {
         });
     }
 
-    /// Stores whether this office may write, for readers on other threads.
+    /// Stores whether this office may write, and the feature level, for readers on other threads.
     pub(super) fn store_write_access(&mut self, log: &Replica, pages: &mut Pages) {
         let may_write = log.may_write();
         if self.may_write.replace(may_write) != Some(may_write) {
             pages.put_as(Table::Meta, MAY_WRITE.as_bytes(), &may_write);
+        }
+        let level = log.levels().active();
+        if self.level.replace(level) != Some(level) {
+            pages.put_as(Table::Meta, LEVEL.as_bytes(), &level);
         }
     }
 

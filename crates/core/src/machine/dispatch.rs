@@ -77,7 +77,9 @@ impl Dispatcher<'_> {
                 self.write(actor, request, |tx, request| events::publish(tx, &request))
             }
             Command::Put(put) => self.write(actor, put, |tx, put| {
-                events::write(tx, &put.uid, Change::Replace(put.event), &put.condition)
+                crate::handlers::attachments::retry_without(tx, &put.uid, put.event, |tx, event| {
+                    events::write(tx, &put.uid, Change::Replace(event), &put.condition)
+                })
             }),
             Command::Patch(request) => self.write(actor, request, |tx, request| {
                 events::write(tx, &request.uid, Change::Patch(request.patch), &request.condition)

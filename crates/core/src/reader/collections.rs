@@ -94,6 +94,14 @@ impl Reader<'_> {
         self.fact(MAY_WRITE)
     }
 
+    /// The size of the largest iCalendar object that the network's feature level allows, in bytes.
+    pub fn upload_bytes_max(&self) -> Result<usize, DiskError> {
+        let level: crate::level::Level = self.fact(crate::state::rows::LEVEL)?;
+        Ok(crate::log::entry::Capacity::at(level)
+            .bytes
+            .min(crate::events::event::ICALENDAR_BYTES_MAX))
+    }
+
     /// What this office is called.
     pub fn office_name(&self) -> Result<String, DiskError> {
         self.fact(OFFICE_NAME)

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::{EntryHash, NetworkId, OfficeId};
-use crate::log::entry::{Entry, Link, Run, Signature, first_prev};
+use crate::log::entry::{BODY_BYTES_MAX, Entry, Link, Run, Signature, first_prev};
 use crate::log::graph::Graph;
 use crate::membership::roster::{Context, Roster};
-use crate::statement::{Statement, Unreadable, is_erasable};
+use crate::statement::{ACTIVATE, Statement, Unreadable, is_erasable};
 
 /// Why no entry of a bundle was stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +79,18 @@ pub(super) fn check_run(network: NetworkId, run: &Run, verify: bool) -> Result<(
     let lacks_body = |link: &Link| link.body.is_err() && !is_erasable(link.kind);
     if verify && run.links.iter().any(lacks_body) {
         return Err(Refused::Bad("an entry without a body that nobody can erase"));
+    }
+    Ok(())
+}
+
+/// Fasti 0.1 refuses a bundle with a large entry, so no node may store and relay one before an
+/// activation. The bundle's ancestors must be stored.
+pub(super) fn check_sizes(runs: &[NewRun], is_activated: bool) -> Result<(), Refused> {
+    let links = || entries(runs).map(|(_, entry)| &entry.link);
+    let is_large =
+        |link: &Link| link.body.as_ref().is_ok_and(|body| body.statement.len() > BODY_BYTES_MAX);
+    if links().any(is_large) && !(is_activated || links().any(|link| link.kind == ACTIVATE)) {
+        return Err(Refused::Bad("an entry's body is too large"));
     }
     Ok(())
 }

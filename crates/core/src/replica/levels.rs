@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 
 use crate::error::CommandError;
 use crate::level::{Feature, Level};
+use crate::log::entry::Capacity;
 use crate::log::graph::{Graph, Index};
+use crate::statement::may_be_large;
 
 /// The valid activations, and what this release supports.
 pub(crate) struct Levels {
@@ -38,6 +40,11 @@ impl Levels {
     pub(crate) fn at(&self, graph: &Graph, entries: &[Index]) -> Level {
         let known = self.activations.iter().filter(|(at, _)| graph.is_ancestor(**at, entries));
         known.map(|(_, level)| *level).max().unwrap_or_default()
+    }
+
+    /// The limits on an entry of this kind with these parents.
+    pub(super) fn capacity(&self, graph: &Graph, kind: u16, parents: &[Index]) -> Capacity {
+        if may_be_large(kind) { Capacity::at(self.at(graph, parents)) } else { Capacity::BASE }
     }
 
     /// Refuses a feature by name unless this node's next entry may use it.

@@ -6,7 +6,7 @@ use super::levels::Levels;
 use super::state_machine::StateMachine;
 use crate::ids::OfficeId;
 use crate::level::{Activate, Level};
-use crate::log::entry::{About, Body, COUNTER_STEP_MAX, Erased};
+use crate::log::entry::{About, BODY_BYTES_MAX, Body, COUNTER_STEP_MAX, Capacity, Erased};
 use crate::log::graph::Index;
 use crate::log::row::{Rejection, Verdict};
 use crate::membership::Membership;
@@ -64,6 +64,10 @@ impl<'a> Validator<'a> {
         let Ok(body) = body else {
             return (kind <= NEWEST).then_some(Err(Rejection::Erased));
         };
+        let size = body.statement.len();
+        if size > BODY_BYTES_MAX && size > self.levels.capacity(graph, kind, parents).bytes {
+            return Some(Err(Rejection::Malformed));
+        }
         match Statement::decode(kind, &body.statement) {
             Ok(statement) if kind == EDIT && !statement.is_well_formed() => {
                 Some(Err(Rejection::Malformed))
@@ -84,7 +88,15 @@ impl<'a> Validator<'a> {
     ) -> Verdict {
         // The counter is checked without the body, so that nodes agree on it after an erasure.
         let operations = match kind {
-            EDIT => operations(counter, state.highest_counter(self.context.graph, &about, parents)),
+            EDIT => {
+                let graph = self.context.graph;
+                let highest = state.highest_counter(graph, &about, parents);
+                // Few edits need the level, which costs a search of the ancestors.
+                operations(counter, highest).or_else(|| {
+                    let Capacity { fields, .. } = self.levels.capacity(graph, kind, parents);
+                    counter.checked_sub(highest).filter(|step| (1..=fields).contains(step))
+                })
+            }
             _ => (counter == 0).then_some(0),
         };
         let Some(operations) = operations else {
@@ -194,7 +206,7 @@ impl<'a> Validator<'a> {
 }
 
 /// The number of operations that an edit's counter allows, given the highest counter among its
-/// ancestors. `None` if its author could not have chosen this counter.
+/// ancestors. `None` if its author could not have chosen this counter at feature level 1.
 pub(crate) fn operations(counter: u32, highest: u32) -> Option<u32> {
     counter.checked_sub(highest).filter(|step| (1..=COUNTER_STEP_MAX).contains(step))
 }

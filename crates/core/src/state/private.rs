@@ -11,7 +11,7 @@ use crate::disk::{Pages, Table};
 use crate::error::CommandError;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::privacy::Privacy;
-use crate::log::entry::BODY_BYTES_MAX;
+use crate::log::entry::Capacity;
 
 /// The overlays of this office's private events and calendars.
 pub(crate) struct PrivateDetails {
@@ -104,12 +104,8 @@ impl Overlay {
         updated: i64,
     ) -> Result<Self, CommandError> {
         let overlay = Self { is_secret, fields, created, updated };
-        match postcard::to_stdvec(&overlay).map_or(0, |row| row.len()) {
-            size if size > BODY_BYTES_MAX => {
-                Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX })
-            }
-            _ => Ok(overlay),
-        }
+        Capacity::LARGE.check_bytes(postcard::to_stdvec(&overlay).map_or(0, |row| row.len()))?;
+        Ok(overlay)
     }
 
     /// Whether the overlay is the whole event. Shared fields under the same UID are then ignored.

@@ -325,6 +325,7 @@ pub(super) const HAS_EFFECTIVE_ROWS: &str = "effective versions";
 pub(crate) const NUMBERING: &str = "numbering";
 pub(crate) const OFFICE_NAME: &str = "office name";
 pub(crate) const MAY_WRITE: &str = "may write";
+pub(crate) const LEVEL: &str = "feature level";
 
 /// Changes in a row of [`Table::Changes`], which has them in the order of their numbers.
 pub(crate) const CHANGES: usize = if cfg!(test) { 4 } else { 64 };

@@ -406,7 +406,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
         node.confirmed(delivery(uid, 1)).await;
     }
     server.put("private.ics", "BEGIN:VCALENDAR\r\nEND:VCALENDAR\r\n");
-    let many = format!("SUMMARY:{}", "x".repeat(300_000));
+    let many = format!("SUMMARY:{}", "x".repeat(3_000_000));
     server.put(
         "large.ics",
         &server.text("a.ics").replace("UID:a", "UID:l").replace("SUMMARY:Version 1", &many),

@@ -150,7 +150,7 @@ impl World {
             *highest = shelf.highest_under(&about, &parents).max(*highest);
             counter = match number % 8 {
                 // It can't be so high, nor so low.
-                0 => *highest + 5_000,
+                0 => *highest + 50_000,
                 1 => 1,
                 gap => {
                     *highest += edit.fields.len() as u32 + gap as u32;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use fasti_core::backup::{self, begin_anew};
-use fasti_core::entry::{About, COUNTER_STEP_MAX};
+use fasti_core::entry::{About, LARGE_COUNTER_STEP_MAX};
 use fasti_core::ids::EntryHash;
 use fasti_core::log::{self, Entries as LocalLog};
 use fasti_core::outbox::{self, Owed, Subscription, SubscriptionId};
@@ -123,7 +123,7 @@ impl Shelf {
         self.under.push(under);
         if link.kind == EDIT {
             let room = link.counter.saturating_sub(self.highest_under(&link.about, &parents));
-            match (1..=COUNTER_STEP_MAX).contains(&room) {
+            match (1..=LARGE_COUNTER_STEP_MAX).contains(&room) {
                 true => self.edits.entry(link.about).or_default().push((number, link.counter)),
                 false => self.misnumbered.insert(number),
             }
