@@ -15,6 +15,7 @@ mod found;
 mod garbage;
 mod hostile;
 mod interleavings;
+mod large;
 mod large_network;
 mod levels;
 mod lost;

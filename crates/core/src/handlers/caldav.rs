@@ -72,8 +72,11 @@ pub(crate) fn put(
         condition = Condition::Exists;
     }
     let (created, may_be_split) = (existing.is_none(), event.contains_key(RULES));
-    let written = events::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
-        .map_err(|error| with_item_etag(tx, existing, error))?;
+    let written = super::attachments::retry_without(tx, &uid, event, |tx, event| {
+        let (uid, place, condition) = (uid.clone(), place.clone(), condition.clone());
+        events::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
+    })
+    .map_err(|error| with_item_etag(tx, existing, error))?;
     if occupant.is_none() && written.uid != client_uid {
         tx.note_upload(&written.uid, Half::CopyOf(client_uid));
     } else if may_be_split {
