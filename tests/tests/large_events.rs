@@ -128,6 +128,27 @@ fn a_policy_with_a_long_text_can_be_approved_and_proved() {
 }
 
 #[test]
+fn a_file_import_keeps_an_event_whose_attachments_are_too_large() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, file) = (&cluster.nodes[0], cluster.root().join("file.ics"));
+    let attachment = |data: &str, repeats| {
+        format!("ATTACH;ENCODING=BASE64;VALUE=BINARY:{}\n", data.repeat(repeats))
+    };
+    let four = ["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| attachment(data, 200_000)).concat();
+    for (uid, lines, message) in [
+        ("four", four, "replaced with a note"),
+        ("one", attachment("QUJD", 700_000), "a line of more than"),
+    ] {
+        std::fs::write(&file, single(uid, &lines)).unwrap();
+        let output =
+            fasti().output(node.dir(), &["event", "import", file.to_str().unwrap()]).unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(text.contains(message), "{text}");
+        assert_eq!(node.api().get(&format!("/v1/events/{uid}")).unwrap()["title"], "Budget");
+    }
+}
+
+#[test]
 fn the_advertised_limit_holds_and_an_attachment_never_costs_the_event() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let ann = Dav::of(&cluster.nodes[0], "ann").unwrap();

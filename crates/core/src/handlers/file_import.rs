@@ -8,13 +8,12 @@ use serde_json::{Value, json};
 
 use super::events::apply;
 use crate::error::{CommandError, Condition, Object};
-use crate::events::event;
 use crate::events::origin::INVITE;
 use crate::events::overrides::OVERRIDES;
 use crate::events::place::{CALENDAR, KNOWN_AS, uid_beside};
 use crate::events::policy::{self, PolicyEvent, PolicyKind};
+use crate::events::{attachments, event};
 use crate::interpret::{Change, Edit, Interpretation, Parts};
-use crate::log::entry::BODY_BYTES_MAX;
 use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 use crate::rules::{meetings, policies};
 use crate::statement::{EventEdit, Statement};
@@ -50,17 +49,40 @@ pub(crate) fn import(
             });
             let outcome = match event {
                 None => ImportOutcome::Skipped,
-                event if event == stored => ImportOutcome::Unchanged,
+                Some(event) if Some(&event) == stored.as_ref() => ImportOutcome::Unchanged,
                 Some(mut event) => {
                     if has_participants(&event) {
                         event.insert(INVITE.into(), json!(false));
                     }
-                    let change = Change::ReplaceFromFile(event);
-                    write(tx, &uid, change, |event| event.clone(), request.dry_run, &mut warnings)?
+                    write_event(tx, &uid, event, stored, request.dry_run, &mut warnings)?
                 }
             };
             Ok(FileImported { outcome, warnings, kept_edits })
         }
+    }
+}
+
+/// Writes an event, without its new attachments if it is too large with them.
+fn write_event(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    event: Object,
+    stored: Option<Object>,
+    dry_run: bool,
+    warnings: &mut Vec<String>,
+) -> Result<ImportOutcome, CommandError> {
+    let smaller = attachments::without_new(&event, || stored);
+    let mut attempt = |event, warnings: &mut Vec<String>| {
+        write(tx, uid, Change::ReplaceFromFile(event), Object::clone, dry_run, warnings)
+    };
+    let earlier_warnings = warnings.len();
+    match (attempt(event, warnings), smaller) {
+        (Err(CommandError::TooLarge { .. }), Some(smaller)) => {
+            warnings.truncate(earlier_warnings);
+            warnings.push(attachments::WARNING.into());
+            attempt(smaller, warnings)
+        }
+        (result, _) => result,
     }
 }
 
@@ -179,7 +201,7 @@ fn write(
         warnings.push(PENDING.into());
     }
     match dry_run {
-        true => check_size(*edit)?,
+        true => check_size(tx, *edit)?,
         false => drop(apply(tx, uid, Interpretation::Edit(edit))?),
     }
     Ok(outcome)
@@ -198,13 +220,9 @@ fn changed_fields(before: &Object, after: &Object) -> Option<Vec<String>> {
 }
 
 /// The one check that otherwise happens only when the log appends an edit.
-fn check_size(edit: Edit) -> Result<(), CommandError> {
+fn check_size(tx: &Transaction<'_>, edit: Edit) -> Result<(), CommandError> {
     let Parts { uid, shared, .. } = edit.into_parts();
     let size =
         Statement::Edit(EventEdit { uid, fields: shared.into_iter().collect() }).encode().1.len();
-    if size > BODY_BYTES_MAX {
-        Err(CommandError::TooLarge { size, max: BODY_BYTES_MAX })
-    } else {
-        Ok(())
-    }
+    tx.log().capacity().check_bytes(size)
 }
