@@ -11,7 +11,6 @@ use fasti_calendar::ical;
 use serde_json::json;
 
 pub(crate) use self::responses::Responses;
-use self::responses::is_response;
 use super::target::{Resolved, Target, check_uid};
 use super::{privacy, seen};
 use crate::error::{CommandError, Condition, Object, invalid};
@@ -20,6 +19,7 @@ use crate::events::origin::{INVITE, is_external_meeting, is_invited_elsewhere};
 use crate::events::parsed::Event;
 use crate::events::place::CALENDAR;
 use crate::events::privacy::Privacy;
+use crate::events::responses::is_response;
 use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::ids::{EntryHash, Incarnation, LogId};

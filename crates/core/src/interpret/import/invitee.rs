@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use fasti_calendar::ical;
 use serde_json::{Value, json};
 
-use super::responses::{Responses, is_response, participant_of};
+use super::responses::{Responses, participant_of};
 use crate::error::{CommandError, Object};
 use crate::events::address;
 use crate::events::event::{self, FieldEdits, Leaf};
@@ -16,6 +16,7 @@ use crate::events::origin::{COPIES, EXTERNAL, is_external_meeting};
 use crate::events::overrides;
 use crate::events::participant::Response;
 use crate::events::privacy::Privacy;
+use crate::events::responses::is_response;
 use crate::events::status::Status;
 use crate::interpret::target::Target;
 use crate::model::{CopyOwner, ImportEdit};

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::ical;
 
-use super::responses::{is_response, participant_of};
+use super::responses::participant_of;
 use crate::error::{CommandError, Object};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::origin::{COPIES, EXTERNAL, INVITE};
 use crate::events::privacy::Privacy;
+use crate::events::responses::is_response;
 use crate::events::status::Status;
 use crate::interpret::target::Target;
 use crate::model::{CopyOwner, ImportEdit};

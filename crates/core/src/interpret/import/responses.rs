@@ -92,11 +92,6 @@ impl Responses {
     }
 }
 
-/// Whether a field holds a response, to the series or to one occurrence.
-pub(super) fn is_response(path: &str) -> bool {
-    path.ends_with(FIELD) && participant_of(path).is_some()
-}
-
 /// The ID of the participant that a field describes, in the series or in an override.
 pub(super) fn participant_of(path: &str) -> Option<String> {
     let mut keys: Vec<String> = event::keys(path).collect();
