@@ -505,3 +505,23 @@ fn an_attendees_calendar_only_responds() {
     assert_eq!((&after["title"], &after["status"]), (&json!("Budget"), &Value::Null));
     assert_eq!(world.there("m.ics"), "");
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn an_oversized_attachment_costs_neither_the_event_nor_the_original_file() {
+    let world = World::new();
+    let data = "QUJD".repeat(550_000);
+    let text = format!(
+        "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:t\nBEGIN:VEVENT\nUID:big\nDTSTAMP:20260101T000000Z\n\
+         DTSTART:20360310T090000Z\nSUMMARY:Audit\nATTACH;ENCODING=BASE64;VALUE=BINARY:{data}\nEND:VEVENT\nEND:VCALENDAR\n"
+    );
+    world.radicale.write("big.ics", &text).unwrap();
+    world.subscribe();
+    world.wait_for("the event", || event(world.core(), "big")["title"] == "Audit");
+    assert!(event(world.core(), "big")["links"].to_string().contains("attachment-too-large.txt"));
+
+    world.core().api().send("PATCH", "/v1/events/big", &json!({ "title": "Review" })).unwrap();
+    world.wait_there("the title", "big.ics", |text| text.contains("SUMMARY:Review"));
+    let unfolded = world.there("big.ics").replace('\r', "").replace("\n ", "");
+    assert!(unfolded.contains(&data) && !unfolded.contains("attachment-too-large"));
+}

@@ -197,6 +197,7 @@ impl Mirror {
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
         let text =
             if is_gone { cancelled(&before.text) } else { roles::written_over(&before, delivery) };
+        let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
             Some(_) => before.sent == Some(hashed(&text)) || is_same(&before.text, &text),

@@ -317,10 +317,11 @@ impl Client {
 
 /// The only event in a text.
 pub(crate) fn event_in(text: &str) -> Result<Object, EventError> {
+    let text = fasti_core::attachments::shorten_copy(text);
     if text.len() > TEXT_BYTES_MAX {
         return Err(EventError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
     }
-    let mut file = ical::read(text.as_bytes());
+    let mut file = ical::read(&text);
     match (file.events.len(), file.problems.first()) {
         (1, _) => Ok(file.events.remove(0).1),
         (0, Some(problem)) => Err(EventError::invalid(problem)),

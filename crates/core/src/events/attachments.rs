@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::event::ICALENDAR_BYTES_MAX;
 use crate::error::Object;
 
 /// "This attachment was too large to store in the calendar.", in Base64.
@@ -28,21 +29,67 @@ pub(crate) const WARNING: &str = "the event was too large with its new attachmen
 /// assert!(shorter.len() < 300 && shorter.ends_with(b"\r\nSUMMARY:Audit\r\n"));
 /// ```
 pub fn shorten_icalendar(text: &[u8]) -> Cow<'_, [u8]> {
-    if text.len() <= LINE_BYTES_MAX {
+    shorten(text, LINE_BYTES_MAX)
+}
+
+/// Like [`shorten_icalendar`], for another server's copy. If that is not enough, it replaces all but small attachments.
+pub fn shorten_copy(copy: &str) -> Cow<'_, [u8]> {
+    shorten(copy.as_bytes(), line_limit(copy))
+}
+
+/// Puts the attachments that [`shorten_copy`] replaced in `copy` back into the text that will overwrite it.
+///
+/// ```
+/// use fasti_core::attachments::{restore_copy, shorten_copy};
+///
+/// let copy = format!("ATTACH;VALUE=BINARY:{}\r\nSUMMARY:Audit\r\n", "AAAA".repeat(300_000));
+/// let edited = String::from_utf8_lossy(&shorten_copy(&copy)).replace("Audit", "Review");
+/// assert!(restore_copy(edited, &copy) == copy.replace("Audit", "Review"));
+/// ```
+pub fn restore_copy(text: String, copy: &str) -> String {
+    let limit = line_limit(copy);
+    let originals: Vec<&[u8]> =
+        lines(copy.as_bytes()).filter(|line| is_oversized(line, limit)).collect();
+    if originals.is_empty() {
+        return text;
+    }
+    let is_note = |line: &[u8]| {
+        let unfolded = String::from_utf8_lossy(line).replace("\r\n ", "");
+        is_oversized(line, 0) && unfolded.trim_end().ends_with(NOTE)
+    };
+    // A new override repeats the attachments of its series.
+    let mut originals = originals.into_iter().cycle();
+    let restored = lines(text.as_bytes())
+        .flat_map(|line| if is_note(line) { originals.next().unwrap_or(line) } else { line });
+    String::from_utf8_lossy(&restored.copied().collect::<Vec<u8>>()).into_owned()
+}
+
+fn line_limit(copy: &str) -> usize {
+    let fits = shorten(copy.as_bytes(), LINE_BYTES_MAX).len() <= ICALENDAR_BYTES_MAX;
+    if fits { LINE_BYTES_MAX } else { SMALL_BYTES_MAX }
+}
+
+fn shorten(text: &[u8], limit: usize) -> Cow<'_, [u8]> {
+    if text.len() <= limit {
         return Cow::Borrowed(text);
     }
     let note = format!(
         "ATTACH;FMTTYPE=text/plain;ENCODING=BASE64;VALUE=BINARY;FILENAME={NOTE_NAME}:{NOTE}\r\n"
     );
-    // A line break before a space or a tab only folds the line (RFC 5545, section 3.1).
-    let lines = text.chunk_by(|byte, next| *byte != b'\n' || matches!(next, b' ' | b'\t'));
     let mut shorter = Vec::new();
-    for line in lines {
-        let is_oversized =
-            line.len() > LINE_BYTES_MAX && line[..7].eq_ignore_ascii_case(b"ATTACH;");
-        shorter.extend_from_slice(if is_oversized { note.as_bytes() } else { line });
+    for line in lines(text) {
+        shorter.extend_from_slice(if is_oversized(line, limit) { note.as_bytes() } else { line });
     }
     Cow::Owned(shorter)
+}
+
+/// A line break before a space or a tab only folds the line (RFC 5545, section 3.1).
+fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.chunk_by(|byte, next| *byte != b'\n' || matches!(next, b' ' | b'\t'))
+}
+
+fn is_oversized(line: &[u8], limit: usize) -> bool {
+    line.len() > limit && line.get(..7).is_some_and(|name| name.eq_ignore_ascii_case(b"ATTACH;"))
 }
 
 /// The event without the inline attachments that `stored` does not have. `None` if there are none.

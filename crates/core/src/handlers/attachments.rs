@@ -1,6 +1,6 @@
 //! Stores an event without its new attachments if it is too large with them.
 //!
-//! Imports from synced calendars do not use this: writing the event back would destroy the original file.
+//! Synced calendars shorten their copies themselves, because they must restore the files when they write back.
 
 use crate::error::{CommandError, Object, Written};
 use crate::events::attachments;
