@@ -10,7 +10,7 @@ use super::place::says_when;
 use crate::error::Object;
 
 /// The title that other offices see in place of a private one.
-const BUSY: &str = "Busy";
+pub(crate) const BUSY: &str = "Busy";
 
 /// The shared fields of a private event, besides its times.
 const SHARED: [&str; 4] = ["@type", "freeBusyStatus", EXTERNAL, INVITE];

@@ -387,8 +387,11 @@ impl Dispatcher<'_> {
         let (branch_log, room) = (Incarnation(self.rng.next()), self.outbox.room(id));
         let existed = !history::heads(self.log, self.calendars, uid).is_empty();
         let is_source = !is_stand_in
-            && (edit.owner == CopyOwner::Organizer
-                || self.calendars.event(self.log, uid).is_none());
+            && match edit.owner {
+                CopyOwner::Organizer => true,
+                CopyOwner::Shared => edit.before.is_none(),
+                CopyOwner::Attendee(_) | CopyOwner::Room(_) => !existed,
+            };
         let source = actor.name().filter(|_| is_source).map(Tag::of);
         let tx = &mut self.transaction(actor);
         let heads = match room {
@@ -398,7 +401,7 @@ impl Dispatcher<'_> {
         };
         // Otherwise making the event private would replace the original with its stand-in.
         if source.is_some() && self.calendars.event(self.log, uid).is_some() {
-            self.calendars.people_mut().update(uid, |people| people.source = source);
+            self.calendars.people_mut().update(uid, |people| people.sources.extend(source));
         }
         // The system's copy can differ from the result even if nothing changed here.
         let is_behind = edit.before.is_none()

@@ -9,7 +9,7 @@ use crate::events::address;
 use crate::events::meeting::Meeting;
 use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
 use crate::events::place::CALENDAR_UIDS;
-use crate::events::privacy::Privacy;
+use crate::events::privacy::{BUSY, Privacy};
 use crate::model::{CopyOwner, ImportEdit, PrivateVisibility};
 use crate::person::{Tag, User};
 use crate::present::{Access, UserInput};
@@ -85,7 +85,8 @@ pub(crate) fn restricted(calendars: &CalendarState, uid: &str) -> Option<EventPe
 /// Whether a subscription gets the details of a restricted event: it asked for them, or the event came from it.
 pub(crate) fn shares_with(people: &EventPeople, subscription: &Subscription) -> bool {
     let system = Actor::system(&subscription.name).name().map(Tag::of);
-    subscription.target.gets_private_details() || [people.owner, people.source].contains(&system)
+    subscription.target.gets_private_details()
+        || system.is_some_and(|tag| people.owner == Some(tag) || people.sources.contains(&tag))
 }
 
 /// Whether an edit comes from a system that has only the stand-in for a private event, and so must not change it.
@@ -96,12 +97,24 @@ pub(crate) fn is_edit_of_stand_in(
     edit: &ImportEdit,
 ) -> bool {
     let Some(people) = restricted(calendars, &edit.uid) else { return false };
+    // Several calendars can have one event, but knowing its UID gives no claim to a user's.
+    let is_another_original = || {
+        edit.before.is_none()
+            && people.author.is_none()
+            && people.owner.is_some_and(|owner| people.sources.contains(&owner))
+            && edit
+                .event
+                .as_ref()
+                .is_some_and(|copy| copy.get("title").is_none_or(|title| title != BUSY))
+    };
+    let is_external = || {
+        let copy = calendars.event(log, &edit.uid);
+        copy.is_some_and(|copy| is_external_meeting(copy.event.object()))
+    };
     let is_real_copy = match edit.owner {
-        CopyOwner::Shared => false,
+        CopyOwner::Shared => is_another_original(),
         // Adding an attendee to a stand-in makes it an organizer's copy too.
-        CopyOwner::Organizer => calendars
-            .event(log, &edit.uid)
-            .is_some_and(|copy| is_external_meeting(copy.event.object())),
+        CopyOwner::Organizer => is_external() || is_another_original(),
         CopyOwner::Attendee(_) | CopyOwner::Room(_) => true,
     };
     !is_real_copy && !shares_with(&people, subscription)

@@ -33,8 +33,8 @@ pub(crate) struct EventPeople {
     pub(crate) author: Option<Tag>,
     /// The name of the local user or system that made it private.
     pub(crate) owner: Option<Tag>,
-    /// The name of the local system that created it, or that has the organizer's copy.
-    pub(crate) source: Option<Tag>,
+    /// The names of the local systems that have a copy which did not come from Fasti.
+    pub(crate) sources: BTreeSet<Tag>,
     /// The addresses of the organizer and the attendees. For a private calendar, those of its events.
     pub(crate) invited: BTreeSet<Tag>,
     /// The addresses that were invited earlier. Their apps must learn that the event is gone.
