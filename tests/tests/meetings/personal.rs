@@ -107,6 +107,24 @@ fn the_tokens_alarms_are_defaults() {
 }
 
 #[test]
+fn a_users_file_import_keeps_its_alarms_personal_and_is_repeatable() {
+    let network = Network::start();
+    let import = |file: &str| {
+        let headers = [("content-type", "application/octet-stream")];
+        network.cy.0.at("/v1/import/events").request("POST", "", &headers, file).unwrap().body
+    };
+    import(&case("alone"));
+    assert!(network.cy.text("alone").contains("BEGIN:VALARM"));
+    assert!(!network.ann.text("alone").contains("BEGIN:VALARM"));
+    let report = import(&case("alone"));
+    assert!(!report.contains("later edit") && network.edits("alone") == 1, "{report}");
+    let report = import(&with(&case("alone"), "DESCRIPTION:Bring the files"));
+    assert!(!report.contains("later edit"), "{report}");
+    let text = network.cy.text("alone");
+    assert!(text.contains("Bring the files") && text.contains("BEGIN:VALARM"), "{text}");
+}
+
+#[test]
 fn reminders_do_not_change_a_policy() {
     let network = Network::start();
     let approver = User::add(network.denver(), "dee", "approver");

@@ -18,6 +18,7 @@ use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 use crate::rules::{meetings, policies};
 use crate::statement::{EventEdit, Statement};
 use crate::transaction::Transaction;
+use crate::views;
 
 const PENDING: &str =
     "this change is pending; calendars show the approved version until it is approved";
@@ -38,7 +39,9 @@ pub(crate) fn import(
                 overwrite,
                 &mut warnings,
             )?;
-            let stored = tx.event(&uid).ok().map(|copy| copy.event.into_object());
+            // A user's earlier import put the file's alarms into their personal data.
+            let stored = views::event(tx.log(), tx.calendars(), tx.actor(), &uid);
+            let stored = stored.ok().map(|view| view.event);
             let merged = merge::merge(stored.as_ref(), &incoming, overwrite);
             let kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
             warnings.extend(merged.notes.iter().map(Note::to_string));
