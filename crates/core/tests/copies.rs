@@ -372,3 +372,13 @@ fn the_calendar_that_an_event_came_from_keeps_its_details() {
         (json!("Budget 2037"), json!("private"))
     );
 }
+
+#[test]
+fn an_unknown_zone_from_a_synced_calendar_is_logged() {
+    let mut offices = Offices::new();
+    let text = MEETING.replace("DTSTART:20360310T160000Z", "DTSTART;TZID=Berlim:20360310T160000");
+    let event = ical::read(text.as_bytes()).events.remove(0).1;
+    offices.import("ann", CopyOwner::Organizer, Some(event));
+    let [alarm] = offices.world.alarms(offices.denver) else { panic!("expected one alarm") };
+    assert!(alarm.starts_with(r#"event "m": time zone "Berlim" was not recognized"#), "{alarm}");
+}

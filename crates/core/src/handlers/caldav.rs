@@ -77,6 +77,7 @@ pub(crate) fn put(
         events::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
     })
     .map_err(|error| with_item_etag(tx, existing, error))?;
+    events::log_diagnostics(tx, &written);
     if occupant.is_none() && written.uid != client_uid {
         tx.note_upload(&written.uid, Half::CopyOf(client_uid));
     } else if may_be_split {

@@ -155,6 +155,14 @@ pub(super) fn apply(
     Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }) })
 }
 
+/// Logs the schedule values that have no effect, for an input that cannot show a warning.
+pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
+    let copy = (!written.warnings.is_empty()).then(|| tx.event(&written.uid).ok()).flatten();
+    for diagnostic in copy.iter().flat_map(|copy| fasti_calendar::diagnose(copy.event.object())) {
+        tx.alarm(format!("event {:?}: {diagnostic}; see `fasti event check`", written.uid));
+    }
+}
+
 /// The ETag that the actor gets with the event.
 fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
     match meetings::user(tx.log(), tx.actor()) {

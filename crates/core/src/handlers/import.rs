@@ -52,7 +52,10 @@ pub(crate) fn import(
             }
             return Ok(vec![entry]);
         }
-        sequential @ Interpretation::Edit(_) => drop(events::apply(tx, uid, sequential)?),
+        sequential @ Interpretation::Edit(_) => {
+            let written = events::apply(tx, uid, sequential)?;
+            events::log_diagnostics(tx, &written);
+        }
     }
     Ok(history::heads(tx.log(), tx.calendars(), uid))
 }
