@@ -246,15 +246,16 @@ fn two_people_edit_one_event_apart_with_vdirsyncer_and_lose_nothing() {
     ann.sync();
     cluster.wait_until_equal().unwrap();
     bob.sync();
-    for line in ["X-MOOD;X-OF=all:hopeful", "TRIGGER:-PT15M", "RRULE:FREQ=WEEKLY"] {
+    for line in ["X-MOOD;X-OF=all:hopeful", "RRULE:FREQ=WEEKLY"] {
         assert!(bob.read("meeting").contains(line), "{line}: {}", bob.read("meeting"));
     }
+    assert!(!bob.read("meeting").contains("VALARM"));
     assert!(bob.agenda("2024-04-08").contains("09:00-10:00 Réunion of the teams"));
 
     cluster.divide(&[&[0], &[1]]).unwrap();
     ann.edit("meeting", "SUMMARY:Réunion of the teams", "SUMMARY:Réunion of all teams");
     bob.edit("meeting", "LOCATION:Room 1", "LOCATION:Room 2");
-    bob.edit("meeting", "TRIGGER:-PT15M", "TRIGGER:-PT30M");
+    bob.edit("meeting", "END:VEVENT", ALARM_AT_END);
     fs::write(bob.file("lunch"), MEETING.replace("meeting", "lunch").replace("Réunion", "Lunch"))
         .unwrap();
     ann.sync();
@@ -262,12 +263,13 @@ fn two_people_edit_one_event_apart_with_vdirsyncer_and_lose_nothing() {
     cluster.divide(&[&[0, 1]]).unwrap();
     cluster.wait_until_linked().unwrap();
     cluster.wait_until_equal().unwrap();
-    for person in [&ann, &bob] {
+    for (person, own, other) in [(&ann, "-PT15M", "-PT30M"), (&bob, "-PT30M", "-PT15M")] {
         person.sync();
         let text = person.read("meeting");
-        for line in ["Réunion of all teams", "LOCATION:Room 2", "TRIGGER:-PT30M", "hopeful"] {
+        for line in ["Réunion of all teams", "LOCATION:Room 2", own, "hopeful"] {
             assert!(text.contains(line), "{line}: {text}");
         }
+        assert!(!text.contains(other), "{text}");
         assert!(person.agenda("2024-04-15").contains("Lunch of the teams"));
     }
     assert_eq!(denver.api().get("/v1/conflicts").unwrap()["conflicts"], serde_json::json!([]));

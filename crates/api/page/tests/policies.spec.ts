@@ -124,7 +124,11 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await button(kim, 'I have read it again').click();
   await button(kim, 'Approve and sign').click();
   await kim.doItNow();
-  for (const office of [core, denver]) await expect(office.event('Camps')).toHaveAccessibleName(/11:30.AM – 1:00.PM/);
+  for (const office of [core, denver]) {
+    // Until the approval arrives, the removed deadline matches too.
+    await expect(office.event('Camps')).toHaveCount(1);
+    await expect(office.event('Camps')).toHaveAccessibleName(/11:30.AM – 1:00.PM/);
+  }
   await kim.close();
 });
 
