@@ -216,7 +216,7 @@ async fn write(
         match answer.map_err(Problem::from) {
             Ok(imported) => count(&mut report, &place, imported),
             Err(problem)
-                if matches!(problem.status().as_u16(), 400 | 404 | 409 | 412 | 413 | 422) =>
+                if matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422) =>
             {
                 report.problems.push(Message { reason: problem.detail().to_owned(), ..place });
             }
