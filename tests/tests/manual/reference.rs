@@ -11,11 +11,11 @@ const REGENERATE: &str = "FASTI_UPDATE_DOCS=1 .ci/test --test manual reference";
 /// The sections of the API reference, each with its resources: a path's first segment after any `/v1`.
 const AREAS: [(&str, &str); 9] = [
     ("Policies and reports", "publish policies four-eyes report"),
-    ("Events and calendars", "events search undo calendars conflicts stream changes"),
+    ("Events and calendars", "events search undo calendars conflicts stream changes import"),
     ("Resources and bookings", "resources bookings"),
-    ("Subscriptions and deliveries", "subscriptions deliveries"),
+    ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
     ("Feeds", "feeds"),
-    ("Users and sessions", "users passwords session sign-on"),
+    ("Users and sessions", "users me privacy passwords session sign-on"),
     ("Offices", "members invite successor level"),
     ("Retention and erasure", "retention erasures records"),
     ("Node", "status healthz readyz metrics openapi.json backup restore faults"),

@@ -222,6 +222,8 @@ export interface components {
             bookings: components["schemas"]["Booking"][];
             /** @description Whether the limit cut off further bookings. */
             more: boolean;
+            /** @description With `more`: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description The state of a booking at this node.
@@ -426,6 +428,15 @@ export interface components {
         } | {
             code: string;
         };
+        /**
+         * @description The order of the numbers in a date.
+         *
+         *     - `dmy`: Day, month, year.
+         *     - `mdy`: Month, day, year.
+         *     - `ymd`: Year, month, day.
+         * @enum {string}
+         */
+        DateOrder: "dmy" | "mdy" | "ymd";
         /**
          * @description A decision about a policy.
          *
@@ -663,6 +674,7 @@ export interface components {
             name?: string | null;
             callback_url?: string | null;
             kind?: components["schemas"]["SubscriptionKind"] | null;
+            direction?: components["schemas"]["Direction"] | null;
             options?: {
                 [key: string]: unknown;
             } | null;
@@ -1044,6 +1056,101 @@ export interface components {
             entry: components["schemas"]["Id"] | null;
         };
         Id: string;
+        /** @description One event or policy from a file. */
+        ImportItem: {
+            /** @description A JSCalendar object with its `uid`, or a policy's payload. */
+            content: {
+                [key: string]: unknown;
+            };
+            /**
+             * Format: int64
+             * @description Its line or row, for messages.
+             * @default 0
+             */
+            line: number;
+            /** @description Its file in an archive or its sheet in a workbook, for messages. */
+            source?: string | null;
+            /** @description The iCalendar METHOD, such as `CANCEL`. */
+            method?: string | null;
+            /**
+             * Format: int64
+             * @description The Unix time in seconds at which the file's author last changed the event.
+             */
+            modified?: number | null;
+            /** @description For an event that had no UID, the one that release 0.1 gave it. */
+            former_uid?: string | null;
+        };
+        /** @description A message about a place in a file. */
+        ImportMessage: {
+            /** @description The file in an archive, or the sheet in a workbook. */
+            source?: string | null;
+            /**
+             * Format: int64
+             * @description The line or row, counted from 1.
+             */
+            line: number;
+            /** @description The event's title or the policy's ID, if known. */
+            item?: string | null;
+            /** @description The message. */
+            reason: string;
+        };
+        /** @description The result of an import. A dry run predicts it. */
+        ImportResult: {
+            /**
+             * Format: int64
+             * @description The number of items that were read.
+             */
+            found: number;
+            /**
+             * Format: int64
+             * @description New items.
+             */
+            created: number;
+            /**
+             * Format: int64
+             * @description Items that existed before, whether or not they changed.
+             */
+            updated: number;
+            /**
+             * Format: int64
+             * @description Items that existed before and changed.
+             */
+            changed: number;
+            /**
+             * Format: int64
+             * @description Outdated items, and messages that do not apply.
+             */
+            skipped: number;
+            /**
+             * Format: int64
+             * @description Items whose later edits were kept, and which `overwrite` would replace.
+             */
+            kept: number;
+            /** @description Data that was left out or has no effect. Each list stops after about 10,000 messages. */
+            problems: components["schemas"]["ImportMessage"][];
+            /** @description Guesses and decisions to check. */
+            warnings: components["schemas"]["ImportMessage"][];
+            /** @description The changed fields of existing items. */
+            changes: components["schemas"]["ImportMessage"][];
+            /** @description Present if the node failed partway. */
+            stopped?: components["schemas"]["ImportStop"];
+        };
+        ImportStop: {
+            /**
+             * Format: int64
+             * @description The line or row of the first item that failed.
+             */
+            line: number;
+            problem: components["schemas"]["Problem"];
+        };
+        /**
+         * @description The kind of data in a file.
+         *
+         *     - `events`: Events, tasks and journal entries.
+         *     - `policies`: Policies.
+         * @enum {string}
+         */
+        ImportSubject: "events" | "policies";
         Invitation: {
             /** @description The argument for `fasti join`. */
             ticket: string;
@@ -1212,6 +1319,8 @@ export interface components {
              *     redirects, and is refused if it returns iCalendar.
              */
             kind?: components["schemas"]["SubscriptionKind"] | null;
+            /** @description For a synced calendar. `send` imports nothing, and `receive` never writes to the calendar. The default is `both`. */
+            direction?: components["schemas"]["Direction"] | null;
             /**
              * @description Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
              *     system's) and `headers`.
@@ -1424,6 +1533,30 @@ export interface components {
          * @enum {string}
          */
         PersonRole: "reader" | "editor" | "approver" | "operator";
+        /**
+         * @description The kind of a planned change.
+         *
+         *     - `delete`: The calendar's copy is deleted or marked as canceled.
+         *     - `update`: The two versions differ. A two-way sync merges them first, and may then write the result.
+         *     - `create`: The event is added to the calendar.
+         *     - `import`: The calendar's event is added to Fasti, or merged into Fasti's version.
+         *     - `skip`: The event cannot be read or written.
+         * @enum {string}
+         */
+        PlannedAction: "delete" | "update" | "create" | "import" | "skip";
+        /** @description A change to one event. */
+        PlannedChange: {
+            /** @description What would happen. */
+            action: components["schemas"]["PlannedAction"];
+            /** @description The event's UID, or the calendar's own ID if it is unreadable. */
+            uid: string;
+            /** @description The event's title. */
+            title: string;
+            /** @description Whether the calendar organizes this meeting, so that its server may notify the attendees. */
+            has_attendees: boolean;
+            /** @description Why the event is skipped. */
+            problem: string | null;
+        };
         /** @description A policy and its approval. */
         Policy: {
             /** @description The publisher's policy ID, or the event's UID. */
@@ -1463,6 +1596,8 @@ export interface components {
             policies: components["schemas"]["Policy"][];
             /** @description Only with a range: whether policies may have been omitted because the range has too many occurrences. */
             more?: boolean;
+            /** @description Only if `limit` cut off further policies: the value of `after` for the next page. */
+            next?: string;
         };
         PolicyMeeting: {
             /** @description The default is the policy's title. */
@@ -2104,6 +2239,15 @@ export interface components {
             /** @description The new key's signature over the network ID and the old key, as specified in docs/protocol.md. */
             proof: string;
         };
+        /** @description The changes that the first sync with a calendar would make. */
+        SyncPreview: {
+            /** @description The number of events for each action that occurs. */
+            counts: {
+                [key: string]: number;
+            };
+            /** @description Up to 1,000 events for each action. */
+            changes: components["schemas"]["PlannedChange"][];
+        };
         /** @description An external system, as the delivering office reports it. */
         System: {
             /** @description The delivering office. */
@@ -2390,6 +2534,7 @@ export type ConflictPage = components['schemas']['ConflictPage'];
 export type ConflictValue = components['schemas']['ConflictValue'];
 export type ConflictsMessage = components['schemas']['ConflictsMessage'];
 export type Credentials = components['schemas']['Credentials'];
+export type DateOrder = components['schemas']['DateOrder'];
 export type Decision = components['schemas']['Decision'];
 export type Delivery = components['schemas']['Delivery'];
 export type DeliveryCounts = components['schemas']['DeliveryCounts'];
@@ -2434,6 +2579,11 @@ export type HeldChanges = components['schemas']['HeldChanges'];
 export type HideCalendarBody = components['schemas']['HideCalendarBody'];
 export type Holder = components['schemas']['Holder'];
 export type Id = components['schemas']['Id'];
+export type ImportItem = components['schemas']['ImportItem'];
+export type ImportMessage = components['schemas']['ImportMessage'];
+export type ImportResult = components['schemas']['ImportResult'];
+export type ImportStop = components['schemas']['ImportStop'];
+export type ImportSubject = components['schemas']['ImportSubject'];
 export type Invitation = components['schemas']['Invitation'];
 export type InviteBody = components['schemas']['InviteBody'];
 export type KeepBody = components['schemas']['KeepBody'];
@@ -2458,6 +2608,8 @@ export type PersonOutcome = components['schemas']['PersonOutcome'];
 export type PersonRecord = components['schemas']['PersonRecord'];
 export type PersonRecords = components['schemas']['PersonRecords'];
 export type PersonRole = components['schemas']['PersonRole'];
+export type PlannedAction = components['schemas']['PlannedAction'];
+export type PlannedChange = components['schemas']['PlannedChange'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyEvent = components['schemas']['PolicyEvent'];
 export type PolicyList = components['schemas']['PolicyList'];
@@ -2505,6 +2657,7 @@ export type Subscription = components['schemas']['Subscription'];
 export type SubscriptionKind = components['schemas']['SubscriptionKind'];
 export type SubscriptionList = components['schemas']['SubscriptionList'];
 export type SucceedBody = components['schemas']['SucceedBody'];
+export type SyncPreview = components['schemas']['SyncPreview'];
 export type System = components['schemas']['System'];
 export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
