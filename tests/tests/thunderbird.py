@@ -57,7 +57,10 @@ const commands = {
   async read(uid) {
     // It looks at the server now and then; here it is to look at once.
     find("Calendar").refresh();
-    return (await read(uid)).icalString;
+    const item = await read(uid);
+    const series = item.recurrenceInfo;
+    const exceptions = series?.getExceptionIds().map(id => series.getExceptionFor(id)) ?? [];
+    return [item, ...exceptions].map(part => part.icalString).join("");
   },
   async edit(uid, from, to) {
     const item = await read(uid);
