@@ -118,6 +118,18 @@ fn changing_one_day_in_an_app_keeps_a_pending_change_of_the_other() {
 }
 
 #[test]
+fn moving_an_open_ended_policy_in_an_app_keeps_a_pending_last_day() {
+    let mut offices = Offices::new();
+    offices.publish("policy_update", json!({"end_date": null})).unwrap();
+    offices.approve("YSP", &[]);
+    assert_eq!(offices.shown()["duration"], "P1D");
+    offices.publish("policy_update", json!({"end_date": "2030-08-31"})).unwrap();
+    offices.upload(&[("20300401", "20300320"), ("20300402", "20300321")]).unwrap();
+    let terms = &offices.working_copy()["fasti:policy"];
+    assert_eq!([&terms["start"], &terms["end"]], ["2030-03-20", "2030-08-31"]);
+}
+
+#[test]
 fn newly_published_text_replaces_text_that_was_edited_in_an_app() {
     let mut offices = Offices::new();
     offices.publish("policy_update", json!({"description": "First"})).unwrap();

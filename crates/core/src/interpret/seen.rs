@@ -68,7 +68,11 @@ fn combine_days(before: &Object, after: &Object, working_copy: &Object) -> Optio
     let (shown, edited, pending) = (span(before)?, span(after)?, span(working_copy)?);
     let has_end = Policy::of(working_copy)?.end().is_some();
     let start = if edited.0 == shown.0 { pending.0 } else { edited.0 };
-    let end = if edited.1 == shown.1 && has_end { pending.1 } else { edited.1 };
+    // A policy without a last day shows as one day, and moving that day says nothing about its end.
+    let is_open_ended = Policy::of(before).is_some_and(|policy| policy.end().is_none())
+        && edited.1.duration_since(edited.0) == shown.1.duration_since(shown.0);
+    let keeps_end = has_end && (edited.1 == shown.1 || is_open_ended);
+    let end = if keeps_end { pending.1 } else { edited.1 };
     let days = start.date().until(end.date()).ok()?.get_days();
     (days > 0).then_some((start, days))
 }
