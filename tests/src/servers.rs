@@ -143,11 +143,19 @@ impl StandIn {
         Ok(serde_json::from_value(log["requests"].take())?)
     }
 
-    /// Adds its calendar to a node, with further arguments. Returns the command's output.
+    /// Adds its calendar to a node, with further arguments.
     ///
     /// # Errors
     /// If the node refuses that.
-    pub fn add_to(&self, node: &Node, more: &[&str]) -> anyhow::Result<String> {
+    pub fn add_to(&self, node: &Node, more: &[&str]) -> anyhow::Result<()> {
+        self.add_with_output(node, more).map(drop)
+    }
+
+    /// Like [`Self::add_to`], and returns the command's output.
+    ///
+    /// # Errors
+    /// If the node refuses that.
+    pub fn add_with_output(&self, node: &Node, more: &[&str]) -> anyhow::Result<String> {
         let tokens = format!("{}/token", self.origin);
         let oauth = match self.service {
             Service::Google => self.person.at("/control/key").request("GET", "", &[], "")?.body,

@@ -82,7 +82,7 @@ impl Model {
             let (guest, node) = (organizer.calendar_of(name), &cluster.nodes[office]);
             match name.starts_with("room") {
                 true => connect_room(node, &guest),
-                false => drop(guest.add_to(node, &OFTEN).unwrap()),
+                false => guest.add_to(node, &OFTEN).unwrap(),
             }
             guest
         });

@@ -237,7 +237,7 @@ mod slow {
             for is_room in [is_room_first, !is_room_first] {
                 match is_room {
                     true => connect_room(denver, &room),
-                    false => drop(ann.add_to(denver, &OFTEN).unwrap()),
+                    false => ann.add_to(denver, &OFTEN).unwrap(),
                 }
                 becomes(denver, || denver.titles().len(), 1);
             }

@@ -37,7 +37,8 @@ fn a_preview_lists_the_writes_and_receiving_makes_none(service: Service) {
         write(node, "PUT", &uid, event);
     }
     let plan = |more: &[&str]| {
-        let preview = there.add_to(node, &[&["--dry-run", "--json"], more].concat()).unwrap();
+        let preview =
+            there.add_with_output(node, &[&["--dry-run", "--json"], more].concat()).unwrap();
         let preview: Value = serde_json::from_str(&preview).unwrap();
         let line =
             |change: &Value| format!("{} {}", text(&change["action"]), text(&change["title"]));
@@ -46,7 +47,7 @@ fn a_preview_lists_the_writes_and_receiving_makes_none(service: Service) {
     assert_eq!(plan(&[]), ["delete Off", "update Renamed", "create Ours", "import Theirs"]);
     assert_eq!(plan(&["--direction", "send"]), ["delete Off", "update Renamed", "create Ours"]);
     assert!(plan(&["--calendars", "policies"]).iter().all(|line| line.starts_with("import")));
-    let printed = there.add_to(node, &["--dry-run"]).unwrap();
+    let printed = there.add_with_output(node, &["--dry-run"]).unwrap();
     assert!(
         printed.contains("attendees may be notified") && printed.contains("1 to create there"),
         "{printed}"
@@ -64,7 +65,7 @@ fn a_preview_lists_the_writes_and_receiving_makes_none(service: Service) {
         "only a synced calendar",
     );
 
-    let added = there.add_to(node, &[OFTEN, ["--direction", "receive"]].concat()).unwrap();
+    let added = there.add_with_output(node, &[OFTEN, ["--direction", "receive"]].concat()).unwrap();
     assert!(added.contains("imports events from"), "{added}");
     becomes(node, || node.find("Theirs").is_some(), true);
     assert!(node.edit(&node.find("Theirs").unwrap(), &Edit::Delete));
