@@ -200,6 +200,29 @@ test('Today, rooms and search show approved meetings while a change is pending',
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
 });
 
+test('the calendar reads every page of bookings, and fetches only the policies that change', async () => {
+  const { page } = denver;
+  const day = '2033-05-02';
+  for (const [room, title] of [['North', 'Chess'], ['South', 'Choir'], ['South', 'Drama']]) {
+    if (title !== 'Drama') await core.post('/v1/resources', { name: room });
+    await core.post('/v1/bookings', { resource: room, event: { ...event(title!, 0, '09:00'), start: `${day}T09:00:00` } });
+  }
+  await page.route('**/v1/bookings?*', (route) => route.continue({ url: `${route.request().url()}&limit=1` }));
+  await denver.calendar('Day', day);
+  await expect(denver.event('Chess')).toContainText('North');
+  await expect(denver.event('Drama')).toContainText('South is taken');
+
+  const lists: string[] = [];
+  page.on('request', (request) => request.url().includes('/v1/policies?approved') && lists.push(request.url()));
+  // Without a last day, only the list of approved policies shows it on later days.
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'OPEN', title: 'Open gyms', start_date: '2033-01-01' } });
+  await core.approve('OPEN');
+  await expect(shownAt(denver, /Open gyms/)).toBeVisible();
+  await core.post('/v1/policies/OPEN/withdraw', {});
+  await expect(shownAt(denver, /Open gyms/)).toHaveCount(0);
+  expect(lists).toEqual([]);
+});
+
 test('dragging or deleting an approved series is a pending change that can be undone', async () => {
   const uid = 'policy-DRILL';
   await publish('DRILL', { title: 'Drill', start_date: '2031-06-02', end_date: '2031-06-30', description: 'Meet outside.', form: 'https://example.org/drill' });
