@@ -307,8 +307,11 @@ mod tests {
             let mut answer = self.agent.run(request).unwrap();
             let status = answer.status().as_u16();
             let is_problem = status >= 400 && method != "HEAD";
-            let text =
-                is_problem.then(|| answer.body_mut().read_to_string().unwrap()).unwrap_or_default();
+            let text = if is_problem {
+                answer.body_mut().read_to_string().unwrap()
+            } else {
+                String::new()
+            };
             let problem: Value = serde_json::from_str(&text).unwrap_or_default();
             (status, problem["type"].as_str().unwrap_or(&text).to_owned())
         }

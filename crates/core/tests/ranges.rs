@@ -1,4 +1,5 @@
 //! Listing events by the local time of their first occurrence.
+#![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{Condition, Discard, EventsQuery};
 use fasti_core::{Disk as _, OfficeId, Table, Write};

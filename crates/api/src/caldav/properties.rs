@@ -272,7 +272,7 @@ impl View<'_> {
                 COLLATIONS.iter().for_each(|it| xml.leaf("c:supported-collation", it));
             }
             (Target::Calendar(_), "max-resource-size") => {
-                xml.say(&self.reader.upload_bytes_max().ok()?.to_string())
+                xml.say(&self.reader.upload_bytes_max().ok()?.to_string());
             }
             (Target::Calendar(_), "max-instances") => {
                 xml.say(&super::data::INSTANCES_MAX.to_string());

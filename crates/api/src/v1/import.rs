@@ -229,7 +229,7 @@ async fn write(
             return Err(problem);
         }
         Some((line, problem)) => {
-            result.stopped = Some(ImportStop { line, problem: problem.into_document() })
+            result.stopped = Some(ImportStop { line, problem: problem.into_document() });
         }
         None => {}
     }

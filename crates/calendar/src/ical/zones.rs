@@ -21,6 +21,9 @@ const CACHED_MAX: usize = 128;
 /// The property in which libical and Mozilla name the IANA zone of a definition.
 const LOCATION: &str = "X-LIC-LOCATION";
 
+/// A TZID, and the first year of the event that uses it.
+type CacheKey = (String, Option<i16>);
+
 /// The zones that a file's times may name.
 pub(super) struct Zones<'a> {
     /// By name, without backslashes: programs disagree on where a TZID is escaped.
@@ -30,7 +33,7 @@ pub(super) struct Zones<'a> {
     /// The first year of the current event. Without it, no definition is replaced by an IANA zone.
     year: Cell<Option<i16>>,
     is_stored: bool,
-    cache: RefCell<BTreeMap<(String, Option<i16>), Option<Named>>>,
+    cache: RefCell<BTreeMap<CacheKey, Option<Named>>>,
     /// The definitions that the current event needs, by ID.
     used: RefCell<BTreeMap<String, Rc<Value>>>,
 }

@@ -156,7 +156,7 @@ impl Invitation<'_> {
             Method::Cancel => {
                 component.lines.extend(self.message.to.iter().map(|mailbox| {
                     Line::new("ATTENDEE", &[], &format!("mailto:{}", mailbox.email))
-                }))
+                }));
             }
         }
     }
