@@ -120,7 +120,7 @@ fn changing_one_day_in_an_app_keeps_a_pending_change_of_the_other() {
 #[test]
 fn moving_an_open_ended_policy_in_an_app_keeps_a_pending_last_day() {
     let mut offices = Offices::new();
-    offices.publish("policy_update", json!({"end_date": null})).unwrap();
+    offices.publish("policy_update", json!({"end_date": ""})).unwrap();
     offices.approve("YSP", &[]);
     assert_eq!(offices.shown()["duration"], "P1D");
     offices.publish("policy_update", json!({"end_date": "2030-08-31"})).unwrap();
