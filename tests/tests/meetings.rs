@@ -8,3 +8,4 @@ mod personal;
 mod privacy;
 mod responses;
 mod splits;
+mod stored;
