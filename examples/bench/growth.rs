@@ -42,6 +42,7 @@ const ROUTES: [&str; 12] = [
 pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
     let mut cluster = Cluster::found(fasti, "Core")?;
     let node = &mut cluster.nodes[0];
+    node.call(&["policy", "four-eyes", "off"])?;
     for room in 0..ROOMS {
         node.api().send("POST", "/v1/resources", &json!({ "name": format!("Room {room}") }))?;
     }
