@@ -219,7 +219,7 @@ fn edit_shared_layer(
     let is_from_file = matches!(change, Change::ReplaceFromFile(_));
     match change::resolve(log, calendars, &target, change, condition)? {
         Resolved::Current(mut edits) => {
-            if !is_from_file && has_participants(target.fields(), &edits) {
+            if !is_from_file && may_have_participants(target.fields(), &edits) {
                 let by = (writer.user, writer.is_from_app);
                 ownership::set_inviter(log, calendars, &target, by, &mut edits);
             }
@@ -314,7 +314,7 @@ fn complete_responses(
     edits: &mut FieldEdits,
 ) -> Option<FieldEdits> {
     let before = target.fields();
-    if before.is_empty() || !has_participants(before, edits) {
+    if before.is_empty() || !may_have_participants(before, edits) {
         return None;
     }
     // A system that sends the invitations also collects the responses.
@@ -327,7 +327,7 @@ fn complete_responses(
 }
 
 /// A quick test that may also be true for other events.
-fn has_participants(fields: &Flat, edits: &FieldEdits) -> bool {
+fn may_have_participants(fields: &Flat, edits: &FieldEdits) -> bool {
     fields.keys().chain(edits.keys()).any(|path| path.contains(PARTICIPANTS))
 }
 

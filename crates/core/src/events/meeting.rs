@@ -64,3 +64,8 @@ impl Meeting {
         all.filter(|one| self.is_attendee(one)).filter_map(Participant::address)
     }
 }
+
+/// Whether the series or any occurrence has a participant.
+pub(crate) fn has_participants(event: &Object) -> bool {
+    !Participant::all(event).is_empty() || !Participant::of_overrides(event).is_empty()
+}

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::events::apply;
 use crate::error::{CommandError, Condition, Object};
+use crate::events::meeting::has_participants;
 use crate::events::origin::INVITE;
-use crate::events::overrides::OVERRIDES;
 use crate::events::place::{CALENDAR, KNOWN_AS, uid_beside};
 use crate::events::policy::{self, PolicyEvent, PolicyKind};
 use crate::events::{attachments, event};
@@ -137,13 +137,6 @@ fn place(
     }
     incoming.event.insert("uid".into(), json!(uid));
     Ok(uid)
-}
-
-fn has_participants(event: &Object) -> bool {
-    let patches =
-        event.get(OVERRIDES).and_then(Value::as_object).into_iter().flat_map(Object::values);
-    let mut paths = patches.filter_map(Value::as_object).flat_map(Object::keys);
-    event.contains_key("participants") || paths.any(|path| path.starts_with("participants"))
 }
 
 fn import_policy(

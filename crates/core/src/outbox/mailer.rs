@@ -14,8 +14,8 @@ use serde_json::json;
 use super::Outbox;
 use super::delivery::Current;
 use crate::command::PutObject;
-use crate::error::Object;
-use crate::events::participant::Participant;
+use crate::events::meeting::has_participants;
+use crate::events::origin::INVITE;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
 use crate::events::privacy::Privacy;
 use crate::gossip::Gossip;
@@ -172,9 +172,5 @@ impl Mailers {
 
 /// Makes the mail code confirm a delivery without sending anything.
 pub(super) fn silence(delivery: &mut Delivery) {
-    delivery.event.insert("fasti:invite".into(), json!(false));
-}
-
-fn has_participants(event: &Object) -> bool {
-    !Participant::all(event).is_empty() || !Participant::of_overrides(event).is_empty()
+    delivery.event.insert(INVITE.into(), json!(false));
 }

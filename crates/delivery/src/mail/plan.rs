@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_calendar::{Kind, Object, Series};
-use fasti_core::domain::{Privacy, Status};
+use fasti_core::domain::{Privacy, Status, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
 use jiff::Timestamp;
 use lettre::message::Mailbox;
-use serde_json::Value;
 
 use super::RECIPIENTS_MAX;
 use super::audience::{Audience, SERIES, key, overrides};
@@ -83,7 +82,7 @@ impl<'a> Plan<'a> {
     /// `None` if the event gets no mail at this time.
     pub(super) fn new(delivery: &'a Delivery, audience: Audience, now: Timestamp) -> Option<Self> {
         let event = &delivery.event;
-        let is_silent = event.get("fasti:invite") == Some(&Value::Bool(false))
+        let is_silent = is_invited_elsewhere(event)
             // The event is delivered again when its room's office has answered.
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal
