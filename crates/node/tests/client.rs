@@ -263,7 +263,7 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
     let full = || CommandError::Storage("no space left on device".into());
     denver.node.fail_after(2, full());
     (3..9).for_each(|_| denver.node.fail_next(full()));
-    denver.refuses(&import, 1, "after 2 events; when that is mended, import the file again");
+    denver.refuses(&import, 1, "after 2 events; fix the error, then import the file again");
     assert_eq!(denver.says_json(&["event", "list"])["events"].as_array().unwrap().len(), 2);
     denver.node.mend();
     assert_eq!(denver.says(&import), "9 events imported: 7 new, 2 known before\n");

@@ -309,8 +309,8 @@ pub(crate) async fn make_calendar(
     Ok(StatusCode::CREATED.into_response())
 }
 
-/// Deletes a calendar. What is in it would be gone at every office, and whoever deletes one on a phone means that phone: so
-/// one that has events is hidden from that person, unless they created it and all its events. Whoever runs the node can take the events out, but for what was published.
+/// Deletes a calendar. Its events would disappear at every office, so a nonempty one is only hidden from a user, unless they
+/// created it and all its events. The node's token also removes the events, except for published policies.
 pub(crate) async fn remove_calendar(
     app: &AppState,
     asked: &Asked,

@@ -16,7 +16,7 @@ const RULES: [&str; 2] = ["excludedRecurrenceRules", "recurrenceRules"];
 /// The other members whose changes are worth a message.
 const DETAILS: [&str; 7] =
     ["description", "links", "locations", "progress", "status", "title", "virtualLocations"];
-/// Members that are personal, or that each message writes anew.
+/// Members that are personal, or that are generated for each message.
 const OMITTED: [&str; 5] = ["alerts", PARTICIPANTS, "replyTo", "sequence", "useDefaultAlerts"];
 
 /// An event without participants, alarms and Fasti's own members.

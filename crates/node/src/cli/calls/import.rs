@@ -119,7 +119,7 @@ impl Job<'_> {
             self.send(&client, &batch, report).map_err(|(line, error)| {
                 let (name, count) = (self.file.display(), self.counted(report.created + report.updated));
                 error.context(format!(
-                    "stopped at {name}:{line}, after {count}; when that is mended, import the file again"
+                    "stopped at {name}:{line}, after {count}; fix the error, then import the file again"
                 ))
             })?;
             progress.show(&self.counted(report.found));
