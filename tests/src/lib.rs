@@ -6,6 +6,7 @@ mod mail;
 pub mod mocks;
 #[cfg(target_os = "linux")]
 pub mod netns;
+mod ports;
 mod radicale;
 mod servers;
 
@@ -19,6 +20,7 @@ pub use fasti_node::cluster::{
 pub use dav::{Dav, DavAnswer};
 pub use load::{Answered, Load};
 pub use mail::MailServers;
+pub use ports::free_port;
 pub use radicale::Radicale;
 pub use servers::{DavServer, Service, StandIn};
 

@@ -2,7 +2,7 @@
 //! mailboxes, where they, and others by Dovecot, read them.
 
 use std::fs;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -51,8 +51,7 @@ impl MailServers {
         let home = tempfile::tempdir()?;
         // Their processes are other users.
         fs::set_permissions(home.path(), fs::Permissions::from_mode(0o755))?;
-        let port = || anyhow::Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.port());
-        let (smtp, imap) = (port()?, port()?);
+        let (smtp, imap) = (crate::free_port()?, crate::free_port()?);
         for folder in ["etc", "spool", "data", "mail", "run"] {
             fs::create_dir(home.path().join(folder))?;
         }

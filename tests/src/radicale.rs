@@ -1,7 +1,6 @@
 //! A CalDAV server that is not ours: Radicale, with one calendar, which a person uses with a calendar program.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -29,7 +28,7 @@ impl Radicale {
     pub fn start(home: &Path, tmp: &Path) -> anyhow::Result<Self> {
         let requirements = Path::new(env!("CARGO_MANIFEST_DIR")).join("requirements.txt");
         let python = fasti_python::environment(tmp, &requirements).join("bin/python");
-        let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
+        let port = crate::free_port()?;
         let home = home.to_owned();
         fs::create_dir_all(&home)?;
         fs::write(home.join("users"), format!("{NAME}:{PASSWORD}\n"))?;

@@ -1,7 +1,6 @@
 //! Calendar servers of offices: real ones that speak CalDAV, and stand-ins for Google and Microsoft 365.
 
 use std::io::{BufRead as _, BufReader};
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -50,8 +49,7 @@ impl DavServer {
     /// # Errors
     /// If it doesn't start.
     pub fn start(name: &str, tmp: &Path) -> anyhow::Result<Self> {
-        let (home, port) =
-            (tempfile::tempdir()?, TcpListener::bind("127.0.0.1:0")?.local_addr()?.port());
+        let (home, port) = (tempfile::tempdir()?, crate::free_port()?);
         let tests = Path::new(env!("CARGO_MANIFEST_DIR"));
         let mut script = Command::new(tests.join("servers").join(name));
         script.env(

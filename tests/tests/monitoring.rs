@@ -2,7 +2,6 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
@@ -128,7 +127,7 @@ fn a_node_with_https_is_read_as_operations_md_says() {
     fs::write(&written, config).unwrap();
     promtool(&["check", "config", written.to_str().unwrap()], Stdio::null());
 
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let port = fasti_tests::free_port().unwrap();
     let log = cluster.root().join("prometheus.log");
     let data = cluster.root().join("prometheus");
     let mut command = Command::new("prometheus");

@@ -2,11 +2,13 @@
 
 #![allow(dead_code, reason = "each test file uses some of it")]
 
+#[allow(unreachable_pub, reason = "public in its own crate")]
+#[path = "../../../../tests/src/ports.rs"]
+mod ports;
 pub(crate) mod switch;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -30,8 +32,7 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(180);
 
 /// A port that nobody listens at.
 pub(crate) fn free_port() -> u16 {
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("loopback is there");
-    listener.local_addr().expect("it is bound").port()
+    ports::free_port().expect("a port is free")
 }
 
 /// A program that was installed.
