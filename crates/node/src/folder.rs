@@ -20,13 +20,22 @@ use node_file::create_private;
 
 /// The store's file: where it is, there is a node.
 const STORE: &str = "fasti.redb";
+pub(crate) const JOURNAL: &str = "fasti.journal";
 
 /// What `fasti restore` makes inside of the folder, until it is whole.
 pub(crate) const RESTORING: &str = ".restoring";
 
 /// What nobody else may read: secrets, and the calendar with the hashes of people's passwords.
-const PRIVATE: [&str; 7] =
-    [keys::OFFICE, keys::NEXT, keys::SUCCESSOR, "http.token", "http.key", "node.json", STORE];
+const PRIVATE: [&str; 8] = [
+    keys::OFFICE,
+    keys::NEXT,
+    keys::SUCCESSOR,
+    "http.token",
+    "http.key",
+    "node.json",
+    STORE,
+    JOURNAL,
+];
 
 /// Whether there is a node in the folder.
 pub(crate) fn has_node(dir: &Path) -> bool {

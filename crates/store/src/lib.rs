@@ -1,4 +1,4 @@
-//! The durable half of a node: one redb file, `fasti.redb`, in the node's folder.
+//! The durable half of a node: one redb file, `fasti.redb`, in the node's folder, and `fasti.journal` while it is open.
 //!
 //! The core decides what is to be written, in rows of bytes, and reads them again: the store is one implementation of its
 //! port to the disk ([`fasti_core::Disk`]) and knows nothing of what is in them. [`Store::commit`] makes the writes of one
@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `store`, `snapshot` | writing, and reading a state |
 //! | `reopenable`, `tables`, `change` | the open database, what it consists of, and what a transaction changes |
+//! | `journal` | small commits, until a checkpoint moves their rows into the tables |
 //! | `sealed`, `packed` | rows under checksums, and compressed ones |
 //! | `renewal` | giving back the room of what was deleted, and leaving nothing of it |
 //! | `backup`, `bundle`, `blocks` | files that go elsewhere: all that an office needs; a report with its proof |
@@ -41,6 +42,7 @@
 //! meta       "format"                         u32, big-endian: see FORMAT
 //!            "network", "office"              32 bytes each
 //!            "name"                           UTF-8
+//!            "journal"                        salt and generation, while there is a journal
 //! settings   name                             any bytes
 //! entries, events, views, ...: the core's     bytes, as the core's modules say
 //! ```
@@ -62,6 +64,7 @@ mod blocks;
 mod bundle;
 mod change;
 mod error;
+mod journal;
 mod packed;
 mod renewal;
 mod reopenable;

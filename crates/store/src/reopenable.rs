@@ -9,16 +9,17 @@ use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, RwLock};
 
-use fasti_core::DiskError;
+use fasti_core::{DiskError, Write};
 use redb::backends::FileBackend;
 use redb::{
     BackendError, Builder, Database, DatabaseError, StorageBackend, StorageError, WriteTransaction,
 };
 
-use crate::change::Change;
+use crate::change::{Change, apply};
 use crate::error::{CommitError, OpenError, ReadError, is_full};
+use crate::journal::{Journal, Location};
 use crate::snapshot::Snapshot;
-use crate::tables::{self, FORMAT};
+use crate::tables::{self, FORMAT, FORMAT_WITH_JOURNAL};
 
 /// Bytes of pages that redb keeps in memory unless more are asked for, of which up to half is for writing: the upper pages
 /// of a million events, and what one of the core's steps changes.
@@ -47,10 +48,14 @@ pub(crate) struct Reopenable {
     /// Run before reopening, after a failure: see [`rewrite`].
     repair: Repair,
     path: PathBuf,
+    journal: Location,
 }
 
 struct Open {
     database: Database,
+    journal: Option<Journal>,
+    /// The first commit creates the journal. If that fails, as on a full disk, commits go to the database.
+    may_create_journal: bool,
     /// True once a commit failed: redb refuses most of what would follow, but not all (a write that it can do without may
     /// fail unnoticed). So nothing passes until the database is opened anew.
     failed: bool,
@@ -62,11 +67,42 @@ struct Open {
 
 impl Open {
     fn new(database: Database) -> Self {
-        Self { database, failed: false, noted: None, readers: Arc::default() }
+        Self {
+            database,
+            journal: None,
+            may_create_journal: true,
+            failed: false,
+            noted: None,
+            readers: Arc::default(),
+        }
     }
 
     fn snapshot(&self) -> Result<Snapshot, ReadError> {
         Snapshot::take(&self.database, Arc::clone(&self.readers))
+    }
+
+    /// Commits the journal's rows and a change in one transaction.
+    fn checkpoint(
+        &mut self,
+        change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
+    ) -> Result<Snapshot, CommitError> {
+        transact(&self.database, |txn| {
+            let Some(journal) = &self.journal else { return change(txn) };
+            apply(txn, journal.rows().all())?;
+            change(txn)?;
+            tables::put_mark(txn, Some(journal.next_mark()))
+        })?;
+        self.journal.iter_mut().for_each(Journal::reset);
+        Ok(self.snapshot().map_err(DiskError::from)?)
+    }
+
+    /// Leaves a database that is whole without its journal.
+    fn end_journal(&mut self) -> Result<(), CommitError> {
+        let Some(journal) = self.journal.take() else { return Ok(()) };
+        transact(&self.database, |txn| {
+            apply(txn, journal.rows().all())?;
+            tables::put_mark(txn, None)
+        })
     }
 }
 
@@ -85,13 +121,15 @@ impl Reopenable {
         let (file, same) = (path.clone(), path.clone());
         let repair = move || rewrite(&same);
         let opener = move |check| open_file(&file, cache_bytes, check);
-        Self::open(path, Box::new(opener), Box::new(repair))
+        let journal = Location::beside(&path);
+        Self::open(path, Box::new(opener), Box::new(repair), journal)
     }
 
     /// Opens whatever `make` gives, under a name for messages.
     pub(crate) fn open_backend<B: StorageBackend>(
         path: PathBuf,
         make: impl Fn() -> io::Result<B> + Send + Sync + 'static,
+        journal: Location,
     ) -> Result<Self, OpenError> {
         let name = path.clone();
         let opener = move |check| {
@@ -102,12 +140,17 @@ impl Reopenable {
             let database = builder(CACHE_BYTES, check).create_with_backend(backend);
             database.map_err(|error| open_error(&name, error))
         };
-        Self::open(path, Box::new(opener), Box::new(|| Ok(())))
+        Self::open(path, Box::new(opener), Box::new(|| Ok(())), journal)
     }
 
-    fn open(path: PathBuf, opener: Opener, repair: Repair) -> Result<Self, OpenError> {
+    fn open(
+        path: PathBuf,
+        opener: Opener,
+        repair: Repair,
+        journal: Location,
+    ) -> Result<Self, OpenError> {
         let (open, latest) = (Mutex::default(), RwLock::default());
-        let it = Self { open, latest, opener, repair, path };
+        let it = Self { open, latest, opener, repair, path, journal };
         let (new, now) = match guarded(|| it.make(Check::None)) {
             // It may be damaged: then all of it is checked, which says more, and may mend it.
             None | Some(Err(OpenError::Damaged { .. })) => it.make(Check::All)?,
@@ -119,10 +162,18 @@ impl Reopenable {
     }
 
     fn make(&self, check: Check) -> Result<(Open, Snapshot), OpenError> {
-        let new = Open::new((self.opener)(check)?);
+        let mut new = Open::new((self.opener)(check)?);
         let now = new.snapshot().map_err(|error| read_error(&self.path, error))?;
         check_format(&now, &self.path)?;
         tables::read_meta(now.txn()).map_err(|error| read_error(&self.path, error))?;
+        let recover = |mark| Journal::recover(&self.journal, mark);
+        let journal = tables::read_mark(now.txn()).and_then(|mark| mark.map(recover).transpose());
+        new.journal = journal.map_err(|error| read_error(&self.path, error))?;
+        let Some(journal) = &new.journal else {
+            let _ = self.journal.remove();
+            return Ok((new, now));
+        };
+        let now = now.with_journaled(journal.rows());
         Ok((new, now))
     }
 
@@ -147,7 +198,9 @@ impl Reopenable {
         let Some(open) = open.as_mut().filter(|it| !it.failed) else {
             return Err(CommitError::NotReopened);
         };
-        open.noted = Some(Vec::new());
+        // The copy takes only the tables.
+        let journaled = open.journal.iter().flat_map(|journal| journal.rows().all());
+        open.noted = Some(vec![Change::Rows(journaled.map(|row| Write::clone(row)).collect())]);
         Ok(self.latest().map_err(DiskError::from)?)
     }
 
@@ -185,17 +238,25 @@ impl Reopenable {
         let folder = self.path.parent().filter(|_| cfg!(unix));
         let synced = folder.map_or(Ok(()), |it| File::open(it).and_then(|it| it.sync_all()));
         new.failed = synced.is_err();
-        let Some(old) = open.replace(new) else { return Err(CommitError::NotReopened) };
+        let Some(mut old) = open.replace(new) else { return Err(CommitError::NotReopened) };
         self.set_latest(Some(now));
+        old.journal = None;
+        self.journal.remove().map_err(failed)?;
         Ok(Retired(old))
     }
 
     /// Closes the database, and with it the lock on the file, even if snapshots of it are still held.
     pub(crate) fn close(&self) {
-        self.set_latest(None);
         let open = self.writer().take();
+        self.set_latest(None);
         // Closing reads and writes. What fails is left to the next start, which then checks all of it.
-        guarded(|| drop(open));
+        guarded(|| {
+            if let Some(mut open) = open.filter(|open| !open.failed)
+                && open.end_journal().is_ok()
+            {
+                let _ = self.journal.remove();
+            }
+        });
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -218,20 +279,51 @@ impl Reopenable {
         change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
         note: impl FnOnce() -> Option<Change>,
     ) -> Result<(), CommitError> {
+        self.with_writer(|open| open.checkpoint(change), note)
+    }
+
+    /// Like [`Self::write`] for the core's rows, which go into the journal if they fit.
+    pub(crate) fn commit(&self, writes: &[Write]) -> Result<(), CommitError> {
+        let commit = |open: &mut Open| {
+            let failed = |error| CommitError::storage(redb::Error::Io(error));
+            if let Some(journal) = &mut open.journal {
+                if journal.append(writes).map_err(failed)? {
+                    return Ok(self
+                        .latest()
+                        .map_err(DiskError::from)?
+                        .with_journaled(journal.rows()));
+                }
+            } else if std::mem::take(&mut open.may_create_journal) {
+                open.journal = Journal::create(&self.journal).ok();
+                if open.journal.is_none() {
+                    let _ = self.journal.remove();
+                }
+            }
+            open.checkpoint(|txn| apply(txn, writes))
+        };
+        self.with_writer(commit, || Some(Change::Rows(writes.to_vec())))
+    }
+
+    /// Runs a commit, and publishes the snapshot that it returns.
+    fn with_writer(
+        &self,
+        commit: impl FnOnce(&mut Open) -> Result<Snapshot, CommitError>,
+        note: impl FnOnce() -> Option<Change>,
+    ) -> Result<(), CommitError> {
         let mut open = self.writer();
         let Some(open) = open.as_mut().filter(|open| !open.failed) else {
             return Err(CommitError::NotReopened);
         };
         // Until it is known to have gone well, which a panic is not.
         open.failed = true;
-        transact(&open.database, change)?;
+        let latest = commit(open)?;
         if let Some(noted) = &mut open.noted {
             match note() {
                 Some(change) => noted.push(change),
                 None => open.noted = None,
             }
         }
-        self.set_latest(Some(open.snapshot().map_err(DiskError::from)?));
+        self.set_latest(Some(latest));
         open.failed = false;
         Ok(())
     }
@@ -243,7 +335,7 @@ impl Reopenable {
 
 fn check_format(latest: &Snapshot, path: &Path) -> Result<(), OpenError> {
     match tables::read_format(latest.txn()).map_err(|error| read_error(path, error))? {
-        Some(FORMAT) => Ok(()),
+        Some(FORMAT | FORMAT_WITH_JOURNAL) => Ok(()),
         None => Err(OpenError::Foreign { path: path.to_owned() }),
         Some(found) if found > FORMAT => Err(OpenError::Newer { found, known: FORMAT }),
         Some(found) => Err(OpenError::Older { found, known: FORMAT }),

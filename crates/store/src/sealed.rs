@@ -4,7 +4,7 @@
 use crate::error::ReadError;
 
 /// CRC-32 of the key and of the row, after the row.
-const CHECKSUM: usize = 4;
+pub(crate) const CHECKSUM: usize = 4;
 
 pub(crate) fn seal(key: &[u8], row: &[u8]) -> Vec<u8> {
     [row, &checksum(key, row)].concat()

@@ -11,6 +11,7 @@ use redb::{
 };
 
 use crate::error::ReadError;
+use crate::journal::JournaledRows;
 use crate::packed;
 use crate::sealed::unseal;
 use crate::tables::rows_of;
@@ -23,7 +24,11 @@ type Rows = ReadOnlyTable<&'static [u8], &'static [u8]>;
 /// As long as there is one, the pages that commits free can't be used again, and the file grows instead. Whoever may be
 /// kept waiting halfway reads from the [`Store`](crate::Store) itself.
 #[derive(Clone)]
-pub struct Snapshot(Arc<View>);
+pub struct Snapshot {
+    view: Arc<View>,
+    /// Take precedence over the tables.
+    journaled: JournaledRows,
+}
 
 struct View {
     txn: ReadTransaction,
@@ -35,20 +40,26 @@ impl Snapshot {
     /// `readers` says how many there are.
     pub(crate) fn take(database: &Database, readers: Arc<()>) -> Result<Self, ReadError> {
         let txn = database.begin_read().map_err(ReadError::storage)?;
-        Ok(Self(Arc::new(View { txn, tables: Default::default(), _readers: readers })))
+        let view = Arc::new(View { txn, tables: Default::default(), _readers: readers });
+        Ok(Self { view, journaled: JournaledRows::default() })
+    }
+
+    /// The same tables under other journaled rows.
+    pub(crate) fn with_journaled(&self, rows: &JournaledRows) -> Self {
+        Self { view: Arc::clone(&self.view), journaled: rows.clone() }
     }
 
     /// For what isn't the core's.
     pub(crate) fn txn(&self) -> &ReadTransaction {
-        &self.0.txn
+        &self.view.txn
     }
 
     fn rows(&self, table: Table) -> Result<&Rows, ReadError> {
-        let slot = &self.0.tables[table as usize];
+        let slot = &self.view.tables[table as usize];
         if let Some(rows) = slot.get() {
             return Ok(rows);
         }
-        let rows = self.0.txn.open_table(rows_of(table)).map_err(ReadError::storage)?;
+        let rows = self.view.txn.open_table(rows_of(table)).map_err(ReadError::storage)?;
         Ok(slot.get_or_init(|| rows))
     }
 
@@ -69,6 +80,9 @@ impl Snapshot {
     }
 
     fn try_get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        if let Some(write) = self.journaled.get(table, key) {
+            return Ok(write.value.clone());
+        }
         let rows = self.rows(table)?;
         if table.is_compressed() {
             return packed::get(rows, key);
@@ -77,7 +91,31 @@ impl Snapshot {
         row.map(|row| Ok(unseal(key, row.value())?.to_vec())).transpose()
     }
 
+    /// Merges the journal's rows with the table's.
     fn try_range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), ReadError> {
+        let mut journaled = self.journaled.range(table, from).peekable();
+        let mut wants_more = true;
+        self.stored_range(table, from, &mut |key, value| {
+            while wants_more && let Some(write) = journaled.next_if(|write| &*write.key < key) {
+                wants_more = write.value.as_ref().is_none_or(|value| each(&write.key, value));
+            }
+            if wants_more && journaled.peek().is_none_or(|write| write.key != key) {
+                wants_more = each(key, value);
+            }
+            wants_more
+        })?;
+        while wants_more && let Some(write) = journaled.next() {
+            wants_more = write.value.as_ref().is_none_or(|value| each(&write.key, value));
+        }
+        Ok(())
+    }
+
+    fn stored_range(
+        &self,
+        table: Table,
+        from: &[u8],
+        each: &mut Each<'_>,
+    ) -> Result<(), ReadError> {
         if table.is_compressed() {
             return packed::range(self.rows(table)?, from, each);
         }

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use fasti_core::disk::Each;
 use fasti_core::{Disk, DiskError, OfficeId, Table, Write};
@@ -11,6 +12,7 @@ use redb::{Database, StorageBackend};
 
 use crate::change::{Change, apply, put_settings};
 use crate::error::{CommitError, CreateError, OpenError, ReadError};
+use crate::journal::Location;
 use crate::renewal;
 use crate::reopenable::{self, CACHE_BYTES, Check, Reopenable};
 use crate::sealed::unseal;
@@ -104,7 +106,19 @@ impl Store {
     pub fn open_on<B: StorageBackend>(
         make: impl Fn() -> io::Result<B> + Send + Sync + 'static,
     ) -> Result<Self, OpenError> {
-        Self::over(Reopenable::open_backend(PathBuf::from("(backend)"), make)?, CACHE_BYTES)
+        Self::over(Reopenable::open_backend("(backend)".into(), make, Location::None)?, CACHE_BYTES)
+    }
+
+    /// [`Store::open_on`] with a journal, which takes the whole length of its backend.
+    ///
+    /// # Errors
+    /// As for [`Store::open`].
+    pub fn open_on_with_journal<B: StorageBackend>(
+        make: impl Fn() -> io::Result<B> + Send + Sync + 'static,
+        journal: impl StorageBackend,
+    ) -> Result<Self, OpenError> {
+        let journal = Location::Backend(Arc::new(journal));
+        Self::over(Reopenable::open_backend("(backend)".into(), make, journal)?, CACHE_BYTES)
     }
 
     fn over(disk: Reopenable, cache_bytes: usize) -> Result<Self, OpenError> {
@@ -135,7 +149,7 @@ impl Store {
         if writes.is_empty() {
             return Ok(());
         }
-        self.disk.write(|txn| apply(txn, writes), || Some(Change::Rows(writes.to_vec())))
+        self.disk.commit(writes)
     }
 
     /// A setting of this node.

@@ -10,11 +10,15 @@ use crate::sealed::{seal, unseal};
 /// refused.
 pub const FORMAT: u32 = 7;
 
+/// The format of a file that has a [`Mark`], so that a release without a journal refuses it instead of losing commits.
+pub(crate) const FORMAT_WITH_JOURNAL: u32 = FORMAT | 1 << 16;
+
 /// Never changes its name and types: a file of any format is asked here for its format.
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const SETTINGS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("settings");
 
 const META_FORMAT: &str = "format";
+const META_JOURNAL: &str = "journal";
 const META_NETWORK: &str = "network";
 const META_OFFICE: &str = "office";
 const META_NAME: &str = "name";
@@ -33,6 +37,47 @@ pub struct Meta {
     pub office: OfficeId,
     /// The office's name, for people.
     pub name: String,
+}
+
+/// Names the journal records that continue a database.
+#[derive(Clone, Copy)]
+pub(crate) struct Mark {
+    pub(crate) salt: [u8; 16],
+    pub(crate) generation: u64,
+}
+
+impl Mark {
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
+        [&self.salt[..], &self.generation.to_be_bytes()].concat()
+    }
+
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (salt, generation) = bytes.split_first_chunk()?;
+        Some(Self { salt: *salt, generation: u64::from_be_bytes(generation.try_into().ok()?) })
+    }
+}
+
+pub(crate) fn put_mark(txn: &WriteTransaction, mark: Option<Mark>) -> Result<(), CommitError> {
+    let mut table = txn.open_table(META).map_err(CommitError::storage)?;
+    let format = if mark.is_some() { FORMAT_WITH_JOURNAL } else { FORMAT };
+    table.insert(META_FORMAT, &format.to_be_bytes()[..]).map_err(CommitError::storage)?;
+    let sealed = mark.map(|mark| seal(META_JOURNAL.as_bytes(), &mark.to_bytes()));
+    let written = match sealed {
+        Some(sealed) => table.insert(META_JOURNAL, &sealed[..]),
+        None => table.remove(META_JOURNAL),
+    };
+    written.map(drop).map_err(CommitError::storage)
+}
+
+pub(crate) fn read_mark(txn: &ReadTransaction) -> Result<Option<Mark>, ReadError> {
+    if read_format(txn)? != Some(FORMAT_WITH_JOURNAL) {
+        return Ok(None);
+    }
+    let table = txn.open_table(META).map_err(ReadError::storage)?;
+    let row = table.get(META_JOURNAL).map_err(ReadError::storage)?;
+    let row = row.ok_or_else(|| damaged(META_JOURNAL))?;
+    let mark = Mark::from_bytes(unseal(META_JOURNAL.as_bytes(), row.value())?);
+    mark.map(Some).ok_or_else(|| damaged(META_JOURNAL))
 }
 
 /// Makes all tables, so that readers always find them, and says what the store is of.

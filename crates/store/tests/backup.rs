@@ -244,6 +244,10 @@ fn a_file_copied_during_writes_is_refused_or_whole() {
                     break;
                 }
                 store.commit(&event(at, at as usize % 3000)).unwrap();
+                // A setting causes a checkpoint, which changes the database file.
+                if at % 2 == 0 {
+                    store.set("bootstrap", b"lima").unwrap();
+                }
                 durable.store(at + 1, Relaxed);
             }
         });
@@ -280,6 +284,7 @@ fn a_file_copied_during_writes_is_refused_or_whole() {
 /// As a program would that takes its time, in pieces from the beginning on, or the other way round.
 fn copy_slowly(from: &Path, to: &Path, order: u64, halfway: impl Fn()) {
     use std::os::unix::fs::FileExt as _;
+    std::fs::copy(from.join("fasti.journal"), to.join("fasti.journal")).unwrap();
     let source = std::fs::File::open(from.join("fasti.redb")).unwrap();
     let copy = std::fs::File::create(to.join("fasti.redb")).unwrap();
     let length = source.metadata().unwrap().len();

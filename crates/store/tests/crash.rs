@@ -30,7 +30,7 @@ fn day() -> Vec<Act> {
         Act::Commit(vec![row(Table::Events, "much", 200_000)]),
         Act::Commit(vec![gone(Table::Events, "much"), gone(Table::Events, "never there")]),
     ];
-    acts.extend((32..43).map(|number| Act::Commit(event(number, 600))));
+    acts.extend((32..53).map(|number| Act::Commit(event(number, 600))));
     acts
 }
 
@@ -60,8 +60,7 @@ fn play(disk: &Disk, acts: &[Act], mut owed: Model) -> (Model, Option<Model>) {
 }
 
 fn open(disk: &Disk) -> Result<Store, OpenError> {
-    let disk = disk.clone();
-    Store::open_on(move || Ok(disk.clone()))
+    disk.open()
 }
 
 /// The oracle: a disk holds what is owed, or that and the act that was under way.
@@ -86,7 +85,7 @@ fn the_power_fails_at_every_moment_of_a_day() {
     assert!(none.is_none(), "the day passes without a power cut");
     let moments = whole.moments();
     assert!(moments > 200, "only {moments} moments to crash at");
-    assert_eq!(evening.count(Table::Entries), 43);
+    assert_eq!(evening.count(Table::Entries), 53);
 
     let mut seen_absent = 0;
     let mut seen_present = 0;

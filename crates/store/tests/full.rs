@@ -6,14 +6,9 @@ use crate::common;
 
 use common::disk::{Disk, Fault};
 use common::model::{Act, Model};
-use common::{event, events, gone, meta, row};
+use common::{event, events, gone, row};
 use fasti_core::{Disk as _, Table};
-use fasti_store::{CommitError, OpenError, ReadError, Store};
-
-fn store_on(disk: &Disk) -> Store {
-    let disk = disk.clone();
-    Store::create_on(move || Ok(disk.clone()), &meta(), &[], &[]).unwrap()
-}
+use fasti_store::{CommitError, OpenError, ReadError};
 
 fn acts() -> Vec<Act> {
     vec![
@@ -28,7 +23,7 @@ fn acts() -> Vec<Act> {
 #[test]
 fn denver_runs_out_of_room_and_gets_some() {
     let disk = Disk::default();
-    let store = store_on(&disk);
+    let store = disk.create();
     store.commit(&event(0, 100)).unwrap();
     disk.set_capacity(Some(disk.len()));
     let count = || Model::of(&store).unwrap().count(Table::Entries) as u64;
@@ -62,7 +57,7 @@ fn denver_runs_out_of_room_and_gets_some() {
 #[test]
 fn any_one_write_or_sync_fails_and_the_store_goes_on() {
     let calm = Disk::default();
-    let store = store_on(&calm);
+    let store = calm.create();
     let start = calm.moments();
     for act in acts() {
         act.play_on(&store).unwrap();
@@ -74,7 +69,7 @@ fn any_one_write_or_sync_fails_and_the_store_goes_on() {
     let mut failures = 0;
     for at in start..end {
         let disk = Disk::default();
-        let store = store_on(&disk);
+        let store = disk.create();
         let disk = disk.fail_at(Fault::Full(at));
         let mut model = Model::default();
         for act in acts() {
@@ -95,7 +90,7 @@ fn any_one_write_or_sync_fails_and_the_store_goes_on() {
         }
         drop(store);
         let image = Disk::with(disk.after_power_cut(at));
-        let store = Store::open_on(move || Ok(image.clone())).unwrap();
+        let store = image.open().unwrap();
         assert!(Model::of(&store).unwrap() == model, "moment {at}, after a restart");
     }
     assert!(failures > 50, "only {failures} faults were met");
@@ -104,11 +99,12 @@ fn any_one_write_or_sync_fails_and_the_store_goes_on() {
 #[test]
 fn a_store_that_can_t_be_reopened_is_closed_until_it_can() {
     let disk = Disk::default();
-    let store = store_on(&disk);
+    let store = disk.create();
     store.commit(&event(0, 100)).unwrap();
     // Opening checks and writes, and the disk says no once.
     let disk = disk.clone().fail_at(Fault::Full(disk.moments()));
-    store.commit(&event(1, 100)).unwrap_err();
+    // Too large for the journal, so that the database fails.
+    store.commit(&event(1, 50_000)).unwrap_err();
     let disk = disk.clone().fail_at(Fault::Full(disk.moments()));
     assert!(matches!(store.reopen(), Err(OpenError::Full { .. })));
     assert!(matches!(store.snapshot(), Err(ReadError::Closed)));

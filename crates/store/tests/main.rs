@@ -5,4 +5,5 @@ mod common;
 mod backup;
 mod crash;
 mod full;
+mod journal;
 mod store;

@@ -4,14 +4,21 @@
 use std::io;
 use std::sync::{Arc, Mutex};
 
+use fasti_store::{OpenError, Store};
 use redb::StorageBackend;
 
 /// What is written at once or not at all.
 const SECTOR: usize = 512;
 
+/// The journal takes the first bytes of a disk, and the database the rest. It is small, so that it often fills up.
+const JOURNAL: usize = 16 * 4096;
+
 /// A handle to a disk: its clones and all stores opened on them share it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Disk(Arc<Mutex<State>>);
+
+#[derive(Debug)]
+struct JournalPart(Disk);
 
 #[derive(Debug, Default)]
 struct State {
@@ -40,9 +47,28 @@ pub enum Fault {
     Full(u64),
 }
 
+impl Default for Disk {
+    fn default() -> Self {
+        Self::with(vec![0; JOURNAL])
+    }
+}
+
 impl Disk {
+    /// Opens the store on it, with a journal.
+    pub fn open(&self) -> Result<Store, OpenError> {
+        let disk = self.clone();
+        Store::open_on_with_journal(move || Ok(disk.clone()), JournalPart(self.clone()))
+    }
+
+    /// Creates an empty store on it, and opens that.
+    pub fn create(&self) -> Store {
+        let disk = self.clone();
+        drop(Store::create_on(move || Ok(disk.clone()), &super::meta(), &[], &[]).unwrap());
+        self.open().unwrap()
+    }
+
     pub fn with(image: Vec<u8>) -> Self {
-        let disk = Self::default();
+        let disk = Self(Arc::default());
         disk.lock().synced.clone_from(&image);
         disk.lock().current = image;
         disk
@@ -72,7 +98,7 @@ impl Disk {
     }
 
     pub fn len(&self) -> u64 {
-        self.lock().current.len() as u64
+        (self.lock().current.len() - JOURNAL) as u64
     }
 
     pub fn had_fault(&self) -> bool {
@@ -108,6 +134,23 @@ impl Disk {
         image
     }
 
+    fn read_at(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        let offset = offset as usize;
+        let state = self.lock();
+        let bytes = state.current.get(offset..offset + out.len());
+        out.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
+        Ok(())
+    }
+
+    fn write_at(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        let mut state = self.lock();
+        state.pass()?;
+        let offset = offset as usize;
+        state.current[offset..offset + data.len()].copy_from_slice(data);
+        state.unsynced.push(Op::Write(offset, data.to_vec()));
+        Ok(())
+    }
+
     fn lock(&self) -> std::sync::MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }
@@ -127,15 +170,11 @@ impl State {
 
 impl StorageBackend for Disk {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.lock().current.len() as u64)
+        Ok(Disk::len(self))
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        let offset = offset as usize;
-        let state = self.lock();
-        let bytes = state.current.get(offset..offset + out.len());
-        out.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
-        Ok(())
+        self.read_at(offset + JOURNAL as u64, out)
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
@@ -144,18 +183,13 @@ impl StorageBackend for Disk {
         if state.capacity.is_some_and(|capacity| length > capacity) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        state.current.resize(length as usize, 0);
-        state.unsynced.push(Op::SetLen(length as usize));
+        state.current.resize(JOURNAL + length as usize, 0);
+        state.unsynced.push(Op::SetLen(JOURNAL + length as usize));
         Ok(())
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        let mut state = self.lock();
-        state.pass()?;
-        let offset = offset as usize;
-        state.current[offset..offset + data.len()].copy_from_slice(data);
-        state.unsynced.push(Op::Write(offset, data.to_vec()));
-        Ok(())
+        self.write_at(offset + JOURNAL as u64, data)
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -174,6 +208,28 @@ impl StorageBackend for Disk {
         }
         // The power may fail when all is safe but nobody has been told.
         state.pass()
+    }
+}
+
+impl StorageBackend for JournalPart {
+    fn len(&self) -> io::Result<u64> {
+        Ok(JOURNAL as u64)
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.0.read_at(offset, out)
+    }
+
+    fn set_len(&self, _: u64) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        self.0.write_at(offset, data)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.0.sync_data()
     }
 }
 

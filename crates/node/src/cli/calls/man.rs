@@ -89,6 +89,10 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
                 "In the data directory: the office's private key. Anyone who has it can act as the office.",
             ),
             ("fasti.redb", "In the data directory: the database, with the log and the calendar."),
+            (
+                "fasti.journal",
+                "The latest writes, while the node runs and after a crash. Never delete it.",
+            ),
             ("node.json", "In the data directory while the node runs: its address and API token."),
         ],
     ),

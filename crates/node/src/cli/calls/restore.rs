@@ -174,6 +174,9 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     store.commit(&[fasti_core::backup::require_catch_up()])?;
     let plan = Plan::of(&store)?;
     drop(store);
+    if unfinished.path().join(folder::JOURNAL).exists() {
+        bail!("could not finish writing the database: free some disk space and try again");
+    }
     log.write(&plan.audit_record(&contents))?;
     let audit = dir.join(audit::FOLDER);
     // Only an interrupted restore can have left it: the directory was empty before.

@@ -1,0 +1,166 @@
+//! The journal: a write-ahead log for small commits, whose rows reach their tables later, in one checkpoint.
+//!
+//! redb copies a path of pages for every table that a transaction changes, so a publication would cost about 24 pages. A journal
+//! record is just as durable and costs one. Readers see journaled rows from memory.
+//!
+//! While a journal is in use, the database has a [`Mark`] that names it, and is refused without it. A clean shutdown removes both.
+//!
+//! ```text
+//! block 0     salt (16 bytes)
+//! blocks 1..  records, each padded to whole blocks of 4,096 bytes:
+//!
+//!   0       16           24       28                                              -4
+//!   +-------+------------+--------+-----------------------------------------------+--------+
+//!   | salt  | generation | length | postcard: [(table name, key, optional value)] | CRC-32 |    integers are big-endian
+//!   +-------+------------+--------+-----------------------------------------------+--------+
+//! ```
+//!
+//! A checkpoint starts a new generation at block 1. The salt is random, so users' text in an old record cannot pass for a record.
+
+mod location;
+mod rows;
+
+use std::io;
+use std::sync::Arc;
+
+use fasti_core::{Table, Write};
+use redb::StorageBackend;
+use serde_bytes::Bytes;
+
+pub(crate) use self::location::Location;
+pub(crate) use self::rows::JournaledRows;
+use crate::error::ReadError;
+use crate::sealed::{CHECKSUM, seal, unseal};
+use crate::tables::Mark;
+
+/// A record never shares a block with an earlier one, which a torn write could damage.
+const BLOCK: usize = 4096;
+
+/// A larger commit fills the database's pages well enough, and is not worth writing twice.
+const COMMIT_BYTES_MAX: usize = 32 * 1024;
+
+const HEADER: usize = 28;
+
+type Row<'a> = (&'a str, &'a Bytes, Option<&'a Bytes>);
+
+pub(crate) struct Journal {
+    file: Arc<dyn StorageBackend>,
+    capacity: usize,
+    mark: Mark,
+    /// The offset of the next record.
+    end: usize,
+    rows: JournaledRows,
+}
+
+impl Journal {
+    /// Creates an empty journal. It counts once the database has its [`Self::next_mark`].
+    pub(crate) fn create(location: &Location) -> io::Result<Self> {
+        let mut mark = Mark { salt: [0; 16], generation: 0 };
+        getrandom::fill(&mut mark.salt).map_err(|error| io::Error::other(error.to_string()))?;
+        let (file, capacity) = location.create()?;
+        // With all blocks allocated, a sync has no metadata to write. One at a time: Linux caches a large write in large
+        // pages, and would write back a whole one for each record.
+        for offset in (0..capacity).step_by(BLOCK) {
+            file.write(offset as u64, &[0; BLOCK])?;
+        }
+        file.write(0, &mark.salt)?;
+        file.sync_data()?;
+        Ok(Self { file, capacity, mark, end: BLOCK, rows: JournaledRows::default() })
+    }
+
+    /// Reads the journal that a crash left.
+    pub(crate) fn recover(location: &Location, mark: Mark) -> Result<Self, ReadError> {
+        let damaged = |what: &str| ReadError::Damaged { what: format!("fasti.journal {what}") };
+        let failed = |error| ReadError::storage(redb::Error::Io(error));
+        let (file, capacity) =
+            location.open().map_err(failed)?.ok_or_else(|| damaged("is missing"))?;
+        let mut bytes = vec![0; capacity];
+        file.read(0, &mut bytes).map_err(failed)?;
+        if !bytes.starts_with(&mark.salt) {
+            return Err(damaged("belongs to another database"));
+        }
+        let (mut end, mut rows) = (BLOCK, JournaledRows::default());
+        for offset in (BLOCK..capacity).step_by(BLOCK) {
+            match parse(&bytes[offset..], &mark) {
+                Some((generation, body)) if generation == mark.generation && offset == end => {
+                    rows = rows.with(&decode(body).ok_or_else(|| damaged("is unreadable"))?);
+                    end += padded(body.len());
+                }
+                // Only the last record can be torn.
+                Some((generation, _)) if generation >= mark.generation => {
+                    return Err(damaged("has a gap, or is newer than the database"));
+                }
+                _ => {}
+            }
+        }
+        // The last record may be only in the system's cache, after a crash before its sync or a failed one.
+        if end > BLOCK {
+            let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is cut short"))?;
+            file.write(BLOCK as u64, records).and_then(|()| file.sync_data()).map_err(failed)?;
+        }
+        Ok(Self { file, capacity, mark, end, rows })
+    }
+
+    pub(crate) fn rows(&self) -> &JournaledRows {
+        &self.rows
+    }
+
+    /// Makes writes durable. Returns false, and writes nothing, if they are too large or the journal is full.
+    pub(crate) fn append(&mut self, writes: &[Write]) -> io::Result<bool> {
+        let size = |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len);
+        if writes.iter().map(size).sum::<usize>() > COMMIT_BYTES_MAX {
+            return Ok(false);
+        }
+        let body = encode(writes).map_err(io::Error::other)?;
+        let length = padded(body.len());
+        if self.end + length > self.capacity {
+            return Ok(false);
+        }
+        let header = [&self.mark.to_bytes()[..], &(body.len() as u32).to_be_bytes()].concat();
+        let mut record = [&header[..], &seal(&header, &body)].concat();
+        record.resize(length, 0);
+        self.file.write(self.end as u64, &record)?;
+        self.file.sync_data()?;
+        self.end += length;
+        self.rows = self.rows.with(writes);
+        Ok(true)
+    }
+
+    /// The mark that a checkpoint commits together with [`Self::rows`].
+    pub(crate) fn next_mark(&self) -> Mark {
+        Mark { generation: self.mark.generation + 1, ..self.mark }
+    }
+
+    /// Starts the next generation, once the checkpoint is durable.
+    pub(crate) fn reset(&mut self) {
+        (self.mark, self.end, self.rows) = (self.next_mark(), BLOCK, JournaledRows::default());
+    }
+}
+
+fn padded(body: usize) -> usize {
+    (HEADER + body + CHECKSUM).next_multiple_of(BLOCK)
+}
+
+/// The generation and the body of a whole record at the start of `bytes`.
+fn parse<'a>(bytes: &'a [u8], mark: &Mark) -> Option<(u64, &'a [u8])> {
+    let (header, rest) = bytes.split_first_chunk::<HEADER>()?;
+    let (found, length) = header.split_last_chunk::<4>()?;
+    let found = Mark::from_bytes(found).filter(|found| found.salt == mark.salt)?;
+    let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).checked_add(CHECKSUM)?)?;
+    Some((found.generation, unseal(header, sealed).ok()?))
+}
+
+fn encode(writes: &[Write]) -> Result<Vec<u8>, postcard::Error> {
+    let rows = writes.iter().map(|Write { table, key, value }| {
+        (table.name(), Bytes::new(key), value.as_deref().map(Bytes::new))
+    });
+    postcard::to_stdvec(&rows.collect::<Vec<Row<'_>>>())
+}
+
+fn decode(body: &[u8]) -> Option<Vec<Write>> {
+    let write = |(name, key, value): Row<'_>| {
+        let table = Table::ALL.into_iter().find(|table| table.name() == name)?;
+        Some(Write { table, key: key.to_vec(), value: value.map(|value| value.to_vec()) })
+    };
+    postcard::from_bytes::<Vec<Row<'_>>>(body).ok()?.into_iter().map(write).collect()
+}
