@@ -49,7 +49,10 @@ groups:
         annotations:
           summary: "{{ $labels.office }} has had no link for an hour, with this node or with one that is linked with it"
       - alert: FastiMemberBehind
-        expr: fasti_member_behind_entries > 0 and on (office, instance) fasti_member_connected == 1
+        # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as away.
+        expr: >-
+          fasti_member_behind_entries > 0 and on (office, instance) fasti_member_connected == 1
+          and on (instance) count by (instance) (fasti_member_connected) < 30
         for: 10m
         labels: {severity: warning}
         annotations:

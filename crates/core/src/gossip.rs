@@ -18,6 +18,7 @@ mod parts;
 pub(crate) mod pending;
 mod present;
 mod push;
+mod rounds;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +26,7 @@ use self::clocks::Clocks;
 use self::parts::Parts;
 use self::present::Present;
 use self::push::Allowance;
+use self::rounds::Rounds;
 use crate::gossip::latest::LatestNotices;
 use crate::gossip::message::{Message, Part};
 use crate::gossip::overlay::{MESH_MAX, Overlay};
@@ -136,6 +138,7 @@ pub(crate) struct Gossip {
     gaps: BTreeMap<OfficeId, Instant>,
     notices_due: Option<Instant>,
     notices_pause: Instant,
+    rounds: Rounds,
     /// We heard what we said before our disk was restored.
     pub(crate) heard_own: bool,
     save_due: Option<Instant>,
@@ -174,6 +177,7 @@ impl Gossip {
             // Whoever is there to hear them makes them due.
             notices_due: None,
             notices_pause: now.monotonic,
+            rounds: Rounds::new(),
             heard_own: false,
             save_due: None,
             acknowledged: None,
@@ -233,11 +237,18 @@ impl Gossip {
     }
 
     /// In a large network, most offices have no link with each other and an idle one sends nothing. It counts as reachable
-    /// until it fails to acknowledge an entry. `lag` is the age of the oldest such entry.
-    pub(crate) fn seems_reachable(&self, office: &OfficeId, lag: impl FnOnce() -> i64) -> bool {
+    /// until it misses the round in which it should acknowledge an entry. `lag` is the age of the oldest such entry.
+    pub(crate) fn seems_reachable(
+        &self,
+        replica: &Replica,
+        office: &OfficeId,
+        lag: impl FnOnce() -> i64,
+    ) -> bool {
+        let patience =
+            rounds::interval_ms(replica.roster().members().len()) + ACKNOWLEDGMENT_MS_MAX;
         let lost_link = self.overlay.neighbours.contains(office)
             && self.last_seen.get(office).copied() >= self.latest.last_heard(office);
-        !self.overlay.mesh && !self.peers.is_empty() && !lost_link && lag() < ACKNOWLEDGMENT_MS_MAX
+        !self.overlay.mesh && !self.peers.is_empty() && !lost_link && lag() < patience
     }
 
     /// When we last heard from an office, or through others: wall clock, milliseconds since 1970.
@@ -279,7 +290,7 @@ impl Gossip {
         // It may have what nobody else had.
         replica.retry_missing_bodies();
         self.hello(replica, vec![peer]);
-        self.notices_soon(replica, now);
+        self.report_now(replica, now);
     }
 
     pub(crate) fn disconnected(&mut self, replica: &Replica, now: Now, peer: OfficeId) {
@@ -376,6 +387,8 @@ impl Gossip {
             }
             Message::Chunk { fetch, last, bundle } => {
                 self.chunk(replica, state, now, from, (fetch, last), bundle);
+                // An office that has caught up should stop showing as away.
+                self.rounds.is_ack_due = true;
             }
             Message::Notices { unlinked, notices } => {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
@@ -439,6 +452,7 @@ impl Gossip {
             self.fetch_pause(),
             self.present_due(),
             self.notices_due.map(|due| (due, "notices")),
+            self.rounds.next().map(|due| (due, "a round of notices")),
             self.save_due.filter(|_| self.latest.has_unsaved()).map(|due| (due, "store notices")),
         ];
         due.into_iter()
@@ -471,6 +485,9 @@ impl Gossip {
         }
         if is_due(self.fetch_pause().map(|(due, _)| due)) {
             self.fetch_next(replica, now);
+        }
+        if is_due(self.rounds.next()) {
+            self.report_now(replica, now);
         }
         if is_due(self.notices_due) {
             self.notices_due = None;

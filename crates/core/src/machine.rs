@@ -235,7 +235,10 @@ impl Core {
         if self.recovery.has_caught_up(&self.log, &self.calendars, &self.gossip, now.monotonic) {
             self.dispatcher(now).end_catch_up();
         }
-        if !finished.appended.is_empty() {
+        let is_routine = |change| announcer::is_routine(&self.log, &self.calendars, change);
+        if !self.gossip.overlay.mesh && !finished.appended.iter().all(is_routine) {
+            self.gossip.report_now(&self.log, now);
+        } else if !finished.appended.is_empty() {
             self.gossip.note_progress(&self.log, now);
         }
         let mut effects = self.gossip.take_effects();

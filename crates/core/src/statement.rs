@@ -214,6 +214,9 @@ impl Erase {
 /// The kind of edits, which are most of all entries.
 pub const EDIT: u16 = 3;
 
+/// The kinds that book a resource and grant a request.
+pub(crate) const BOOKING_KINDS: [u16; 2] = [8, 9];
+
 /// The kinds of approvals.
 const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 

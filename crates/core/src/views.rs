@@ -189,7 +189,7 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                 this,
                 connected: this
                     || gossip.is_in_touch(office)
-                    || gossip.seems_reachable(office, || lag(log, ack.as_ref(), wall)),
+                    || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall)),
                 acknowledged: behind == 0,
                 behind,
                 last_seen: if this { Some(wall) } else { gossip.last_seen(office) },

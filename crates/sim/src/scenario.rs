@@ -128,6 +128,8 @@ pub struct Clients {
     pub edits_max: u64,
     /// Publish new policies only, as the measurements do.
     pub publish_only: bool,
+    /// Only change the titles of ordinary events, to measure traffic.
+    pub titles_only: bool,
     /// Mean interval of bookings, and of changes of what can be booked, over all offices, in milliseconds.
     pub book_every_ms: u64,
     /// How many resources are in use at a time ...
@@ -150,6 +152,7 @@ impl Default for Clients {
             from_second: 0,
             edits_max: 0,
             publish_only: false,
+            titles_only: false,
             book_every_ms: 0,
             resources: 3,
             hours: 4,

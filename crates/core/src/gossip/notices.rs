@@ -40,6 +40,17 @@ impl Gossip {
         }
     }
 
+    /// Acknowledges, and reports the status of subscriptions, without waiting for a round.
+    pub(crate) fn report_now(&mut self, replica: &Replica, now: Now) {
+        self.rounds.start();
+        self.notices_soon(replica, now);
+    }
+
+    /// Whether a status that waited for a round should be passed to [`Self::say_systems`] again.
+    pub(crate) fn is_status_due(&self) -> bool {
+        !self.overlay.mesh && self.rounds.is_status_due
+    }
+
     /// Says where we can be reached, if that is new.
     pub(crate) fn listening(&mut self, replica: &Replica, now: Now, addresses: Vec<String>) {
         self.addresses = addresses;
@@ -65,6 +76,10 @@ impl Gossip {
         let held =
             self.latest.about(&replica.office(), Topic::Systems).and_then(SignedNotice::systems);
         let is_new = held.as_ref() != Some(systems);
+        let is_due = std::mem::take(&mut self.rounds.is_status_due) || self.overlay.mesh;
+        if is_new && !is_due && held.as_ref().is_some_and(|held| systems.is_routine_after(held)) {
+            return self.rounds.schedule(replica.roster().members().len(), now);
+        }
         // Who never had any says nothing.
         if is_new && (held.is_some() || !systems.systems.is_empty()) && replica.is_member() {
             self.latest.say(&replica.writer().signer, Topic::Systems, systems, now.wall);
@@ -85,10 +100,13 @@ impl Gossip {
         let held = replica.graph().len();
         // Whoever lacks what an entry says doesn't hold it.
         let is_whole = !replica.erasures().awaits_bodies(replica.roster().members().len());
-        if self.acknowledged == Some(held) || !replica.is_member() || !is_whole {
+        if !replica.is_member() || !is_whole {
             return;
         }
-        self.acknowledged = Some(held);
+        self.rounds.is_ack_due = false;
+        if self.acknowledged.replace(held) == Some(held) {
+            return;
+        }
         let digest = replica.graph().digest();
         let own = replica.writer().own;
         let seq = own.and_then(|log| replica.graph().last(&log)).map_or(0, |node| node.seq);
@@ -136,7 +154,7 @@ impl Gossip {
             self.acknowledge(replica, now);
             self.say_presence(replica, now);
             self.heard_own = true;
-            self.notices_soon(replica, now);
+            self.report_now(replica, now);
         }
         if !learnt {
             return;
@@ -223,7 +241,9 @@ impl Gossip {
     }
 
     pub(super) fn flush_notices(&mut self, replica: &Replica, now: Now) {
-        self.acknowledge(replica, now);
+        if self.overlay.mesh || self.rounds.is_ack_due {
+            self.acknowledge(replica, now);
+        }
         self.notices_pause = now.monotonic.after(NOTICE_PAUSE);
         let audience = self.audience();
         let unlinked = self.unlinked();
@@ -261,8 +281,12 @@ impl Gossip {
 
     /// What we hold may have changed since we last said what we hold.
     pub(crate) fn note_progress(&mut self, replica: &Replica, now: Now) {
-        if self.acknowledged != Some(replica.graph().len()) {
-            self.notices_soon(replica, now);
+        if self.acknowledged == Some(replica.graph().len()) {
+            return;
+        }
+        match self.overlay.mesh || self.rounds.is_ack_due {
+            true => self.notices_soon(replica, now),
+            false => self.rounds.schedule(replica.roster().members().len(), now),
         }
     }
 }

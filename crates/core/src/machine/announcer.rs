@@ -4,10 +4,12 @@ use crate::disk::{Pages, Table};
 use crate::error::{CommandError, apart};
 use crate::gossip::Gossip;
 use crate::level::Level;
-use crate::model::ClockView;
+use crate::model::{Appended, ClockView};
 use crate::outbox::Outbox;
 use crate::replica::Replica;
+use crate::state::CalendarState;
 use crate::state::rows::{LEVEL, MAY_WRITE};
+use crate::statement::{BOOKING_KINDS, EDIT, RECEIPT};
 use crate::time::{Instant, Now, SECOND};
 
 /// The minimum time between notices about subscriptions. Each costs a signature and a disk sync.
@@ -43,7 +45,8 @@ impl Announcer {
         outbox: &mut Outbox,
         now: Now,
     ) {
-        self.has_systems_news |= outbox.take_news() | std::mem::take(&mut gossip.heard_own);
+        self.has_systems_news |=
+            outbox.take_news() | std::mem::take(&mut gossip.heard_own) | gossip.is_status_due();
         if self.has_systems_news && self.systems_due <= now.monotonic {
             self.has_systems_news = false;
             self.systems_due = now.monotonic.after(SYSTEMS_INTERVAL);
@@ -83,5 +86,18 @@ impl Announcer {
 
     pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
         self.has_systems_news.then_some((self.systems_due, "tell of external systems"))
+    }
+}
+
+/// Whether the acknowledgment of a change can wait for a round: a booking, a receipt, or an edit of an ordinary event.
+pub(super) fn is_routine(log: &Replica, calendars: &CalendarState, change: &Appended) -> bool {
+    match log.graph().index(&change.hash).map(|at| log.graph().node(at).kind) {
+        // Subscriptions that mail attendees wait to hear from an event's author.
+        Some(EDIT) => {
+            change.author != log.office()
+                && !change.uids.iter().any(|uid| calendars.needs_receipts(uid))
+        }
+        Some(kind) => kind == RECEIPT || BOOKING_KINDS.contains(&kind),
+        None => false,
     }
 }

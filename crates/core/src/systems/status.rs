@@ -64,6 +64,21 @@ pub(crate) fn name_of(uid: &str) -> u64 {
     u64::from_be_bytes(first)
 }
 
+impl Systems {
+    /// Whether only progress has changed since a status in which no delivery was pending.
+    pub(crate) fn is_routine_after(&self, before: &Self) -> bool {
+        let without_progress =
+            |system: &System| System { pending: 0, unconfirmed: Vec::new(), ..system.clone() };
+        self.more == before.more
+            && before.systems.iter().all(|system| system.pending == 0)
+            && self
+                .systems
+                .iter()
+                .map(without_progress)
+                .eq(before.systems.iter().map(without_progress))
+    }
+}
+
 impl System {
     /// The value of [`System::kind`] for a subscription.
     pub(crate) fn kind_of(subscription: &Subscription) -> String {

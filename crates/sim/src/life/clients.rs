@@ -84,6 +84,14 @@ impl Life {
         let room = rng.below(4);
         let condition = if rng.chance(0.1) { Condition::Exists } else { Condition::Always };
         let object = |value: Value| value.as_object().cloned().unwrap_or_default();
+        if self.world.scenario.clients.titles_only {
+            let title = format!("Title {}", self.clients.edits);
+            let event = object(json!({ "title": title, "start": "2024-04-01T09:00:00" }));
+            return (
+                Some(uid.clone()),
+                Command::Put(Put { uid, event, condition: Condition::Always }),
+            );
+        }
         match rng.below(100) {
             0..25 => {
                 let kinds = [
