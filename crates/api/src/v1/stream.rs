@@ -248,6 +248,11 @@ impl Follower {
     /// Makes messages of changes. Their events come first: with the change's number the client confirms them all.
     async fn tell(&mut self) -> Result<bool, CommandError> {
         let (mut changes, entries_only) = (std::mem::take(&mut self.changes), self.entries_only);
+        // Nothing is hidden from the node's token, so this needs no reader thread.
+        if entries_only && PERSON.try_with(|person| person.name.is_empty()).unwrap_or(false) {
+            self.messages = changes.into_iter().map(entry_message).collect();
+            return Ok(true);
+        }
         let only_mine = self.only_mine;
         let make = move |reader: Reader<'_>| {
             let selected = reader.with_only_mine(only_mine);
