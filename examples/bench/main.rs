@@ -16,8 +16,10 @@ mod growth;
 mod in_process;
 mod large;
 mod machine;
+mod nats;
 mod network;
 mod proofs;
+mod traffic;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -59,6 +61,12 @@ enum What {
     Propagate,
     /// 10,000 publications, each its own change, until all nodes hold all
     Burst,
+    /// Propagate and burst beside NATS JetStream with SQLite receivers; needs nats-server and Python
+    Nats,
+    /// Network bytes of an edit and of a publication among 40 offices; up to 15 minutes
+    Traffic,
+    /// Bytes written to disk for each publication
+    Disk,
     /// A fresh node gets everything
     Join,
     /// A node that was away gets 1,000 changes
@@ -130,6 +138,17 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
         let all: anyhow::Result<Vec<Value>> =
             receivers.iter().map(|n| network::burst(fasti, *n)).collect();
         note("burst", json!(all.context("burst")?));
+    }
+    if wants(What::Nats) {
+        let all: anyhow::Result<Vec<Value>> =
+            receivers.iter().map(|n| nats::compare(fasti, *n)).collect();
+        note("nats", json!(all.context("nats")?));
+    }
+    if wants(What::Traffic) {
+        note("traffic", traffic::network(fasti).context("traffic")?);
+    }
+    if wants(What::Disk) {
+        note("disk", traffic::disk(fasti).context("disk")?);
     }
     if wants(What::Join) {
         let all: anyhow::Result<Vec<Value>> =

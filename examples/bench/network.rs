@@ -274,7 +274,7 @@ fn publish_many(api: &Api, numbers: std::ops::Range<u64>) -> anyhow::Result<()> 
 }
 
 /// A publication as programs make them: it becomes an event of some 12 fields.
-fn policy(number: u64) -> Value {
+pub(crate) fn policy(number: u64) -> Value {
     json!({"type": "policy_start", "payload": {
         "policy_id": format!("YSP-{number}"), "start_date": "2024-04-01", "end_date": "2024-12-31",
         "title": format!("Youth Sports Funding {number}"), "region": "west", "budget_eur": 250_000 + number
@@ -282,7 +282,7 @@ fn policy(number: u64) -> Value {
 }
 
 /// The numbers of `/metrics` that begin so, summed up.
-fn metric(api: &Api, prefix: &str) -> anyhow::Result<f64> {
+pub(crate) fn metric(api: &Api, prefix: &str) -> anyhow::Result<f64> {
     let text = api.text("/metrics")?;
     let lines = text.lines().filter(|line| line.starts_with(prefix));
     Ok(lines.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum())

@@ -1,0 +1,105 @@
+//! Bytes on the network and on disk for one change.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use fasti_tests::{Cluster, Fasti, Node, wait_for};
+use serde_json::{Value, json};
+
+use crate::network::{metric, policy};
+
+const OFFICES: usize = 40;
+const EDITS: u32 = 10;
+const PUBLICATIONS: u32 = 1_000;
+
+/// Long enough for receipts and for the notices that do not wait for a round.
+const AFTERMATH: Duration = Duration::from_secs(20);
+
+/// Bytes sent in a network of 40 offices, including heartbeats, without TCP and Noise framing.
+pub(crate) fn network(fasti: &Fasti) -> anyhow::Result<Value> {
+    let mut cluster = Cluster::found(fasti, "Office 0")?;
+    for number in 1..OFFICES {
+        cluster.join(&format!("Office {number}"))?;
+    }
+    let api = cluster.nodes[0].api();
+    api.send(
+        "PUT",
+        "/v1/events/call",
+        &json!({ "title": "Call", "start": "2030-01-01T09:00:00" }),
+    )?;
+    cluster.wait_until_equal()?;
+    sleep(AFTERMATH);
+    let sent = || -> anyhow::Result<f64> {
+        cluster.nodes.iter().map(|node| metric(node.api(), "fasti_bytes_out_total")).sum()
+    };
+    let bytes_during = |work: &dyn Fn() -> anyhow::Result<()>| {
+        let before = sent()?;
+        work()?;
+        sleep(AFTERMATH);
+        anyhow::Ok(sent()? - before)
+    };
+    let idle = bytes_during(&|| Ok(()))?;
+    let edits = bytes_during(&|| {
+        for number in 0..EDITS {
+            api.send("PATCH", "/v1/events/call", &json!({ "title": format!("Call {number}") }))?;
+            sleep(Duration::from_secs(4));
+        }
+        Ok(())
+    })?;
+    let publication = bytes_during(&|| api.send("POST", "/v1/publish", &policy(0)).map(drop))?;
+    // The last edit is acknowledged in the next round, at most 15 seconds per office later.
+    api.send("PATCH", "/v1/events/call", &json!({ "title": "Last call" }))?;
+    sleep(AFTERMATH);
+    let (before, began) = (sent()?, Instant::now());
+    while !is_acknowledged(&cluster.nodes[0])? {
+        anyhow::ensure!(
+            began.elapsed().as_secs() < 20 * OFFICES as u64,
+            "no round of acknowledgments"
+        );
+        sleep(Duration::from_secs(5));
+    }
+    wait_for("the round to end", || {
+        cluster.nodes.iter().try_fold(true, |all, node| Ok(all && is_acknowledged(node)?))
+    })?;
+    let heartbeats = idle * began.elapsed().as_secs_f64() / AFTERMATH.as_secs_f64();
+    Ok(json!({
+        "offices": OFFICES,
+        "idle_bytes_per_second": (idle / AFTERMATH.as_secs_f64()).round(),
+        "bytes_per_edit": (edits / f64::from(EDITS)).round(),
+        "bytes_per_round_of_acknowledgments": (sent()? - before - heartbeats).round(),
+        "bytes_per_publication_with_receipts": publication,
+    }))
+}
+
+fn is_acknowledged(node: &Node) -> anyhow::Result<bool> {
+    let status = node.api().get("/v1/status")?;
+    let members = status["members"].as_array().context("the status has no members")?;
+    Ok(members.iter().all(|member| member["acknowledged"] == true))
+}
+
+/// Bytes that a publisher and a receiver write to disk, including checkpoints, receipts and the audit log.
+pub(crate) fn disk(fasti: &Fasti) -> anyhow::Result<Value> {
+    let cluster = Cluster::of(fasti, &["Core", "Denver"])?;
+    let before = [written(&cluster.nodes[0])?, written(&cluster.nodes[1])?];
+    for number in 0..PUBLICATIONS {
+        cluster.nodes[0].api().send("POST", "/v1/publish", &policy(number.into()))?;
+        // Otherwise the receiver would share commits.
+        sleep(Duration::from_millis(10));
+    }
+    cluster.wait_until_equal()?;
+    let each = |at: usize| {
+        anyhow::Ok((written(&cluster.nodes[at])? - before[at]) / u64::from(PUBLICATIONS))
+    };
+    Ok(
+        json!({ "publisher_bytes_per_publication": each(0)?, "receiver_bytes_per_publication": each(1)? }),
+    )
+}
+
+/// The bytes that a process has caused to be written to storage, in whole pages.
+fn written(node: &Node) -> anyhow::Result<u64> {
+    let counters =
+        std::fs::read_to_string(format!("/proc/{}/io", node.pid().context("not running")?))?;
+    let bytes = counters.lines().find_map(|line| line.strip_prefix("write_bytes: "));
+    Ok(bytes.context("the system does not count written bytes")?.parse()?)
+}
