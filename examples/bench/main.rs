@@ -59,7 +59,7 @@ struct Args {
 enum What {
     /// 300 publications, one at a time, until each is durable on every other node
     Propagate,
-    /// 10,000 publications, each its own change, until all nodes hold all
+    /// 10,000 publications, each its own change, until all nodes show all
     Burst,
     /// Propagate and burst beside NATS JetStream with SQLite receivers; needs nats-server and Python
     Nats,

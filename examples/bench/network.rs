@@ -120,12 +120,12 @@ pub(crate) fn book(fasti: &Fasti) -> anyhow::Result<Value> {
 pub(crate) fn burst(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
     let cluster = cluster(fasti, receivers)?;
     let before = used(&cluster.nodes);
-    let target = entries(cluster.nodes[0].api())? + BURST;
     let start = Instant::now();
     publish_many(cluster.nodes[0].api(), 0..BURST)?;
     let answered = start.elapsed();
     for node in &cluster.nodes {
-        wait_for_entries(node.api(), target)?;
+        // Not entries: receipts are entries too, and a stored entry may not be merged yet.
+        wait_for_metric(node.api(), "fasti_events ", BURST)?;
     }
     let took = start.elapsed();
     cluster.wait_until_equal()?;
@@ -297,8 +297,12 @@ fn bytes_in(api: &Api) -> anyhow::Result<u64> {
 }
 
 pub(crate) fn wait_for_entries(api: &Api, target: u64) -> anyhow::Result<()> {
+    wait_for_metric(api, "fasti_entries", target)
+}
+
+fn wait_for_metric(api: &Api, prefix: &str, target: u64) -> anyhow::Result<()> {
     let start = Instant::now();
-    while entries(api)? < target {
+    while metric(api, prefix)? < target as f64 {
         anyhow::ensure!(
             start.elapsed() < Duration::from_secs(300),
             "not all entries came within five minutes"

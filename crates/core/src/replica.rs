@@ -40,9 +40,6 @@ use crate::statement::{
     ACTIVATE, EDIT, Erase, GATED_KINDS, Role, Statement, is_erasable, is_replayed,
 };
 
-/// A bundle with more new entries is applied in bulk mode: see [`Update::Validated`].
-const BULK_THRESHOLD: usize = 32;
-
 /// One office's copy of the network's log.
 pub(crate) struct Replica {
     network: NetworkId,
@@ -509,7 +506,7 @@ impl Replica {
         bundle::check_chains(&self.context(), &runs)?;
         let order = bundle::causal_order(&self.graph, &runs)?;
         bundle::check_sizes(&runs, self.capacity() != Capacity::BASE)?;
-        let bulk = order.len() > BULK_THRESHOLD;
+        let bulk = bundle::is_bulk(&runs);
         let mut costs: Vec<RunCost> = runs.iter().map(NewRun::cost).collect();
         let mut remaining: Vec<_> = runs.into_iter().map(NewRun::into_entries).collect();
         for run in order {

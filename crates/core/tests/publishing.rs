@@ -3,7 +3,7 @@
 
 use fasti_core::command::{IdempotencyKey, Once, Policies};
 use fasti_core::policy::PolicyEvent;
-use fasti_core::{CommandError, Disk as _, Table};
+use fasti_core::{Command, CommandError, Disk as _, Table};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -95,4 +95,16 @@ fn keys_last_seven_days_and_are_then_deleted() {
     world.settle_for(600);
     assert_eq!(rows(&world), 0);
     assert!(!publish(&mut world, 0));
+}
+
+#[test]
+fn a_batch_of_publications_shows_at_other_offices_in_the_step_that_stores_it() {
+    let (mut world, offices) = World::of(2);
+    world.publish(offices[0], "first", "2030-04-01");
+    let publication =
+        |number| Command::Publish(start(&json!({"policy_id": format!("P{number}")})).unwrap());
+    let replies = world.ask_at_once::<100>(offices[0], std::array::from_fn(publication));
+    assert!(replies.iter().all(Result::is_ok));
+    world.deliver();
+    assert_eq!(world.status(offices[1]).events, 101);
 }

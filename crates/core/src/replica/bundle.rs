@@ -68,6 +68,16 @@ impl NewRun {
     }
 }
 
+/// Whether to store the entries first and merge them later, in many small commits: see [`super::Update::Validated`]. That saves
+/// work if events are edited repeatedly, and keeps a large backlog from blocking the node.
+pub(super) fn is_bulk(runs: &[NewRun]) -> bool {
+    const FEW: usize = 32;
+    const BACKLOG: usize = 256;
+    let count = entries(runs).count();
+    let subjects = || entries(runs).map(|(_, entry)| entry.link.about).collect::<BTreeSet<_>>();
+    count > BACKLOG || count > FEW && subjects().len() < count
+}
+
 /// The checks that need no stored entry.
 pub(super) fn check_run(network: NetworkId, run: &Run, verify: bool) -> Result<(), Refused> {
     run.check_shape().map_err(Refused::Bad)?;
