@@ -57,15 +57,24 @@ impl Internet {
     pub fn private(&mut self, name: &str) -> anyhow::Result<String> {
         let router = self.namespace(&format!("{name}-r"))?;
         self.plug_in(&router)?;
-        let host = self.namespace(name)?;
-        ip(&router, &format!("link add lan type veth peer name eth0 netns {host}"))?;
-        ip(&router, "addr add 192.168.1.1/24 dev lan")?;
-        ip(&router, "link set lan up")?;
-        ip(&host, "addr add 192.168.1.2/24 dev eth0")?;
-        ip(&host, "link set eth0 up")?;
+        let host = self.isolated(name, &router)?;
         ip(&host, "route add default via 192.168.1.1")?;
         run(inside(&router, "sh").args(["-c", "echo 1 > /proc/sys/net/ipv4/ip_forward"]))?;
         masquerade(&router)?;
+        Ok(host)
+    }
+
+    /// A host at 192.168.1.2 whose only route leads to 192.168.1.1 in the `gateway` namespace. Returns its namespace.
+    ///
+    /// # Errors
+    /// If the namespace or the link cannot be created.
+    pub fn isolated(&mut self, name: &str, gateway: &str) -> anyhow::Result<String> {
+        let host = self.namespace(name)?;
+        ip(gateway, &format!("link add lan type veth peer name eth0 netns {host}"))?;
+        ip(gateway, "addr add 192.168.1.1/24 dev lan")?;
+        ip(gateway, "link set lan up")?;
+        ip(&host, "addr add 192.168.1.2/24 dev eth0")?;
+        ip(&host, "link set eth0 up")?;
         Ok(host)
     }
 

@@ -35,7 +35,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "net",
         &[
-            "key config wire addresses resolve transport redial",
+            "endpoint proxy",
+            "resolve websocket",
+            "sockets",
+            "key config wire addresses transport redial",
             "identity inbox pending",
             "event",
             "counters outbox",
@@ -104,7 +107,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "target report envelope",
             "error",
             "reach outcome",
-            "address tls import",
+            "address tls import proxy",
             "http",
             "oauth",
             "remote",

@@ -40,6 +40,7 @@ mod nat;
 mod network;
 mod openapi;
 mod page;
+mod peer_addresses;
 #[path = "policy_model/main.rs"]
 mod policy_model;
 mod private;

@@ -3,6 +3,10 @@
 #![cfg(target_os = "linux")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod moving;
+mod proxy;
+mod site;
+
 use std::fs::File;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -20,16 +24,29 @@ struct Office {
     dir: PathBuf,
     address: String,
     process: Option<Child>,
+    env: Vec<(&'static str, String)>,
+    /// Replaces /etc/hosts.
+    hosts: Option<PathBuf>,
+    log_filter: &'static str,
 }
 
 impl Office {
     fn new(root: &tempfile::TempDir, name: &str, namespace: String, address: &str) -> Self {
         let dir = root.path().join(name);
-        Self { namespace, dir, address: address.into(), process: None }
+        let (address, log_filter) = (address.into(), "warn,fasti=info,fasti_net=debug");
+        Self { namespace, dir, address, process: None, env: Vec::new(), hosts: None, log_filter }
     }
 
     fn command(&self, args: &[&str]) -> Command {
-        let mut command = inside(&self.namespace, env!("CARGO_BIN_EXE_fasti"));
+        let program = env!("CARGO_BIN_EXE_fasti");
+        let mut command = match &self.hosts {
+            Some(hosts) => site::with_hosts(&self.namespace, hosts, program),
+            None => inside(&self.namespace, program),
+        };
+        for name in ["all_proxy", "http_proxy", "https_proxy", "no_proxy"] {
+            command.env_remove(name).env_remove(name.to_uppercase());
+        }
+        command.envs(self.env.iter().cloned());
         command.args(args).arg("--dir").arg(&self.dir);
         command.env("FASTI_NO_MDNS", "1").env("NO_COLOR", "1");
         command
@@ -44,12 +61,15 @@ impl Office {
 
     /// Runs the node and waits until it is ready.
     fn start(&mut self) {
+        self.start_with(&[]);
+    }
+
+    fn start_with(&mut self, options: &[&str]) {
         let log = File::options().create(true).append(true).open(self.log_file()).unwrap();
         let tcp = format!("/ip4/{}/tcp/{PORT}", self.address);
-        let log_of = "warn,fasti=info,fasti_net=debug";
         let http = "127.0.0.1:0";
-        let args = ["run", "--listen", &tcp, "--http", http, "--log", log_of];
-        let mut command = self.command(&args);
+        let args = ["run", "--listen", &tcp, "--http", http, "--log", self.log_filter];
+        let mut command = self.command(&[&args, options].concat());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         self.process = Some(command.spawn().unwrap());
         wait_for("the node to be ready", || {
@@ -144,14 +164,13 @@ struct Offices {
 }
 
 /// `None`, and a line that says why, where namespaces can't be made.
+fn internet() -> Option<Internet> {
+    let skip = |why| println!("SKIPPED: no network namespaces with NAT on this machine: {why:#}");
+    Internet::new().map_err(skip).ok()
+}
+
 fn offices() -> Option<Offices> {
-    let mut internet = match Internet::new() {
-        Ok(internet) => internet,
-        Err(why) => {
-            println!("SKIPPED: no network namespaces with NAT on this machine: {why:#}");
-            return None;
-        }
-    };
+    let mut internet = internet()?;
     let root = tempfile::tempdir().unwrap();
     let (namespace, address) = internet.public("core").unwrap();
     let mut core = Office::new(&root, "core", namespace, &address);

@@ -19,9 +19,9 @@ use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
-    idempotency, import, level, login, me, members, passwords, person_erasures, policies, privacy,
-    probes, publish, records, report, retention, rsvp, sign_off, sign_on, split, stream,
-    subscriptions, undo, users,
+    idempotency, import, level, login, me, members, passwords, peer_addresses, person_erasures,
+    policies, privacy, probes, publish, records, report, retention, rsvp, sign_off, sign_on, split,
+    stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -135,6 +135,8 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/status"                       members::{status, STATUS};
         READER   get    "/v1/members"                      members::{list, LIST};
         READER   get    "/v1/members/former"               members::{former, FORMER};
+        OPERATOR get    "/v1/members/{office}/addresses"   peer_addresses::{read, READ};
+        OPERATOR put    "/v1/members/{office}/addresses"   peer_addresses::{set, SET};
         OPERATOR delete "/v1/members/{office}"             members::{remove, REMOVE};
         OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
         OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};

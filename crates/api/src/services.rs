@@ -5,6 +5,7 @@
 mod audit;
 mod backups;
 mod health;
+mod peers;
 mod targets;
 
 use std::collections::BTreeSet;
@@ -20,6 +21,7 @@ use tokio::sync::mpsc;
 pub use audit::{AuditSink, Record};
 pub use backups::{BackupSource, Backups};
 pub use health::{Health, Metric, MetricKind};
+pub use peers::{PeerAddressError, PeerAddresses, StaticAddresses};
 pub use targets::{CheckStep, InvalidTarget, Targets};
 
 /// A node's services.
@@ -27,6 +29,8 @@ pub use targets::{CheckStep, InvalidTarget, Targets};
 pub struct Services {
     /// The office's identity and addresses.
     pub network: Arc<dyn Network>,
+    /// Peers' addresses from operators.
+    pub peers: Arc<dyn PeerAddresses>,
     /// Readiness and metrics.
     pub health: Arc<dyn Health>,
     /// Database snapshots.

@@ -318,6 +318,8 @@ fn members(tour: &mut Tour) {
     let members = tour.get("/v1/members").json();
     let mut members = members["members"].as_array().unwrap().iter();
     let boston = members.find(|it| it["name"] == "Boston").unwrap()["office"].as_str().unwrap();
+    tour.ask(&format!("PUT /v1/members/{boston}/addresses"), json!({ "addresses": [] }));
+    tour.get(&format!("/v1/members/{boston}/addresses"));
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
     let new = Signer::from_seed(&[1; 32]);

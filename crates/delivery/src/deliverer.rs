@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{Attempt, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried};
+use fasti_proxy::Proxy;
 use futures::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -28,6 +29,7 @@ pub struct Deliverer(Arc<Inner>);
 struct Inner {
     runtime: Handle,
     reach: Reach,
+    proxy: Proxy,
     disk: Arc<dyn Disk>,
     reports: mpsc::UnboundedSender<Report>,
     systems: Mutex<BTreeMap<SubscriptionId, CachedSystem>>,
@@ -90,10 +92,19 @@ impl Deliverer {
     /// allows, and one batch of what was read for each system. They run where this is called, which must be within a tokio
     /// runtime. On the disk it looks up what was agreed with systems that are read as well.
     pub fn new(reach: Reach, disk: Arc<dyn Disk>) -> (Self, mpsc::UnboundedReceiver<Report>) {
+        Self::with_proxy(reach, Proxy::default(), disk)
+    }
+
+    /// Like [`Deliverer::new`], with an outbound proxy for the systems that use HTTP.
+    pub fn with_proxy(
+        reach: Reach,
+        proxy: Proxy,
+        disk: Arc<dyn Disk>,
+    ) -> (Self, mpsc::UnboundedReceiver<Report>) {
         let (reports, results) = mpsc::unbounded_channel();
         let systems = Mutex::default();
         let runtime = Handle::current();
-        (Self(Arc::new(Inner { runtime, reach, disk, reports, systems })), results)
+        (Self(Arc::new(Inner { runtime, reach, proxy, disk, reports, systems })), results)
     }
 
     /// To which addresses it delivers.
@@ -164,7 +175,7 @@ impl Deliverer {
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
     pub async fn serves_calendar(&self, target: &Target) -> bool {
-        match System::new(target, self.0.reach, &self.0.disk) {
+        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk) {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
             _ => false,
         }
@@ -179,7 +190,7 @@ impl Deliverer {
         target: &Target,
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Result<SyncPreview, DeliveryError> {
-        match System::new(target, self.0.reach, &self.0.disk)? {
+        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk)? {
             System::Calendar(mirror) => mirror.preview(deliveries).await,
             _ => Err(CalendarError::NoPreview.into()),
         }
@@ -252,7 +263,7 @@ impl Deliverer {
             return Ok(Arc::clone(&known.system));
         }
         let (target, importer) = (target.clone(), None);
-        let system = Arc::new(System::new(&target, self.0.reach, &self.0.disk)?);
+        let system = Arc::new(System::new(&target, self.0.reach, &self.0.proxy, &self.0.disk)?);
         // An attempt from before the subscription was changed leaves alone what came after it.
         if known.is_none() {
             systems.insert(*id, CachedSystem { target, system: Arc::clone(&system), importer });

@@ -168,6 +168,11 @@ pub enum AddressError {
         "{0} is a private address, and this node delivers to public ones alone (fasti run --public-targets-only)"
     )]
     Private(IpAddr),
+    #[error(
+        "this node cannot resolve the host name, so it cannot check the address that the proxy would connect to; \
+         give the node DNS, or restrict targets at the proxy and use fasti run --proxy-checks-targets"
+    )]
+    Unchecked,
 }
 
 /// The node has no valid access token.

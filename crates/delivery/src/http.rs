@@ -1,4 +1,4 @@
-//! The HTTP client of webhooks and calendars: HTTP/1.1, TLS, no redirects, no proxies, no cookies; answers up to a
+//! The HTTP client of webhooks and calendars: HTTP/1.1, TLS, no redirects, no cookies; answers up to a
 //! bound, within a time.
 
 use std::error::Error as _;
@@ -6,20 +6,21 @@ use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use data_encoding::BASE64;
+use fasti_proxy::{Failure, Proxy, Server};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper::header::{HeaderValue, RETRY_AFTER};
+use hyper::header::{CONTENT_TYPE, HeaderValue, PROXY_AUTHORIZATION, RETRY_AFTER};
 use hyper::{HeaderMap, Request, Response, StatusCode, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::{Connect, HttpConnector};
+use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::{Cause, DeliveryError, ResponseSummary};
 use crate::reach::Reach;
-use crate::{TargetError, tls};
+use crate::{TargetError, proxy, tls};
 
 /// Before a connection is given up.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,7 +39,20 @@ pub(crate) const AGENT: &str = concat!("fasti/", env!("CARGO_PKG_VERSION"));
 pub struct Http {
     reach: Reach,
     timeout: Duration,
-    client: Client<HttpsConnector<HttpConnector<Reach>>, Full<Bytes>>,
+    direct: Client<HttpsConnector<HttpConnector<Reach>>, Full<Bytes>>,
+    proxied: Option<Box<Proxied>>,
+}
+
+struct Proxied {
+    connector: proxy::Connector,
+    client: Client<HttpsConnector<proxy::Connector>, Full<Bytes>>,
+}
+
+/// A request got no response.
+struct SendError {
+    error: DeliveryError,
+    /// Whether the target cannot have seen the request, so that it may be sent another way.
+    is_unsent: bool,
 }
 
 /// What a server answered.
@@ -96,20 +110,31 @@ impl Http {
     /// # Errors
     /// What is wrong with them.
     pub fn new(reach: Reach, ca: Option<&str>, timeout: Duration) -> Result<Self, TargetError> {
+        Self::with_proxy(reach, &Proxy::default(), ca, timeout)
+    }
+
+    /// Like [`Http::new`], with an outbound proxy. `reach` applies to targets, not to the proxy's own address.
+    ///
+    /// # Errors
+    /// If the authorities are invalid.
+    pub fn with_proxy(
+        reach: Reach,
+        proxy: &Proxy,
+        ca: Option<&str>,
+        timeout: Duration,
+    ) -> Result<Self, TargetError> {
         let tls = tls::config(ca)?;
+        let https =
+            |tls| HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1();
+        let proxied = proxy::Connector::new(reach, proxy).map(|connector| {
+            let client = client(https(tls.clone()).wrap_connector(connector.clone()));
+            Box::new(Proxied { connector, client })
+        });
         let mut tcp = HttpConnector::new_with_resolver(reach);
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        let https = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
-        let https = https.enable_http1().wrap_connector(tcp);
-        let client = Client::builder(TokioExecutor::new())
-            .timer(TokioTimer::new())
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_max_idle_per_host(IDLE_MAX)
-            .build(https);
-        Ok(Self { reach, timeout, client })
+        Ok(Self { reach, timeout, direct: client(https(tls).wrap_connector(tcp)), proxied })
     }
 
     /// Like [`Http::request`], with the error as text.
@@ -155,17 +180,102 @@ impl Http {
         if let Some(problem) = host.parse().ok().and_then(|ip| self.reach.refuses(ip)) {
             return Err(problem.into());
         }
+        let is_forwarded =
+            self.proxied.as_ref().is_some_and(|proxied| proxied.has_credentials(request.uri()));
         let until = Instant::now() + self.timeout;
-        let response = timeout_at(until, self.client.request(request)).await;
+        let response = timeout_at(until, self.route(request)).await;
         let response = response.map_err(|_| DeliveryError::Timeout(self.timeout))?;
-        let (parts, body) = response
-            .map_err(|error| DeliveryError::Transport(Cause::of(error.source().unwrap_or(&error))))?
-            .into_parts();
+        let (parts, body) = response.map_err(|failed| failed.error)?.into_parts();
         // Whatever becomes of the body, the status was said: a receiver that confirmed has the delivery.
         let mut read = Vec::new();
         let _ = timeout_at(until, read_up_to(body_max, body, &mut read)).await;
+        // A proxy's error page can repeat the request's headers, and errors quote the body.
+        if is_forwarded && !parts.status.is_success() && is_html(&parts.headers) {
+            read.clear();
+        }
         Ok(Answer { status: parts.status, headers: parts.headers, body: read.into() })
     }
+
+    /// Sends a request directly or through the proxy. If the proxy is optional and one way fails, tries the other.
+    async fn route(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SendError> {
+        let direct = |request| async { Ok(self.direct.request(request).await?) };
+        let Some((proxied, server)) = self
+            .proxied
+            .as_ref()
+            .and_then(|proxied| Some((proxied, proxied.connector.server_for(request.uri())?)))
+        else {
+            return direct(request).await;
+        };
+        let through_proxy = |request| proxied.send(server, request);
+        if !proxied.connector.is_optional() {
+            through_proxy(request).await
+        } else if proxied.connector.prefers_direct(request.uri()).await {
+            with_fallback(direct(request.clone()), through_proxy(request)).await
+        } else {
+            with_fallback(through_proxy(request.clone()), direct(request)).await
+        }
+    }
+}
+
+impl Proxied {
+    /// Whether requests for this URL carry the proxy's credentials.
+    fn has_credentials(&self, uri: &Uri) -> bool {
+        let server = self.connector.server_for(uri).filter(|_| self.connector.forwards(uri));
+        server.is_some_and(|server| server.authorization().is_some())
+    }
+
+    async fn send(
+        &self,
+        server: &Server,
+        mut request: Request<Full<Bytes>>,
+    ) -> Result<Response<Incoming>, SendError> {
+        // In a tunnel, the target would receive the credentials.
+        let forwards = self.connector.forwards(request.uri());
+        let credentials = server.authorization().filter(|_| forwards);
+        if let Some(mut value) = credentials.and_then(|text| HeaderValue::from_str(text).ok()) {
+            value.set_sensitive(true);
+            request.headers_mut().insert(PROXY_AUTHORIZATION, value);
+        }
+        let response = self.client.request(request).await?;
+        if forwards && response.status() == StatusCode::PROXY_AUTHENTICATION_REQUIRED {
+            let error = DeliveryError::transport(server.error(Failure::Authentication));
+            return Err(SendError { error, is_unsent: true });
+        }
+        Ok(response)
+    }
+}
+
+impl From<legacy::Error> for SendError {
+    fn from(error: legacy::Error) -> Self {
+        let cause = Cause::of(error.source().unwrap_or(&error));
+        Self { error: DeliveryError::Transport(cause), is_unsent: error.is_connect() }
+    }
+}
+
+/// If neither attempt connects, reports the first one's error.
+async fn with_fallback<T>(
+    first: impl Future<Output = Result<T, SendError>>,
+    second: impl Future<Output = Result<T, SendError>>,
+) -> Result<T, SendError> {
+    match first.await {
+        Err(first) if first.is_unsent => {
+            second.await.map_err(|second| if second.is_unsent { first } else { second })
+        }
+        result => result,
+    }
+}
+
+fn client<C: Connect + Clone>(connector: C) -> Client<C, Full<Bytes>> {
+    Client::builder(TokioExecutor::new())
+        .timer(TokioTimer::new())
+        .pool_timer(TokioTimer::new())
+        .pool_idle_timeout(IDLE_TIMEOUT)
+        .pool_max_idle_per_host(IDLE_MAX)
+        .build(connector)
+}
+
+fn is_html(headers: &HeaderMap) -> bool {
+    headers.get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"text/html"))
 }
 
 async fn read_up_to(max: usize, mut body: Incoming, read: &mut Vec<u8>) {

@@ -12,7 +12,7 @@
 //! | `mirror` | keeps a calendar elsewhere in step, both ways, whoever serves it |
 //! | `remote`, `caldav`, `cloud` | what that asks of a server; how CalDAV does it; how Microsoft and Google do |
 //! | `import` | what is read of systems, on its way to the core |
-//! | `http`, `tls`, `oauth` | the client of those that speak HTTP |
+//! | `http`, `proxy`, `tls`, `oauth` | the client of those that speak HTTP |
 //! | `target`, `address`, `report`, `reach`, `envelope` | what all have in common: invalid targets, reports, which addresses are allowed, the CloudEvent |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -35,6 +35,7 @@ mod mail;
 mod mirror;
 mod oauth;
 mod outcome;
+mod proxy;
 mod published;
 mod reach;
 mod remote;

@@ -13,6 +13,7 @@ use fasti_core::command::ImportEdit;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{Agreed, Subscription, Target, all_agreed};
 use fasti_core::{Disk, EntryHash};
+use fasti_proxy::Proxy;
 use http_body_util::Full;
 use hyper::header::{
     ACCEPT, AUTHORIZATION, CONTENT_TYPE, ETAG, HeaderName, HeaderValue, IF_MODIFIED_SINCE,
@@ -103,6 +104,7 @@ impl Published {
     pub(crate) fn new(
         target: &Target,
         reach: Reach,
+        proxy: &Proxy,
         disk: Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
         let options: Options = serde_json::from_str(&target.options)
@@ -126,7 +128,7 @@ impl Published {
             _ => target.url.clone(),
         };
         let (uri, login) = http::parse(&url)?;
-        let http = Http::new(reach, options.ca.as_deref(), timeout)?;
+        let http = Http::with_proxy(reach, proxy, options.ca.as_deref(), timeout)?;
         Ok(Self { uri, login, options, http, disk, obstacle: Obstacle::default() })
     }
 

@@ -8,6 +8,7 @@ use data_encoding::HEXLOWER;
 use fasti_calendar::{Object, Zone, ical};
 use fasti_core::command::CopyOwner;
 use fasti_core::outbox::Target;
+use fasti_proxy::Proxy;
 use futures::future::BoxFuture;
 use http_body_util::Full;
 use hyper::header::{AUTHORIZATION, HeaderValue, USER_AGENT};
@@ -191,6 +192,9 @@ pub(crate) struct Options {
     timeout_s: u64,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
+    /// The node's outbound proxy, which a subscription cannot choose.
+    #[serde(skip)]
+    pub(crate) proxy: Proxy,
     /// How often to look what was changed there.
     pub(crate) look_every_s: u64,
     /// The calendar of the network that events belong to which were made there.
@@ -211,6 +215,7 @@ impl Default for Options {
         Self {
             timeout_s: TIMEOUT_S,
             ca: None,
+            proxy: Proxy::default(),
             look_every_s: 10,
             calendar: None,
             name: None,
@@ -255,6 +260,7 @@ impl Options {
         let Self {
             timeout_s,
             ca,
+            proxy: _,
             look_every_s,
             calendar,
             name,
@@ -285,7 +291,12 @@ impl Client {
         basic: Option<HeaderValue>,
         reach: Reach,
     ) -> Result<Self, TargetError> {
-        let http = Http::new(reach, options.ca.as_deref(), timeout(options.timeout_s)?)?;
+        let http = Http::with_proxy(
+            reach,
+            &options.proxy,
+            options.ca.as_deref(),
+            timeout(options.timeout_s)?,
+        )?;
         Ok(Self { http, basic, tokens: options.oauth.as_ref().map(Tokens::new).transpose()? })
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use fasti_core::outbox::{Attempt, Delivery, Format, Subscription, Target};
 use fasti_core::{Disk, Memory};
+use fasti_proxy::Proxy;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
@@ -82,6 +83,7 @@ impl System {
     pub(crate) fn new(
         target: &Target,
         reach: Reach,
+        proxy: &Proxy,
         disk: &Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
         let target = &without_private_option(target)?;
@@ -94,15 +96,16 @@ impl System {
         }
         match kind {
             Some(Kind::Feed) => {
-                let published = Published::new(target, reach, Arc::clone(disk));
+                let published = Published::new(target, reach, proxy, Arc::clone(disk));
                 published.map(|it| Self::Published(Arc::new(it)))
             }
             Some(Kind::Webhook) => {
-                Webhook::new(target, reach).map(|it| Self::Webhook(Box::new(it)))
+                Webhook::new(target, reach, proxy).map(|it| Self::Webhook(Box::new(it)))
             }
             Some(Kind::Broker) => Broker::new(target, reach).map(Self::Broker),
             Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
-                let (url, options) = (&target.url, Options::of(target)?);
+                let (url, mut options) = (&target.url, Options::of(target)?);
+                options.proxy = proxy.clone();
                 let remote: Box<dyn Remote> = match kind {
                     Kind::Google => {
                         Box::new(Cloud::new(Google::new(url, &options, reach)?, &options))
@@ -219,7 +222,7 @@ impl System {
 /// # Errors
 /// [`TargetError`]
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
-    System::new(target, reach, &no_disk()).map(drop)
+    System::new(target, reach, &Proxy::default(), &no_disk()).map(drop)
 }
 
 /// Whether a target is only read, and wants no changes.
@@ -250,7 +253,8 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
 
 /// How a target is reached, without what is secret in that.
 pub fn shown(target: &Target) -> Value {
-    System::new(target, Reach::Any, &no_disk()).map_or(Value::Null, |it| it.shown())
+    System::new(target, Reach::Any, &Proxy::default(), &no_disk())
+        .map_or(Value::Null, |it| it.shown())
 }
 
 fn no_disk() -> Arc<dyn Disk> {

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
+use fasti_proxy::Proxy;
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
 use hyper::header::{
@@ -71,7 +72,7 @@ pub(crate) struct Webhook {
 }
 
 impl Webhook {
-    pub(crate) fn new(target: &Target, reach: Reach) -> Result<Self, TargetError> {
+    pub(crate) fn new(target: &Target, reach: Reach, proxy: &Proxy) -> Result<Self, TargetError> {
         let options: Options = serde_json::from_str(&target.options)
             .map_err(|error| TargetError::new("options", error.to_string()))?;
         let timeout = timeout(options.timeout_s)?;
@@ -83,7 +84,7 @@ impl Webhook {
         headers
             .insert(CONTENT_TYPE, HeaderValue::from_static(envelope::content_type(options.format)));
         headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
-        let http = Http::new(reach, options.ca.as_deref(), timeout)?;
+        let http = Http::with_proxy(reach, proxy, options.ca.as_deref(), timeout)?;
         Ok(Self { uri, options, headers, http })
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use fasti_proxy::Proxy;
 use libp2p::Multiaddr;
 
 /// How a node takes part in the network.
@@ -19,6 +20,8 @@ pub struct Config {
     /// Where others reach us besides the addresses at which we listen: a name, or the outer end of a port
     /// that a router forwards. Default: nowhere.
     pub announce: Vec<Multiaddr>,
+    /// The proxy for outbound connections. Default: none.
+    pub proxy: Proxy,
     /// What a peer can make us hold.
     pub limits: Limits,
     /// Time between two pings of a connection, sent by both sides so that a live one is never silent.
@@ -53,6 +56,7 @@ impl Config {
             listen: Vec::new(),
             mdns: true,
             announce: Vec::new(),
+            proxy: Proxy::default(),
             limits: Limits::default(),
             ping_interval: Duration::from_secs(3),
             ping_timeout: Duration::from_secs(5),
@@ -82,6 +86,7 @@ impl fmt::Debug for Config {
             .field("listen", &self.listen)
             .field("mdns", &self.mdns)
             .field("announce", &self.announce)
+            .field("proxy", &self.proxy)
             .field("limits", &self.limits)
             .field("ping_interval", &self.ping_interval)
             .field("ping_timeout", &self.ping_timeout)

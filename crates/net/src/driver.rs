@@ -1,11 +1,12 @@
 //! The swarm task: applies the desired state, dials whom `redial` names, watches pings, and passes events on.
 //! It never waits for anything else than its inputs, and is not on the way of frames.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use fasti_proxy::Proxy;
 use futures::StreamExt;
 use libp2p::swarm::dial_opts::{DialOpts, PeerCondition};
 use libp2p::swarm::{self, ConnectionId, Swarm, SwarmEvent};
@@ -18,6 +19,7 @@ use crate::config::Config;
 use crate::counters::Cells;
 use crate::event::Event;
 use crate::handle::{DesiredState, Outboxes};
+use crate::key::Key;
 use crate::links::LinkEvent;
 use crate::redial::Redial;
 use crate::{addresses, identity, resolve};
@@ -40,6 +42,11 @@ pub(crate) struct Driver {
     admission: Admission,
     redial: Redial,
     announce: Vec<Multiaddr>,
+    proxy: Arc<Proxy>,
+    /// The operator's addresses, as of the last desired state.
+    static_addresses: BTreeMap<Key, Vec<Multiaddr>>,
+    /// Peers with a new static address. Their next dial does not wait for one to the old address to time out.
+    moved: BTreeSet<PeerId>,
     /// When each connection last answered a ping. libp2p forgives a first failure, so the answers are
     /// watched and not the failures.
     last_answers: BTreeMap<ConnectionId, (PeerId, Instant)>,
@@ -74,6 +81,9 @@ impl Driver {
             admission: Admission::default(),
             redial: Redial::new(config.redial_backoff_min, config.redial_backoff_max),
             announce: config.announce.clone(),
+            proxy: Arc::new(config.proxy.clone()),
+            static_addresses: BTreeMap::new(),
+            moved: BTreeSet::new(),
             last_answers: BTreeMap::new(),
             unanswered_max: config.unanswered_max(),
             known_addresses: BTreeMap::new(),
@@ -126,7 +136,14 @@ impl Driver {
         // Whom we couldn't reach because we refused them ourselves.
         let allowed = changes.allow.clone();
         self.apply(changes);
-        let neighbours = desired.neighbours.into_iter();
+        let mut neighbours = desired.neighbours;
+        for (office, addresses) in &desired.static_addresses {
+            if desired.members.contains(office) {
+                // First, because only a few addresses of each peer are dialed.
+                neighbours.entry(*office).or_default().splice(..0, addresses.iter().cloned());
+            }
+        }
+        let neighbours = neighbours.into_iter();
         let neighbours = neighbours.filter_map(|(id, at)| Some((identity::peer_id(&id).ok()?, at)));
         let neighbours = neighbours.filter(|(peer, _)| *peer != self.local).collect();
         let links = &self.swarm.behaviour().links;
@@ -134,6 +151,16 @@ impl Driver {
         for peer in allowed {
             self.redial.retry_now(&peer, now);
         }
+        for (office, addresses) in &desired.static_addresses {
+            if self.static_addresses.get(office) != Some(addresses)
+                && let Ok(peer) = identity::peer_id(office)
+                && !links.is_connected(&peer)
+            {
+                self.moved.insert(peer);
+                self.redial.dial_now(&peer, now);
+            }
+        }
+        self.static_addresses = desired.static_addresses;
     }
 
     fn apply(&mut self, changes: Changes) {
@@ -155,9 +182,9 @@ impl Driver {
                 continue;
             }
             if addresses.iter().any(resolve::has_name) {
-                let resolved = self.resolved.clone();
+                let (resolved, proxy) = (self.resolved.clone(), Arc::clone(&self.proxy));
                 tokio::spawn(async move {
-                    let addresses = resolve::resolve_all(&addresses).await;
+                    let addresses = resolve::resolve_all(&addresses, &proxy).await;
                     // Bounded by the number of neighbours: each has one dial under way.
                     let _ = resolved.send((peer, addresses));
                 });
@@ -170,10 +197,15 @@ impl Driver {
     fn dial(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         let mut addresses = addresses;
         addresses.extend(self.known_addresses.get(&peer).into_iter().flatten().cloned());
+        let condition = if self.moved.remove(&peer) {
+            PeerCondition::Disconnected
+        } else {
+            PeerCondition::DisconnectedAndNotDialing
+        };
         // From a port of its own: with the listening port at both ends, two dials that cross become one connection in which
         // both believe to be the client.
         let dial = DialOpts::peer_id(peer)
-            .condition(PeerCondition::DisconnectedAndNotDialing)
+            .condition(condition)
             .addresses(addresses::to_dial(addresses, &peer))
             .extend_addresses_through_behaviour()
             .allocate_new_port()

@@ -22,6 +22,7 @@ pub(crate) struct DesiredState {
     pub(crate) members: BTreeSet<Key>,
     pub(crate) tickets: BTreeSet<Key>,
     pub(crate) neighbours: BTreeMap<Key, Vec<Multiaddr>>,
+    pub(crate) static_addresses: BTreeMap<Key, Vec<Multiaddr>>,
     pub(crate) cut: BTreeSet<Key>,
     pub(crate) shutdown: bool,
 }
@@ -90,6 +91,12 @@ impl Handle {
     /// closes nothing: the peer may want us.
     pub fn neighbours(&self, peers: BTreeMap<Key, Vec<Multiaddr>>) {
         self.desired.send_modify(|desired| desired.neighbours = peers);
+    }
+
+    /// Replaces the addresses that an operator has entered. These members are dialed even if they are not neighbors, and a
+    /// changed address is dialed at once. The addresses that they announce are still tried too.
+    pub fn static_addresses(&self, peers: BTreeMap<Key, Vec<Multiaddr>>) {
+        self.desired.send_modify(|desired| desired.static_addresses = peers);
     }
 
     /// Sends a frame on the push lane, as soon as possible and without compression. Never blocks: without

@@ -33,7 +33,8 @@
 //! | `resolve`, `addresses` | host names in addresses; which addresses to tell and to dial |
 //! | `behaviour`, `start` | the parts put together |
 //! | `driver` | the swarm task |
-//! | `transport` | TCP, encryption, dead connections |
+//! | `transport` | encryption, dead connections |
+//! | `sockets`, `websocket`, `endpoint`, `proxy` | TCP and WebSocket connections, direct or through a proxy |
 //! | `join` | both ends of `/fasti/join/1` and `/fasti/join/2` |
 //! | `counters` | numbers for `/metrics` |
 
@@ -45,6 +46,7 @@ mod behaviour;
 mod config;
 mod counters;
 mod driver;
+mod endpoint;
 mod event;
 mod handle;
 mod handler;
@@ -56,16 +58,20 @@ mod lane;
 mod links;
 mod outbox;
 mod pending;
+mod proxy;
 mod redial;
 mod resolve;
 mod shared;
+mod sockets;
 mod start;
 mod transport;
+mod websocket;
 mod wire;
 
 pub use addresses::{is_local, is_loopback};
 pub use config::{Config, Limits};
 pub use counters::{Counters, LaneCounters};
+pub use endpoint::{InvalidAddress, parse_address};
 pub use event::{DownReason, Event, Lane};
 pub use handle::{Gone, Handle, SendError};
 pub use identity::{BadKey, key_of, peer_id};
@@ -73,4 +79,5 @@ pub use inbox::Room;
 pub use join::{JoinError, join, join_v2};
 pub use key::Key;
 pub use libp2p::{Multiaddr, PeerId};
+pub use proxy::with_proxy;
 pub use start::{StartError, start};

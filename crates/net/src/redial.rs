@@ -120,6 +120,14 @@ impl Redial {
         }
     }
 
+    /// Like [`Self::retry_now`], even if a dial is under way.
+    pub(crate) fn dial_now(&mut self, peer: &PeerId, now: Instant) {
+        if let Some(neighbor) = self.peers.get_mut(peer) {
+            neighbor.failures = 0;
+            neighbor.due = Some(now);
+        }
+    }
+
     /// What kept the peer away is gone: try now.
     pub(crate) fn retry_now(&mut self, peer: &PeerId, now: Instant) {
         if let Some(it) = self.peers.get_mut(peer)

@@ -4,8 +4,12 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use fasti_proxy::{Proxy, Traffic};
 use libp2p::Multiaddr;
 use libp2p::multiaddr::Protocol;
+
+use crate::endpoint::Endpoint;
+use crate::proxy;
 
 /// A resolver that hasn't answered by then is as good as down; the dial goes on with the rest.
 const TIME_MAX: Duration = Duration::from_secs(5);
@@ -15,8 +19,21 @@ pub(crate) fn has_name(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_)))
 }
 
-/// The addresses that this one stands for: itself unless it has a name, none if the name is unknown.
+/// The addresses to dial for this one, with the proxy of the current task.
 pub(crate) async fn resolve(address: &Multiaddr) -> Vec<Multiaddr> {
+    resolve_with_proxy(address, &proxy::current()).await
+}
+
+/// Keeps the name if a proxy resolves it, or if WebSocket needs it for the `Host` header and the certificate.
+async fn resolve_with_proxy(address: &Multiaddr, proxy: &Proxy) -> Vec<Multiaddr> {
+    let needs_name = Endpoint::of(address).is_some_and(|Endpoint { host, port, websocket }| {
+        websocket.is_some() || proxy.server_for(Traffic::Encrypted, &host, port).is_some()
+    });
+    if needs_name { vec![address.clone()] } else { lookup(address).await }
+}
+
+/// The addresses that this one stands for: itself unless it has a name, none if the name is unknown.
+pub(crate) async fn lookup(address: &Multiaddr) -> Vec<Multiaddr> {
     let (name, v4, v6) = match address.iter().next() {
         Some(Protocol::Dns(name)) => (name, true, true),
         Some(Protocol::Dns4(name)) => (name, true, false),
@@ -39,12 +56,10 @@ pub(crate) async fn resolve(address: &Multiaddr) -> Vec<Multiaddr> {
     .collect()
 }
 
-/// All of them, asked at once.
-pub(crate) async fn resolve_all(addresses: &[Multiaddr]) -> Vec<Multiaddr> {
-    let mut all = futures::future::join_all(addresses.iter().map(resolve)).await.concat();
-    all.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
-    all.dedup();
-    all
+/// Resolves all addresses at once and keeps their order, because only the first few are dialed.
+pub(crate) async fn resolve_all(addresses: &[Multiaddr], proxy: &Proxy) -> Vec<Multiaddr> {
+    let lookups = addresses.iter().map(|address| resolve_with_proxy(address, proxy));
+    futures::future::join_all(lookups).await.concat()
 }
 
 #[cfg(test)]

@@ -42,7 +42,8 @@ pub enum StartError {
     },
     /// It is not possible to listen there.
     #[error(
-        "can't listen on {address}: expected an address of this machine such as /ip4/0.0.0.0/tcp/8378"
+        "can't listen on {address}: expected an address of this machine such as /ip4/0.0.0.0/tcp/8378, or \
+         /ip4/127.0.0.1/tcp/8379/ws behind a reverse proxy that terminates TLS"
     )]
     Listen {
         /// The address.
@@ -64,7 +65,8 @@ pub async fn start(config: Config) -> Result<(Handle, mpsc::Receiver<Event>), St
     let local = keys.public().to_peer_id();
     let office = keys.clone().try_into_ed25519().map(|keys| Key(keys.public().to_bytes()));
     let office = office.map_err(|error| StartError::Transport(error.into()))?;
-    let transport = transport::build(&keys, config.silence(), config.limits.streams)
+    let (silence, streams) = (config.silence(), config.limits.streams);
+    let transport = transport::build_with_proxy(&keys, silence, streams, config.proxy.clone())
         .map_err(|error| StartError::Transport(error.into()))?;
 
     let (events, receiver) = mpsc::channel(config.limits.events_max.max(1));

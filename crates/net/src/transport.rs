@@ -1,12 +1,14 @@
-//! TCP with Noise and yamux, authenticated by the office's key.
+//! Sockets with Noise and yamux, authenticated by the office's key.
 //! Knows nothing of members.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use fasti_proxy::Proxy;
 use futures::future::BoxFuture;
 use futures::{AsyncRead, AsyncWrite, FutureExt};
 use libp2p::core::muxing::{StreamMuxer, StreamMuxerBox, StreamMuxerEvent};
@@ -14,8 +16,12 @@ use libp2p::core::transport::Boxed;
 use libp2p::core::upgrade::Version;
 use libp2p::identity::Keypair;
 use libp2p::multiaddr::Protocol;
-use libp2p::{Multiaddr, PeerId, Transport, noise, tcp, yamux};
+use libp2p::{Multiaddr, PeerId, Transport, noise, yamux};
 use tokio::time::{Instant, Sleep};
+
+use crate::proxy;
+use crate::sockets::Sockets;
+use crate::websocket::Socket;
 
 /// A dial and its handshakes may take this long: several round trips of a satellite link.
 const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(8);
@@ -25,18 +31,27 @@ const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(8);
 /// with libp2p counting the peer as connected all the while.
 const CLOSE_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// The transport. `silence`: a connection on which nothing at all was heard for this long is dead: see [`IdleTimeout`]. Both
-/// sides ping, so that a live one is never silent.
+/// The transport, with the proxy of the current task.
 pub(crate) fn build(
     keys: &Keypair,
     silence: Duration,
     streams: u32,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
+    build_with_proxy(keys, silence, streams, proxy::current())
+}
+
+/// The transport. `silence`: a connection on which nothing at all was heard for this long is dead: see [`IdleTimeout`]. Both
+/// sides ping, so that a live one is never silent.
+pub(crate) fn build_with_proxy(
+    keys: &Keypair,
+    silence: Duration,
+    streams: u32,
+    proxy: Proxy,
+) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
     let mut yamux = yamux::Config::default();
     yamux.set_max_num_streams(streams as usize);
-    // A push is one small write: waiting to fill a segment would cost up to 40 ms.
-    let transport = tcp::tokio::Transport::new(tcp::Config::new().nodelay(true))
-        .map(move |stream, _| IdleTimeout::new(stream, silence))
+    let wrap = move |stream| Box::new(IdleTimeout::new(stream, silence)) as Box<dyn Socket>;
+    let transport = Sockets::new(proxy, Arc::new(wrap))
         .upgrade(Version::V1Lazy)
         .authenticate(noise::Config::new(keys)?)
         .multiplex(yamux)

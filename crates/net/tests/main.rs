@@ -3,6 +3,7 @@
 
 mod common;
 
+mod addresses;
 mod faults;
 mod links;
 mod speed;

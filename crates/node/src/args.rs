@@ -7,8 +7,10 @@ mod calendar;
 pub(crate) mod config;
 mod help;
 mod import;
+mod member_address;
 mod period;
 mod policy_terms;
+mod proxy;
 mod run;
 mod sign_off;
 mod systems;
@@ -28,8 +30,10 @@ use serde_json::Value;
 pub use self::calendar::*;
 pub use self::help::{command, parse};
 pub use self::import::*;
+pub use self::member_address::MemberAddressArgs;
 pub(crate) use self::period::Period;
 pub use self::policy_terms::PolicyTermsArgs;
+pub use self::proxy::{ProxyArgs, ProxyChoice};
 pub use self::run::*;
 pub use self::sign_off::*;
 pub use self::systems::*;
@@ -206,6 +210,13 @@ pub enum Call {
         /// The ticket from `fasti member invite`, or - to read it from standard input, which hides it from other local
         /// users
         ticket: Secret,
+        /// The node's configuration file, from which only the proxy options are read [default: /etc/fasti/fasti.toml, if
+        /// it exists and --dir is not given]
+        #[arg(long, env = "FASTI_CONFIG", value_name = "FILE")]
+        config: Option<PathBuf>,
+        /// How to reach the inviting office.
+        #[command(flatten)]
+        proxy: ProxyArgs,
     },
     /// Manage the network's offices and feature level
     ///
@@ -314,6 +325,14 @@ pub enum MemberCall {
     /// Activation is permanent. Afterward, releases that do not support the level cannot join. `fasti status` shows
     /// the active level and the offices that still need to upgrade.
     ActivateLevel(ActivateLevelArgs),
+    /// Tell this node another office's new address, or show the addresses that were set
+    ///
+    /// The node dials the address immediately and keeps it across restarts. It replaces addresses set earlier with this
+    /// command. Other nodes are not affected.
+    ///
+    ///   fasti member address Denver denver.example.org:8378
+    #[command(verbatim_doc_comment)]
+    Address(MemberAddressArgs),
 }
 
 /// `fasti member activate-level`

@@ -46,11 +46,14 @@ pub use fasti_core::statement::Role;
 pub use fasti_core::ticket::Ticket;
 pub use fasti_core::{EntryHash, NetworkId, OfficeId};
 pub use fasti_net::Multiaddr;
+pub use fasti_proxy::{Bypass, Proxy};
 
 pub use self::changes::{Change, Changes, ChangesError, Cursor, Since};
 pub use self::node::{InviteError, Node};
-pub use self::setup::{InitError, JoinError, init, init_at_level, is_initialized, join};
+pub use self::setup::{
+    InitError, JoinError, init, init_at_level, is_initialized, join, join_with_proxy,
+};
 pub use crate::folder::DirectoryError;
 pub(crate) use crate::runtime::SPAN_TARGET;
-pub use crate::runtime::config::{BackupConfig, Config, HttpConfig, TlsFiles};
+pub use crate::runtime::config::{BackupConfig, Config, HttpConfig, PeerAddress, TlsFiles};
 pub use crate::runtime::error::{RunError, StartError, TlsError};

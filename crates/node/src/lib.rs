@@ -106,9 +106,10 @@ fn call(cli: Cli) -> anyhow::Result<String> {
                 block_on(embed::init_at_level(&dir, &args.office, Level(args.level)))??.to_string();
             Ok(print::fact("network", &network, json))
         }
-        Call::Join { ticket: Secret(ticket) } => {
+        Call::Join { ticket: Secret(ticket), proxy, .. } => {
             let ticket = Ticket::from_text(&if ticket == "-" { ask::line()? } else { ticket })?;
-            block_on(embed::join(&dir, &ticket))??;
+            let proxy = proxy.settings(|message| eprintln!("warning: {message}"));
+            block_on(embed::join_with_proxy(&dir, &ticket, proxy))??;
             let (name, network) = (&ticket.name, ticket.network.to_string());
             Ok(if json {
                 print::pretty(&serde_json::json!({ "network": network, "name": name }))

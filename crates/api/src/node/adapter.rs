@@ -14,8 +14,8 @@ use serde_json::Value;
 use super::{Checked, Node, Tested};
 use crate::services::{
     AccessStore, AuditSink, BackupSource, Backups, ByteStream, CheckStep, Faults, Health,
-    InvalidTarget, Metric, Network, Pending, Record, Reports, ServiceError, Services, Storage,
-    Targets,
+    InvalidTarget, Metric, Network, PeerAddressError, PeerAddresses, Pending, Record, Reports,
+    ServiceError, Services, StaticAddresses, Storage, Targets,
 };
 
 impl From<Arc<dyn Node>> for Services {
@@ -23,6 +23,7 @@ impl From<Arc<dyn Node>> for Services {
         let adapter = Arc::new(Adapter(node));
         Self {
             network: adapter.clone(),
+            peers: adapter.clone(),
             health: adapter.clone(),
             storage: adapter.clone(),
             access: adapter.clone(),
@@ -152,6 +153,20 @@ impl Network for Adapter {
 
     fn ticket_addresses(&self) -> Vec<String> {
         self.0.addresses()
+    }
+}
+
+/// [`Node`] predates this service.
+impl PeerAddresses for Adapter {
+    fn get(&self, _: &OfficeId) -> StaticAddresses {
+        StaticAddresses::default()
+    }
+
+    fn set(&self, _: OfficeId, addresses: &[String]) -> Result<StaticAddresses, PeerAddressError> {
+        match addresses {
+            [] => Ok(StaticAddresses::default()),
+            _ => Err(PeerAddressError::Invalid("this node cannot store peers' addresses".into())),
+        }
     }
 }
 

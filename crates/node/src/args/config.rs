@@ -15,6 +15,9 @@ use super::{Cli, help};
 /// Where packages put it: how the node is run that is this machine's service.
 const FILE: &str = "/etc/fasti/fasti.toml";
 
+/// The options that `fasti join` reads from the file too.
+const JOIN_OPTIONS: [&str; 2] = ["proxy", "no-proxy"];
+
 /// The command line, and for `fasti run` what else the configuration says.
 ///
 /// # Errors
@@ -34,11 +37,20 @@ pub(crate) fn dir() -> Option<PathBuf> {
 fn parse_with(mut args: Vec<OsString>, usual: &Path) -> Result<Cli, clap::Error> {
     // What is wrong here is said below, where all is there.
     let given = Cli::command().ignore_errors(true).try_get_matches_from(&args);
-    if let Some(("run", run)) = given.as_ref().ok().and_then(ArgMatches::subcommand) {
+    if let Some((name @ ("run" | "join"), run)) =
+        given.as_ref().ok().and_then(ArgMatches::subcommand)
+    {
         let named = run.get_one::<PathBuf>("config").map(PathBuf::as_path);
         let usual = || (!is_given(run, "dir") && usual.exists()).then_some(usual);
         if let Some(file) = named.or_else(usual) {
-            args.extend(read(file, run)?);
+            if name == "run" {
+                args.extend(read(file, run, |_| true)?);
+            } else if run.value_source("config") == Some(ValueSource::CommandLine)
+                || fs::File::open(file).is_ok()
+            {
+                // Joining needs no file, so one that it was not asked to read may be missing or unreadable.
+                args.extend(read(file, run, |key| JOIN_OPTIONS.contains(&key))?);
+            }
         }
     }
     help::parse(args)
@@ -51,7 +63,11 @@ fn is_given(run: &ArgMatches, id: &str) -> bool {
 }
 
 /// The file's lines as arguments, without those that are given.
-fn read(file: &Path, given: &ArgMatches) -> Result<Vec<OsString>, clap::Error> {
+fn read(
+    file: &Path,
+    given: &ArgMatches,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<OsString>, clap::Error> {
     let wrong = |problem: String| {
         clap::Error::raw(ErrorKind::ValueValidation, format!("{}{problem}\n", file.display()))
     };
@@ -61,7 +77,7 @@ fn read(file: &Path, given: &ArgMatches) -> Result<Vec<OsString>, clap::Error> {
         wrong(format!("{} {}", line(&text, error.span().map_or(0, |at| at.start)), error.message()))
     })?;
     let mut args = Vec::new();
-    for (key, value) in table.get_ref() {
+    for (key, value) in table.get_ref().iter().filter(|(key, _)| is_wanted(key.get_ref())) {
         let at = |problem: String| wrong(format!("{} {problem}", line(&text, key.span().start)));
         let (id, said) = option(key.get_ref(), value.get_ref()).map_err(at)?;
         if !is_given(given, &id) {
@@ -195,6 +211,28 @@ mod tests {
     }
 
     #[test]
+    fn joining_reads_only_the_proxy_options() {
+        let text = "proxy = 'http://proxy:3128'\nno-proxy = ['example.org']\nhttp = 'invalid'";
+        let proxy = |line| match parse(text, line).unwrap().call {
+            Call::Join { proxy, .. } => format!("{:?} {:?}", proxy.proxy, proxy.no_proxy),
+            other => panic!("{other:?}"),
+        };
+        let from_file = proxy("join TICKET");
+        assert!(from_file.contains("proxy:3128") && from_file.contains("example.org"));
+        assert!(proxy("join TICKET --proxy other:1").contains("other:1"));
+        assert!(!proxy("join TICKET --dir elsewhere").contains("proxy:3128"));
+    }
+
+    #[test]
+    fn an_invalid_proxy_is_not_repeated() {
+        let in_file = parse("\nproxy = 'socks5://ann:hunter2@proxy:1'", "run").unwrap_err();
+        assert!(in_file.contains("line 2") && in_file.contains("only http://"), "{in_file}");
+        let as_flag = parse("", "run --proxy http://ann:hunter2/@proxy:1").unwrap_err();
+        assert!(as_flag.contains("percent-encoded"), "{as_flag}");
+        assert!(!in_file.contains("hunter2") && !as_flag.contains("hunter2"));
+    }
+
+    #[test]
     fn numbers_need_no_quotes() {
         assert_eq!(run("cache-mb = 64", "run").cache_mb, 64);
         assert_eq!(run("cache-mb = 1_024", "run").cache_mb, 1024);
@@ -231,6 +269,8 @@ mod tests {
             ("http = 8377", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("http = '8377'", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("listen = ['0.0.0.0:8378']", "expected a multiaddress such as /ip4/0.0.0.0/tcp/8378"),
+            ("peer-address = ['hub:8378']", "expected OFFICE=ADDRESS"),
+            ("peer-address = ['Hub=hub']", "expected HOST:PORT"),
             ("listen = [1]", "listen takes texts"),
             ("log-format = 'xml'", "[possible values: human, json]"),
             ("no-mdns = true\nhttp = ", "line 2: "),

@@ -9,7 +9,9 @@ use fasti_core::command::PersonRole;
 use fasti_net::Multiaddr;
 use tracing_subscriber::filter::Targets;
 
+use super::proxy::ProxyArgs;
 use super::times::{Duration, some_time};
+use crate::embed::PeerAddress;
 
 /// `fasti run`
 ///
@@ -22,7 +24,8 @@ pub struct RunArgs {
     pub config: Option<PathBuf>,
     /// Listen address for other offices; port 0 picks a free port (repeatable)
     ///
-    /// Use a fixed port so that peers can reconnect after both sides restart, and so that a firewall can allow it.
+    /// Use a fixed port so that peers can reconnect after both sides restart, and so that a firewall can allow it. An address
+    /// that ends in /ws accepts WebSocket connections from a reverse proxy.
     #[arg(
         long,
         env = "FASTI_LISTEN",
@@ -42,6 +45,23 @@ pub struct RunArgs {
         value_parser = address
     )]
     pub announce: Vec<Multiaddr>,
+    /// An address at which to dial another office besides those it announced, such as Denver=denver.example.org:8378.
+    /// OFFICE is a name or an ID, and ADDRESS is HOST:PORT or a multiaddress (repeatable)
+    #[arg(
+        long = "peer-address",
+        env = "FASTI_PEER_ADDRESS",
+        value_delimiter = ';',
+        value_name = "OFFICE=ADDRESS",
+        value_parser = peer_address
+    )]
+    pub peer_addresses: Vec<PeerAddress>,
+    /// The outbound proxy.
+    #[command(flatten)]
+    pub outbound: ProxyArgs,
+    /// Let the proxy resolve every delivery target's name, even if this node cannot check its address. The proxy must then
+    /// refuse link-local addresses and, with --public-targets-only, private ones
+    #[arg(long, env = "FASTI_PROXY_CHECKS_TARGETS", value_parser = BoolishValueParser::new())]
+    pub proxy_checks_targets: bool,
     /// Disable multicast DNS discovery of offices on the local network
     #[arg(long, env = "FASTI_NO_MDNS", value_parser = BoolishValueParser::new())]
     pub no_mdns: bool,
@@ -197,6 +217,15 @@ fn address(text: &str) -> Result<Multiaddr, String> {
              /dns4/office.example.org/tcp/8378"
         )
     })
+}
+
+/// An office's name may contain equals signs.
+fn peer_address(text: &str) -> Result<PeerAddress, String> {
+    let parts = text.rsplit_once('=').filter(|(office, _)| !office.trim().is_empty());
+    let (office, address) =
+        parts.ok_or("expected OFFICE=ADDRESS, such as Denver=denver.example.org:8378")?;
+    let address = fasti_net::parse_address(address.trim()).map_err(|error| error.to_string())?;
+    Ok(PeerAddress { office: office.trim().to_owned(), address })
 }
 
 fn filter(text: &str) -> Result<Targets, String> {

@@ -14,6 +14,7 @@ pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod man;
 pub(crate) mod member;
+mod member_address;
 mod plan;
 pub(crate) mod policy;
 pub(crate) mod report;

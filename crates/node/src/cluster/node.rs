@@ -46,6 +46,8 @@ impl Fasti {
     pub fn command(&self, dir: &Path, args: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         command.args(args).arg("--dir").arg(dir).env("FASTI_NO_MDNS", "1").env("NO_COLOR", "1");
+        // The nodes are on this machine, whatever proxy its environment names.
+        command.env("FASTI_PROXY", "none");
         command.envs(self.env.iter().map(|(name, value)| (name, value)));
         command
     }

@@ -3,11 +3,18 @@
 use std::path::Path;
 use std::time::Duration;
 
+use fasti_proxy::Traffic;
+
 use super::sign_on::sign_on;
 use crate::args::{RunArgs, Zone};
 use crate::embed::{BackupConfig, Config, HttpConfig, TlsFiles};
 
 pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
+    let mut proxy = args.outbound.settings(|message| tracing::warn!("{message}"));
+    proxy.checks_targets = args.proxy_checks_targets;
+    if let Some(server) = proxy.server(Traffic::Encrypted).or(proxy.server(Traffic::Plain)) {
+        tracing::info!(%server, from_environment = proxy.is_optional(), "using an outbound proxy");
+    }
     let http = HttpConfig {
         address: args.http,
         tls: args
@@ -16,7 +23,7 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
             .map(|(certificate, key)| TlsFiles { certificate, key }),
         names: args.http_names,
         behind_proxy: args.http_behind_proxy,
-        sign_on: sign_on(&args.sign_on)?,
+        sign_on: sign_on(&args.sign_on, &proxy)?,
         time_zone: Zone::or_here(None).as_str().to_owned(),
     };
     let backups = args.backup_dir.map(|dir| BackupConfig {
@@ -28,6 +35,8 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
         dir: dir.to_owned(),
         listen: args.listen,
         announce: args.announce,
+        peer_addresses: args.peer_addresses,
+        proxy,
         mdns: !args.no_mdns,
         http: Some(http),
         backups,

@@ -90,6 +90,7 @@ pub(super) fn provider(
     client: String,
     secret: Option<String>,
     groups: String,
+    proxy: &fasti_proxy::Proxy,
 ) -> anyhow::Result<Arc<dyn Provider>> {
     let issuer = IssuerUrl::new(issuer)?;
     let host = issuer.url().host_str().unwrap_or_default();
@@ -99,7 +100,7 @@ pub(super) fn provider(
         "{} has to begin with https://, as anybody on the way could say to be anyone",
         issuer.as_str()
     );
-    let web = Web(Http::new(Reach::Any, None, TIMEOUT)?);
+    let web = Web(Http::with_proxy(Reach::Any, proxy, None, TIMEOUT)?);
     let (client, secret) = (ClientId::new(client), secret.map(ClientSecret::new));
     Ok(Arc::new(Shared(Arc::new(OpenId { issuer, client, secret, groups, web }))))
 }

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use fasti_api::{Provider, SignOn};
+use fasti_proxy::Proxy;
 
 use crate::args::SignOnArgs;
 
 /// # Errors
 /// What is wrong with the options, or with the files that they name.
-pub(super) fn sign_on(args: &SignOnArgs) -> anyhow::Result<SignOn> {
+pub(super) fn sign_on(args: &SignOnArgs, outbound: &Proxy) -> anyhow::Result<SignOn> {
     let lapse = Duration::from_secs(args.lapse.seconds());
     let proxy = args.proxy.as_deref().map(secret).transpose()?.map(Arc::from);
     let roles = args.roles.iter().cloned().collect();
-    Ok(SignOn { provider: provider(args)?, proxy, roles, lapse })
+    Ok(SignOn { provider: provider(args, outbound)?, proxy, roles, lapse })
 }
 
 fn secret(file: &Path) -> anyhow::Result<String> {
@@ -27,14 +28,15 @@ fn secret(file: &Path) -> anyhow::Result<String> {
 }
 
 #[cfg(feature = "full")]
-fn provider(args: &SignOnArgs) -> anyhow::Result<Option<Arc<dyn Provider>>> {
+fn provider(args: &SignOnArgs, proxy: &Proxy) -> anyhow::Result<Option<Arc<dyn Provider>>> {
     let (Some(issuer), Some(client)) = (&args.issuer, &args.client) else { return Ok(None) };
     let secret = args.secret.as_deref().map(secret).transpose()?;
-    super::provider::provider(issuer.clone(), client.clone(), secret, args.groups.clone()).map(Some)
+    super::provider::provider(issuer.clone(), client.clone(), secret, args.groups.clone(), proxy)
+        .map(Some)
 }
 
 #[cfg(not(feature = "full"))]
-fn provider(args: &SignOnArgs) -> anyhow::Result<Option<Arc<dyn Provider>>> {
+fn provider(args: &SignOnArgs, _: &Proxy) -> anyhow::Result<Option<Arc<dyn Provider>>> {
     anyhow::ensure!(
         args.issuer.is_none(),
         "this build of fasti can't ask an identity provider: take a package, or build it with --features full"

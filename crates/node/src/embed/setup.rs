@@ -10,6 +10,7 @@ use fasti_core::level::Level;
 use fasti_core::statement::Admit;
 use fasti_core::ticket::Ticket;
 use fasti_core::{CommandError, NetworkId, OfficeId};
+use fasti_proxy::Proxy;
 use fasti_store::{CreateError, Meta, Store};
 use jiff::Timestamp;
 
@@ -95,6 +96,18 @@ pub async fn join(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<(), JoinErro
     blocking(move || Store::create(&dir, &meta, &[(settings::BOOTSTRAP, &peers)], &[]).map(drop))
         .await?;
     Ok(())
+}
+
+/// Like [`join`], through an outbound proxy.
+///
+/// # Errors
+/// See [`JoinError`].
+pub async fn join_with_proxy(
+    dir: impl AsRef<Path>,
+    ticket: &Ticket,
+    proxy: Proxy,
+) -> Result<(), JoinError> {
+    fasti_net::with_proxy(proxy, join(dir, ticket)).await
 }
 
 /// The network was not founded.

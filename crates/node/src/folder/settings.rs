@@ -3,6 +3,9 @@
 /// The members that a newcomer starts with, and their addresses.
 pub(crate) const BOOTSTRAP: &str = "bootstrap";
 
+/// The addresses that operators gave for other offices.
+pub(crate) const PEER_ADDRESSES: &str = "peer-addresses";
+
 /// What people were told by mail that waits for a decision.
 pub(crate) const NOTIFIED: &str = "notified";
 

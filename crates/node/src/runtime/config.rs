@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use fasti_api::SignOn;
 use fasti_net::Multiaddr;
+use fasti_proxy::Proxy;
 
 /// The port for other offices.
 const PEER_PORT: u16 = 8378;
@@ -29,6 +30,10 @@ pub struct Config {
     pub listen: Vec<Multiaddr>,
     /// Additional addresses at which other offices reach this node, such as a forwarded port.
     pub announce: Vec<Multiaddr>,
+    /// Addresses at which to dial other offices, in addition to those that they announce.
+    pub peer_addresses: Vec<PeerAddress>,
+    /// The outbound proxy for peer links and for systems that use HTTP. See [`Proxy::from_env`].
+    pub proxy: Proxy,
     /// Whether to discover offices on the local network.
     pub mdns: bool,
     /// The HTTP API, web UI and CalDAV server. The `fasti` command needs it to reach the node.
@@ -46,12 +51,14 @@ pub struct Config {
 }
 
 impl Config {
-    /// The defaults of `fasti run`, but without HTTP: port 8378 on all interfaces, with mDNS.
+    /// The defaults of `fasti run`, but without HTTP or a proxy: port 8378 on all interfaces, with mDNS.
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self {
             dir: dir.into(),
             listen: vec![tcp(Ipv4Addr::UNSPECIFIED, PEER_PORT)],
             announce: Vec::new(),
+            peer_addresses: Vec::new(),
+            proxy: Proxy::default(),
             mdns: true,
             http: None,
             backups: None,
@@ -66,6 +73,15 @@ impl Config {
     pub fn loopback(dir: impl Into<PathBuf>) -> Self {
         Self { listen: vec![tcp(Ipv4Addr::LOCALHOST, 0)], mdns: false, ..Self::new(dir) }
     }
+}
+
+/// An address of another office.
+#[derive(Clone, Debug)]
+pub struct PeerAddress {
+    /// The office's name, its ID, or a prefix of its ID.
+    pub office: String,
+    /// Where to dial it.
+    pub address: Multiaddr,
 }
 
 /// The settings of the HTTP server.

@@ -132,12 +132,14 @@ impl Parts {
         let mut net_config = net::Config::new(*seed);
         net_config.listen.clone_from(&config.listen);
         net_config.announce.clone_from(&config.announce);
+        net_config.proxy = config.proxy.clone();
         net_config.mdns = config.mdns;
         let (network, events) = net::start(net_config).await?;
 
         let disk = Arc::clone(&store) as Arc<dyn Disk>;
         let reach = if config.public_targets_only { Reach::Public } else { Reach::Any };
-        let (deliverer, reports) = Deliverer::new(reach, Arc::clone(&disk));
+        let (deliverer, reports) =
+            Deliverer::with_proxy(reach, config.proxy.clone(), Arc::clone(&disk));
         let audit = AuditLog::new(&config.dir, config.audit_syslog.clone());
         let services =
             NodeServices::new(&store, &network, deliverer.clone(), audit, config.allow_faults)?;
@@ -192,6 +194,9 @@ impl Parts {
         services.monitor.set_ready();
         if let Some(key) = predecessor {
             tokio::spawn(successor::remove_predecessor(key, handle.clone(), Arc::clone(store)));
+        }
+        if !config.peer_addresses.is_empty() {
+            tokio::spawn(Arc::clone(&services.peers).follow(config.peer_addresses, handle.clone()));
         }
         if let Some(backups) = config.backups {
             keeper::start(backups, &config.dir, store, &services.backups);

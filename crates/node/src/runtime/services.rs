@@ -4,6 +4,7 @@ mod backups;
 mod faults;
 mod health;
 mod network;
+mod peers;
 mod reports;
 mod storage;
 mod streams;
@@ -20,6 +21,7 @@ pub(crate) use backups::BackupService;
 use faults::FaultInjector;
 use health::Monitor;
 use network::Addresses;
+use peers::AddressBook;
 use reports::ReportService;
 use storage::Database;
 use targets::TargetService;
@@ -29,6 +31,7 @@ use crate::folder::audit::AuditLog;
 /// One implementation of each service.
 pub(crate) struct NodeServices {
     pub(crate) addresses: Arc<Addresses>,
+    pub(crate) peers: Arc<AddressBook>,
     pub(crate) monitor: Arc<Monitor>,
     pub(crate) database: Arc<Database>,
     pub(crate) audit: Arc<AuditLog>,
@@ -51,6 +54,7 @@ impl NodeServices {
         let monitor = Arc::new(Monitor::new(net.clone(), Arc::clone(&backups)));
         Ok(Self {
             addresses: Arc::new(Addresses::new(store.meta().office)),
+            peers: Arc::new(AddressBook::open(Arc::clone(store), net.clone())?),
             database: Arc::new(Database::new(Arc::clone(store), Arc::clone(&monitor))?),
             faults: Arc::new(FaultInjector::new(net.clone(), allow_faults)),
             reports: Arc::new(ReportService::new(Arc::clone(store))),
@@ -64,6 +68,7 @@ impl NodeServices {
     pub(crate) fn for_api(&self) -> fasti_api::services::Services {
         fasti_api::services::Services {
             network: self.addresses.clone(),
+            peers: self.peers.clone(),
             health: self.monitor.clone(),
             storage: self.database.clone(),
             access: self.database.clone(),

@@ -1307,6 +1307,17 @@ export interface components {
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
         };
+        /** @description The addresses that this node dials in addition to those that the office announces. */
+        MemberAddresses: {
+            /** @description Set through this API. */
+            addresses: string[];
+            /** @description From the node's `peer-address` option. */
+            configured: string[];
+        };
+        MemberAddressesBody: {
+            /** @description Each is `HOST:PORT` or a multiaddress. An empty list removes the stored addresses. */
+            addresses: string[];
+        };
         MemberList: {
             members: components["schemas"]["Member"][];
         };
@@ -2594,6 +2605,8 @@ export type LoginLink = components['schemas']['LoginLink'];
 export type LoginMethod = components['schemas']['LoginMethod'];
 export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
+export type MemberAddresses = components['schemas']['MemberAddresses'];
+export type MemberAddressesBody = components['schemas']['MemberAddressesBody'];
 export type MemberList = components['schemas']['MemberList'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type Occurrence = components['schemas']['Occurrence'];

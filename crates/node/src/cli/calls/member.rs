@@ -23,6 +23,9 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::List { former: true } => former(client, json),
         MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
         MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
+        MemberCall::Address(args) => {
+            super::member_address::call(client, find(&all(client)?, &args.office)?, &args, json)
+        }
     }
 }
 

@@ -1,0 +1,39 @@
+//! Peers' addresses that operators enter, for when the announced ones are out of date.
+
+use fasti_core::OfficeId;
+
+use super::ServiceError;
+
+/// The addresses at which the node dials other offices, in addition to those that they announce.
+pub trait PeerAddresses: Send + Sync + 'static {
+    /// An office's addresses.
+    fn get(&self, office: &OfficeId) -> StaticAddresses;
+
+    /// Replaces an office's stored addresses, and dials them. Blocks.
+    ///
+    /// # Errors
+    /// See [`PeerAddressError`]. Nothing changes after an error.
+    fn set(
+        &self,
+        office: OfficeId,
+        addresses: &[String],
+    ) -> Result<StaticAddresses, PeerAddressError>;
+}
+
+/// The multiaddresses that operators entered for one office.
+#[derive(Clone, Debug, Default)]
+pub struct StaticAddresses {
+    /// From [`PeerAddresses::set`].
+    pub stored: Vec<String>,
+    /// From the node's configuration.
+    pub configured: Vec<String>,
+}
+
+/// An office's addresses were not changed.
+#[derive(Debug)]
+pub enum PeerAddressError {
+    /// The node cannot dial the office at one of them.
+    Invalid(ServiceError),
+    /// The database cannot be written.
+    Storage(ServiceError),
+}

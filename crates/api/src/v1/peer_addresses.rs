@@ -1,0 +1,97 @@
+//! The addresses at which an operator tells this node to dial another office.
+
+use axum::extract::State;
+use axum::{Extension, Json};
+use fasti_core::CommandError;
+use fasti_core::command::{MemberView, Members};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Id;
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
+use crate::http::problem::Problem;
+use crate::services::{PeerAddressError, StaticAddresses};
+use crate::state::AppState;
+
+/// A node dials only a few addresses of each peer, and needs room for those that the peer announces.
+const ADDRESSES_MAX: usize = 4;
+
+/// The addresses that this node dials in addition to those that the office announces.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MemberAddresses {
+    /// Set through this API.
+    addresses: Vec<String>,
+    /// From the node's `peer-address` option.
+    configured: Vec<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MemberAddressesBody {
+    /// Each is `HOST:PORT` or a multiaddress. An empty list removes the stored addresses.
+    #[schemars(length(max = ADDRESSES_MAX))]
+    addresses: Vec<String>,
+}
+
+pub(crate) const READ: Doc =
+    Doc::new("readMemberAddresses", "Get the addresses that operators set for an office")
+        .path("The office's public key, as 64 hex digits.")
+        .errors(&[404]);
+
+pub(crate) async fn read(
+    State(app): State<AppState>,
+    id: Id,
+) -> Result<Json<MemberAddresses>, Problem> {
+    let member = member(&app, id).await?;
+    Ok(Json(app.handle.services().peers.get(&member.office).into()))
+}
+
+pub(crate) const SET: Doc = Doc::new("setMemberAddresses", "Set the addresses at which this node dials an office")
+    .details("Replaces the addresses that were set before. It affects only this node, applies immediately and survives restarts.")
+    .path("The office's public key, as 64 hex digits.").errors(&[404, 422]);
+
+pub(crate) async fn set(
+    State(app): State<AppState>,
+    id: Id,
+    JsonBody(MemberAddressesBody { addresses }): JsonBody<MemberAddressesBody>,
+) -> Result<(Extension<Did>, Json<MemberAddresses>), Problem> {
+    let MemberView { office, name, this, .. } = member(&app, id).await?;
+    if this {
+        return Err(invalid(format!(
+            "{name} is this node's own office; use the announce option here, and set its address at the other offices"
+        )));
+    }
+    if addresses.len() > ADDRESSES_MAX {
+        return Err(invalid(format!(
+            "expected at most {ADDRESSES_MAX}, found {}",
+            addresses.len()
+        )));
+    }
+    let peers = app.handle.services().peers.clone();
+    let stored = tokio::task::spawn_blocking(move || peers.set(office, &addresses)).await;
+    let stored = stored.map_err(|_| Problem::unexpected())?.map_err(|error| match error {
+        PeerAddressError::Invalid(error) => invalid(error.to_string()),
+        PeerAddressError::Storage(error) => CommandError::Storage(error.to_string()).into(),
+    })?;
+    let record = audit::did(format!("set the addresses of office {name:?} to {:?}", stored.stored));
+    Ok((record, Json(stored.into())))
+}
+
+impl From<StaticAddresses> for MemberAddresses {
+    fn from(StaticAddresses { stored, configured }: StaticAddresses) -> Self {
+        Self { addresses: stored, configured }
+    }
+}
+
+async fn member(app: &AppState, Id(id): Id) -> Result<MemberView, Problem> {
+    let mut members = app.handle.ask(Members).await?.into_iter();
+    let office = id.parse().ok();
+    let member = members.find(|member| Some(member.office) == office);
+    Ok(member.ok_or(CommandError::UnknownMember(id))?)
+}
+
+fn invalid(problem: String) -> Problem {
+    CommandError::Invalid { path: "addresses".into(), problem }.into()
+}
