@@ -14,14 +14,16 @@ mod values;
 mod writing;
 mod zones;
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use self::groups::Groups;
-use self::zones::Zones;
+use self::zones::{Stored, StoredCache, Zones};
 use crate::{Object, Zone};
 
 /// Content lines and components: how an event is written.
@@ -29,7 +31,7 @@ pub use self::lines::{Component, Line};
 
 pub use self::entries::{Entry, ReadOptions, Report, read_entries};
 pub use self::families::{NO_UID, fingerprint};
-pub use self::reading::participant_id;
+pub use self::reading::{attachment_id, participant_id};
 
 /// The member of an event that holds what came in with it and has no meaning in JSCalendar.
 pub use self::groups::KEPT;
@@ -120,7 +122,7 @@ fn read_event(
     take_members(&mut event, main);
     let mut came = kept::groups_of(main, overrides, &clock, zones);
     came.remove(&(String::new(), JSPROP.to_owned()));
-    event.insert(KEPT.into(), kept::keep(&came, &event));
+    kept::keep(&came, &mut event);
     Ok(event)
 }
 
@@ -160,14 +162,14 @@ fn set(event: &mut Object, name: &str, value: Value) {
 
 /// What is read again of what is written of an event, without the members that are written in JSON.
 fn read_back(event: &Object) -> Object {
-    lines_of(event).1
+    lines_of(event, &StoredCache::default().of(event)).1
 }
 
 /// The lines of an event, and what is read again of them: as they came in, unless they say something else than the event
 /// does. Others may have kept any line, which only calendar apps would show.
-fn lines_of(event: &Object) -> (Groups, Object) {
+fn lines_of(event: &Object, own_zones: &[Arc<Stored>]) -> (Groups, Object) {
     let came = kept::restore(event, &|_| true);
-    let as_read = read_groups(event, &came);
+    let as_read = read_groups(event, &came, own_zones);
     let is_told = |it: &Object, name: &str| it.get(name) == event.get(name);
     let names = event.keys().chain(as_read.keys()).map(String::as_str);
     let untold: Vec<&str> =
@@ -177,19 +179,16 @@ fn lines_of(event: &Object) -> (Groups, Object) {
     }
     // What has no meaning to us can't say it.
     let plain = kept::restore(event, &|group| group.starts_with("X-"));
-    let plain_as_read = read_groups(event, &plain);
+    let plain_as_read = read_groups(event, &plain, own_zones);
     match untold.iter().any(|name| is_told(&plain_as_read, name)) {
         true => (plain, plain_as_read),
         false => (came, as_read),
     }
 }
 
-fn read_groups(event: &Object, groups: &Groups) -> Object {
+fn read_groups(event: &Object, groups: &Groups, own_zones: &[Arc<Stored>]) -> Object {
     let components = kept::components(event, groups);
-    let own =
-        event.get("timeZones").and_then(Value::as_object).into_iter().flat_map(Object::values);
-    let definitions: Vec<Component> = own.filter_map(zones::written).collect();
-    let zones = Zones::of_stored(&definitions, dropped::zones(event));
+    let zones = Zones::of_stored(own_zones, dropped::zones(event));
     let Some((main, overrides)) = components.split_first() else { return Object::new() };
     let overrides: Vec<&Component> = overrides.iter().collect();
     reading::event(main, &overrides, &zones, &mut Vec::new()).unwrap_or_default()
@@ -199,7 +198,9 @@ fn read_groups(event: &Object, groups: &Groups) -> Object {
 pub(crate) fn preserved(event: &Object) -> Component {
     let components = kept::components(event, &kept::restore(event, &|_| true));
     let mut calendar = Component::new("VCALENDAR");
-    calendar.components = definitions(event, &components, &mut BTreeSet::new());
+    let own_zones = StoredCache::default().of(event);
+    let definitions = definitions(event, &components, &own_zones, &mut BTreeSet::new());
+    calendar.components = definitions.into_iter().map(Cow::into_owned).collect();
     calendar.components.extend(components);
     calendar
 }
@@ -268,6 +269,7 @@ pub fn write(events: &[Object]) -> String {
 pub struct Writer {
     /// The zones that are defined already: each stands before the first event that names it.
     zones: BTreeSet<String>,
+    own_zones: StoredCache,
 }
 
 impl Writer {
@@ -284,14 +286,15 @@ impl Writer {
         calendar.lines.extend(lines);
         calendar.write(out);
         out.truncate(out.len() - END.len());
-        Self { zones: BTreeSet::new() }
+        Self { zones: BTreeSet::new(), own_zones: StoredCache::default() }
     }
 
     /// Adds an event or a task.
     pub fn add(&mut self, event: &Object, out: &mut String) {
-        let components = components(event);
-        let definitions = definitions(event, &components, &mut self.zones);
-        definitions.iter().chain(&components).for_each(|it| it.write(out));
+        let own_zones = self.own_zones.of(event);
+        let components = components(event, &own_zones);
+        let definitions = definitions(event, &components, &own_zones, &mut self.zones);
+        definitions.iter().map(Cow::as_ref).chain(&components).for_each(|it| it.write(out));
     }
 
     /// Ends the file.
@@ -302,9 +305,9 @@ impl Writer {
 
 const END: &str = "END:VCALENDAR\r\n";
 
-fn components(event: &Object) -> Vec<Component> {
+fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
     // What these lines can't say is written in JSON.
-    let (mut groups, as_read) = lines_of(event);
+    let (mut groups, as_read) = lines_of(event, own_zones);
     let names: BTreeSet<&String> = event.keys().chain(as_read.keys()).collect();
     for name in names.into_iter().filter(|name| !DERIVED.contains(&name.as_str())) {
         if event.get(name) != as_read.get(name) {
@@ -336,14 +339,14 @@ fn components(event: &Object) -> Vec<Component> {
 }
 
 /// The definitions of zones that these components of an event name, but for those that were written before.
-fn definitions(
+fn definitions<'a>(
     event: &Object,
     components: &[Component],
+    own_zones: &'a [Arc<Stored>],
     written: &mut BTreeSet<String>,
-) -> Vec<Component> {
+) -> Vec<Cow<'a, Component>> {
     let start = event.get("start").and_then(Value::as_str).and_then(values::parse_local);
     let start = start.unwrap_or(DateTime::constant(1970, 1, 1, 0, 0, 0, 0));
-    let own = event.get("timeZones").and_then(Value::as_object);
     let mut found = Vec::new();
     // Timestamps are in UTC, whatever zone they name.
     let is_time = |line: &&Line| !matches!(line.name.as_str(), "DTSTAMP" | "LAST-MODIFIED");
@@ -352,13 +355,9 @@ fn definitions(
         if !written.insert(name.clone()) {
             continue;
         }
-        let is_own = |zone: &&Value| {
-            let own = zone.get("tzId").and_then(Value::as_str);
-            own.is_some_and(|own| zones::plain(own) == zones::plain(&name))
-        };
-        found.extend(match own.and_then(|own| own.values().find(is_own)) {
-            Some(own) => zones::written(own),
-            None => zones::definition_of(&name, start),
+        found.extend(match own_zones.iter().find(|zone| zone.has_name(&name)) {
+            Some(own) => Some(Cow::Borrowed(&own.component)),
+            None => zones::definition_of(&name, start).map(Cow::Owned),
         });
     }
     found

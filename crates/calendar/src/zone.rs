@@ -203,18 +203,27 @@ fn onsets_of(rule: &Value, max: usize, periods: &mut u64) -> Option<Vec<DateTime
 
 /// An offset from UTC: `-0700`, `+01:00`, and perhaps with seconds.
 fn offset(text: &str) -> Option<Offset> {
-    let (sign, digits) = match text.as_bytes().first()? {
-        b'+' => (1, &text[1..]),
-        b'-' => (-1, &text[1..]),
+    let (sign, digits) = match text.as_bytes().split_first()? {
+        (b'+', digits) => (1, digits),
+        (b'-', digits) => (-1, digits),
         _ => return None,
     };
-    let digits = digits.replace(':', "");
-    if !matches!(digits.len(), 4 | 6) || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        return None;
+    let (mut number, mut count) = (0, 0);
+    for digit in digits {
+        match digit {
+            b':' => {}
+            b'0'..=b'9' if count < 6 => {
+                (number, count) = (number * 10 + i32::from(digit - b'0'), count + 1)
+            }
+            _ => return None,
+        }
     }
-    let number =
-        |at: usize| digits.get(at..at + 2).map_or(Some(0), |pair| pair.parse::<i32>().ok());
-    let (hours, minutes, seconds) = (number(0)?, number(2)?, number(4)?);
+    let number = match count {
+        4 => number * 100,
+        6 => number,
+        _ => return None,
+    };
+    let (hours, minutes, seconds) = (number / 10_000, number / 100 % 100, number % 100);
     if hours > 23 || minutes > 59 || seconds > 59 {
         return None;
     }

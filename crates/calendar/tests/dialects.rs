@@ -228,6 +228,33 @@ fn removing_a_zone_on_purpose_is_not_a_dropped_zone() {
 }
 
 #[test]
+fn events_that_define_one_name_differently_keep_their_own_definitions() {
+    let start = "DTSTART;TZID=Customized Time Zone:20270607T090000";
+    let berlin = read(calendar(&definition("Customized Time Zone"), &[start]));
+    let shifted =
+        definition("Customized Time Zone").replace("+0200", "+1030").replace("+0100", "+0930");
+    let shifted = read(calendar(&shifted, &[start]));
+    assert_eq!([starts(&berlin), starts(&shifted)], ["06-07 07:00", "06-06 22:30"]);
+    let (mut text, events) = (String::new(), [&berlin, &shifted, &berlin]);
+    let mut writer = ical::Writer::begin(&[], &mut text);
+    events.iter().for_each(|event| writer.add(event, &mut text));
+    // A definition that is not the event's own would be corrected in JSON.
+    assert!(!text.contains("JSPROP"), "{text}");
+    assert_eq!(starts(&read(ical::write(&[shifted]))), "06-06 22:30");
+}
+
+/// The shortest of several runs. Never inlined, so that Callgrind can count each call.
+#[inline(never)]
+fn best(work: &dyn Fn() -> usize) -> Duration {
+    let run = |_| {
+        let start = Instant::now();
+        assert!(work() > 0);
+        start.elapsed()
+    };
+    (0..9).map(run).min().unwrap()
+}
+
+#[test]
 #[ignore = "a benchmark"]
 fn measure_time_of_outlook_zones_beside_an_iana_zone() {
     let file = |name: &str| {
@@ -242,29 +269,32 @@ fn measure_time_of_outlook_zones_beside_an_iana_zone() {
             (0..500).map(event).collect::<String>()
         )
     };
-    let best = |work: &dyn Fn() -> usize| -> Duration {
-        let run = |_| {
-            let start = Instant::now();
-            assert!(work() > 0);
-            start.elapsed()
-        };
-        (0..9).map(run).min().unwrap()
-    };
     let measure = |name: &str| {
         let text = file(name);
         let events: Vec<Object> =
             ical::read(text.as_bytes()).events.into_iter().map(|(_, event)| event).collect();
+        let shared: Vec<_> = events.iter().cloned().map(Arc::new).collect();
+        let utc = Zone::utc();
+        let expand = |event: &Arc<Object>| {
+            let series = Series::new(Arc::clone(event)).unwrap();
+            series.occurrences(Timestamp::MIN..Timestamp::MAX, &utc, 20).occurrences.len()
+        };
         let times = [
             best(&|| ical::read(text.as_bytes()).events.len()),
-            best(&|| events.iter().map(|event| starts(event).len()).sum()),
+            best(&|| shared.iter().map(expand).sum()),
             best(&|| events.chunks(1).map(|event| ical::write(event).len()).sum()),
+            best(&|| ical::write(&events).len()),
         ];
-        println!("{name}: read, expand and write take {times:?}");
+        // An event that holds its definition is larger, whatever is done with the zone.
+        let copying = best(&|| events.iter().map(|event| starts(event).len()).sum());
+        println!("{name}: read, expand, write singly and write together take {times:?}");
+        println!("{name}: expanding with two copies of each event takes {copying:?}");
         times
     };
-    let (baseline, outlook) = (measure("Europe/Berlin"), measure("W. Europe Standard Time"));
-    measure("Customized Time Zone");
-    for (outlook, baseline) in outlook.into_iter().zip(baseline) {
-        assert!(outlook <= baseline.mul_f64(1.5), "{outlook:?} against {baseline:?}");
+    let baseline = measure("Europe/Berlin");
+    for outlook in ["W. Europe Standard Time", "Customized Time Zone"].map(measure) {
+        for (outlook, baseline) in outlook.into_iter().zip(baseline) {
+            assert!(outlook <= baseline.mul_f64(1.5), "{outlook:?} against {baseline:?}");
+        }
     }
 }

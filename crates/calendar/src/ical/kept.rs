@@ -118,16 +118,15 @@ fn hash(groups: &Groups) -> String {
     hex::encode(&sha.finalize()[..8])
 }
 
-/// What an event has to keep of these lines.
-pub(super) fn keep(came: &Groups, event: &Object) -> Value {
+/// Stores in an event the lines that it would not be written with.
+pub(super) fn keep(came: &Groups, event: &mut Object) {
     // That an occurrence came in a component of its own is seen by what is kept of it.
     let mut kept = Object::new();
     for (place, _) in came.keys().filter(|(place, _)| !place.is_empty() && !place.contains('/')) {
         kept.insert(format!("{place}#"), json!([[], []]));
     }
-    let mut event = event.clone();
     event.insert(KEPT.into(), Value::Object(kept.clone()));
-    let written = writing::event(&event);
+    let written = writing::event(event);
     let nothing = Vec::new();
     for key in came.keys().chain(written.keys()).collect::<BTreeSet<_>>() {
         let came = came.get(key).unwrap_or(&nothing);
@@ -144,7 +143,7 @@ pub(super) fn keep(came: &Groups, event: &Object) -> Value {
     }
     kept.entry(CREATED).or_insert(json!([[], []]));
     kept.insert(WHOLE.into(), json!(hash(&written)));
-    Value::Object(kept)
+    event.insert(KEPT.into(), Value::Object(kept));
 }
 
 /// Whether it is known how an event said when it was made, be it not at all.

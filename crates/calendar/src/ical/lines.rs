@@ -56,7 +56,8 @@ fn has_value(text: &str) -> bool {
 }
 
 impl Line {
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    /// Parses one unfolded line.
+    pub fn parse(text: &str) -> Option<Self> {
         let line = Parser::new(text).next()?;
         let params = line.params();
         let params = ParamIter::new(&params)

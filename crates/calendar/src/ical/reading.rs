@@ -416,15 +416,7 @@ fn collected(line: &Line, clock: &Clock, object: &mut Object) {
             );
         }
         "ATTACH" if !value.is_empty() => {
-            let is_inline =
-                line.param("ENCODING").is_some_and(|it| it.eq_ignore_ascii_case("BASE64"));
-            let kind = line.param("FMTTYPE");
-            let href = match is_inline {
-                true => {
-                    format!("data:{};base64,{value}", kind.unwrap_or("application/octet-stream"))
-                }
-                false => value.to_owned(),
-            };
+            let (kind, href) = (line.param("FMTTYPE"), attachment_href(line));
             let mut link = json!({"@type": "Link", "href": href, "rel": "enclosure"});
             let members = [
                 ("contentType", kind.map(|it| json!(it))),
@@ -471,6 +463,19 @@ fn id_of(line: &Line, value: &str) -> String {
     match line.param("JSID").filter(|id| is_id(id)) {
         Some(id) => id.to_owned(),
         None => hashed(value),
+    }
+}
+
+/// The ID that an `ATTACH` line has among its event's `links`.
+pub fn attachment_id(line: &Line) -> String {
+    id_of(line, &attachment_href(line))
+}
+
+fn attachment_href(line: &Line) -> String {
+    let (kind, value) = (line.param("FMTTYPE"), line.value.trim());
+    match line.param("ENCODING").is_some_and(|encoding| encoding.eq_ignore_ascii_case("BASE64")) {
+        true => format!("data:{};base64,{value}", kind.unwrap_or("application/octet-stream")),
+        false => value.to_owned(),
     }
 }
 

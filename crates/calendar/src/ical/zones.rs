@@ -3,7 +3,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::{Offset, TimeZone};
@@ -28,6 +28,8 @@ type CacheKey = (String, Option<i16>);
 pub(super) struct Zones<'a> {
     /// By name, without backslashes: programs disagree on where a TZID is escaped.
     defined: BTreeMap<String, &'a Component>,
+    /// A stored event's own definitions, which are already resolved.
+    stored: &'a [Arc<Stored>],
     /// Names that stay unknown, because they were unknown when a stored event was read.
     ignored: Vec<String>,
     /// The first year of the current event. Without it, no definition is replaced by an IANA zone.
@@ -35,16 +37,58 @@ pub(super) struct Zones<'a> {
     is_stored: bool,
     cache: RefCell<BTreeMap<CacheKey, Option<Named>>>,
     /// The definitions that the current event needs, by ID.
-    used: RefCell<BTreeMap<String, Rc<Value>>>,
+    used: RefCell<BTreeMap<String, Arc<Value>>>,
 }
 
 /// What a TZID stands for.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(super) struct Named {
     /// As JSCalendar names it: with a slash at the front if it is the event's own.
     pub(super) id: String,
     pub(super) zone: Zone,
-    definition: Option<Rc<Value>>,
+    definition: Option<Arc<Value>>,
+}
+
+/// One of a stored event's `timeZones`, as it is written and as that is read again.
+#[derive(Debug)]
+pub(super) struct Stored {
+    pub(super) component: Component,
+    read_back: Option<Named>,
+}
+
+/// The definitions of the events that were written last. Those from one file usually share theirs.
+#[derive(Debug, Default)]
+pub(super) struct StoredCache(Vec<Arc<Stored>>);
+
+impl StoredCache {
+    /// Comparing a definition takes a fraction of the time to write and read it.
+    const MAX: usize = 8;
+
+    pub(super) fn of(&mut self, event: &Object) -> Vec<Arc<Stored>> {
+        let all = event.get("timeZones").and_then(Value::as_object);
+        all.into_iter().flat_map(Object::values).filter_map(|zone| self.get(zone)).collect()
+    }
+
+    fn get(&mut self, definition: &Value) -> Option<Arc<Stored>> {
+        let is_same = |stored: &&Arc<Stored>| {
+            stored.read_back.as_ref().and_then(|named| named.definition.as_deref())
+                == Some(definition)
+        };
+        if let Some(stored) = self.0.iter().find(is_same) {
+            return Some(Arc::clone(stored));
+        }
+        let component = written(definition)?;
+        let stored = Arc::new(Stored { read_back: custom(&component), component });
+        self.0.truncate(Self::MAX - 1);
+        self.0.insert(0, Arc::clone(&stored));
+        Some(stored)
+    }
+}
+
+impl Stored {
+    pub(super) fn has_name(&self, tzid: &str) -> bool {
+        self.component.line("TZID").is_some_and(|line| plain(&line.value) == plain(tzid))
+    }
 }
 
 /// IANA's zone that a name means: itself, or at the end of a longer one, as some programs write it.
@@ -79,6 +123,7 @@ impl<'a> Zones<'a> {
             .collect();
         Self {
             defined,
+            stored: &[],
             ignored: Vec::new(),
             year: Cell::new(None),
             is_stored: false,
@@ -88,8 +133,8 @@ impl<'a> Zones<'a> {
     }
 
     /// The zones as a stored event has them: its own definitions, and the names that were dropped.
-    pub(super) fn of_stored(definitions: &'a [Component], dropped: Vec<String>) -> Self {
-        Self { ignored: dropped, is_stored: true, ..Self::of(definitions.iter()) }
+    pub(super) fn of_stored(stored: &'a [Arc<Stored>], dropped: Vec<String>) -> Self {
+        Self { stored, ignored: dropped, is_stored: true, ..Self::of(std::iter::empty()) }
     }
 
     /// The name of the file's only definition besides UTC, which is the author's zone.
@@ -102,7 +147,7 @@ impl<'a> Zones<'a> {
     pub(super) fn find(&self, name: &str) -> Option<Named> {
         let found = self.cached(name)?;
         if let Some(definition) = &found.definition {
-            self.used.borrow_mut().insert(found.id.clone(), Rc::clone(definition));
+            self.used.borrow_mut().insert(found.id.clone(), Arc::clone(definition));
         }
         Some(found)
     }
@@ -145,6 +190,10 @@ impl<'a> Zones<'a> {
         if self.ignored.iter().any(|ignored| ignored == name) {
             return None;
         }
+        let stored = self.stored.iter().rfind(|stored| stored.has_name(name));
+        if let Some(own) = stored.and_then(|stored| stored.read_back.clone()) {
+            return Some(own);
+        }
         let component = self.defined.get(&plain(name)).copied();
         if let Some((id, _)) = component.and_then(|zone| iana(&zone.line(LOCATION)?.value)) {
             return known(id);
@@ -169,7 +218,7 @@ fn custom(component: &Component) -> Option<Named> {
     Some(Named {
         zone: Zone::defined(&id, &definition)?,
         id,
-        definition: Some(Rc::new(definition)),
+        definition: Some(Arc::new(definition)),
     })
 }
 
@@ -266,7 +315,7 @@ pub(super) fn tzid(object: &Object, id: &str) -> String {
 // ---- Writing ----
 
 /// The definition of a zone that an event has of its own.
-pub(super) fn written(definition: &Value) -> Option<Component> {
+fn written(definition: &Value) -> Option<Component> {
     let clock = Clock { zone: None, is_utc: false, is_date: false };
     let mut zone = Component::new("VTIMEZONE");
     zone.put("TZID", &values::escaped(definition.get("tzId")?.as_str()?));

@@ -1,7 +1,7 @@
 //! What an event's properties say of its times. Each that can't be read leaves a [`Problem`] and is
 //! taken for absent.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use jiff::civil::DateTime;
@@ -23,15 +23,29 @@ const OWN_ZONES_MAX: usize = 16;
 
 /// Zones that an event defines itself: each is made once, as that may take some milliseconds.
 #[derive(Default)]
-pub(super) struct OwnZones(RefCell<BTreeMap<String, Option<Zone>>>);
+pub(super) struct OwnZones {
+    /// Most events have one at most, which then needs no list.
+    first: OnceCell<Zone>,
+    others: RefCell<BTreeMap<String, Option<Zone>>>,
+}
 
 impl OwnZones {
     fn find(&self, name: &str, event: &Object) -> Option<Zone> {
-        let mut known = self.0.borrow_mut();
-        if known.len() >= OWN_ZONES_MAX && !known.contains_key(name) {
+        if let Some(first) = self.first.get().filter(|first| first.name() == name) {
+            return Some(first.clone());
+        }
+        let mut others = self.others.borrow_mut();
+        if let Some(known) = others.get(name) {
+            return known.clone();
+        }
+        if others.len() + usize::from(self.first.get().is_some()) >= OWN_ZONES_MAX {
             return None;
         }
-        known.entry(name.to_owned()).or_insert_with(|| Zone::custom(name, event)).clone()
+        let zone = Zone::custom(name, event);
+        if zone.clone().is_none_or(|zone| self.first.set(zone).is_err()) {
+            others.insert(name.to_owned(), zone.clone());
+        }
+        zone
     }
 }
 

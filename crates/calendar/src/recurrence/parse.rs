@@ -227,14 +227,26 @@ fn error(path: &str, expected: &str, found: &Value) -> RuleError {
 /// A LocalDateTime (RFC 8984, 1.4.4): `2024-04-01T00:00:00`, and perhaps a fraction.
 pub(crate) fn local_date_time(text: &str) -> Option<DateTime> {
     let bytes = text.as_bytes();
-    let is_sound = bytes.len() >= 19
+    // The general parser takes several times as long for this, the usual form.
+    if let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, b'T', h1, h2, b':', n1, n2, b':', s1, s2] =
+        *bytes
+    {
+        let pair = |tens: u8, ones: u8| {
+            (tens.is_ascii_digit() && ones.is_ascii_digit())
+                .then(|| ((tens - b'0') * 10 + (ones - b'0')) as i8)
+        };
+        let year = i16::from(pair(y1, y2)?) * 100 + i16::from(pair(y3, y4)?);
+        let (hour, minute, second) = (pair(h1, h2)?, pair(n1, n2)?, pair(s1, s2)?);
+        return DateTime::new(year, pair(m1, m2)?, pair(d1, d2)?, hour, minute, second, 0).ok();
+    }
+    let is_sound = bytes.len() > 20
         && bytes[..19].iter().enumerate().all(|(at, byte)| match at {
             4 | 7 => *byte == b'-',
             10 => *byte == b'T',
             13 | 16 => *byte == b':',
             _ => byte.is_ascii_digit(),
         })
-        && (bytes.len() == 19 || (bytes.len() > 20 && bytes[19] == b'.'))
+        && bytes[19] == b'.'
         && bytes.iter().skip(20).all(u8::is_ascii_digit)
         && &bytes[17..19] != b"60";
     if is_sound { text.parse().ok() } else { None }
