@@ -15,11 +15,14 @@ struct World {
 
 impl World {
     fn new() -> Self {
+        Self::of(Cluster::of(&fasti(), &["Core", "Denver"]).unwrap())
+    }
+
+    fn of(cluster: Cluster) -> Self {
         let home = tempfile::tempdir().unwrap();
         let radicale =
             Radicale::start(&home.path().join("radicale"), Path::new(env!("CARGO_TARGET_TMPDIR")));
         let radicale = radicale.unwrap();
-        let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
         Self { cluster, radicale, _home: home }
     }
 
@@ -524,4 +527,38 @@ fn an_oversized_attachment_costs_neither_the_event_nor_the_original_file() {
     world.wait_there("the title", "big.ics", |text| text.contains("SUMMARY:Review"));
     let unfolded = world.there("big.ics").replace('\r', "").replace("\n ", "");
     assert!(unfolded.contains(&data) && !unfolded.contains("attachment-too-large"));
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn at_level_1_an_attachment_costs_neither_the_event_nor_the_original_file() {
+    let mut cluster = Cluster::found(&fasti(), "Unused").unwrap();
+    let dir = cluster.folder_of("Core");
+    fasti().prints(&dir, &["init", "--office", "Core", "--level", "1"]);
+    cluster.nodes[0] = Node::new(&fasti(), "Core", &dir);
+    cluster.nodes[0].start().unwrap();
+    let world = World::of(cluster);
+    let (fitting, large) = ("QUFB".repeat(2_000), "QkJC".repeat(50_000));
+    let write = |title: &str, files: &[&str]| {
+        let line = |data| format!("ATTACH;ENCODING=BASE64;VALUE=BINARY:{data}\n");
+        let files: String = files.iter().map(line).collect();
+        let text = format!(
+            "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:t\nBEGIN:VEVENT\nUID:big\nDTSTAMP:20260101T000000Z\n\
+             DTSTART:20360310T090000Z\nSUMMARY:{title}\n{files}END:VEVENT\nEND:VCALENDAR\n"
+        );
+        world.radicale.write("big.ics", &text).unwrap();
+        wait_for(title, || Ok(event(world.core(), "big")["title"] == title)).unwrap();
+        let links = event(world.core(), "big")["links"].to_string();
+        (links.contains(&fitting), links.contains("attachment-too-large.txt"))
+    };
+    world.subscribe_at(world.core());
+    assert_eq!(write("Audit", &[&fitting]), (true, false));
+    assert_eq!(write("Audit again", &[&fitting, &large]), (true, true));
+
+    world.core().api().send("PATCH", "/v1/events/big", &json!({ "title": "Review" })).unwrap();
+    wait_for("the title", || Ok(world.there("big.ics").contains("SUMMARY:Review"))).unwrap();
+    let unfolded = world.there("big.ics").replace('\r', "").replace("\n ", "");
+    assert!(unfolded.contains(&fitting) && unfolded.contains(&large));
+    assert_eq!(unfolded.matches("ATTACH").count(), 2);
+    assert_eq!(write("Closed", &[&fitting]), (true, false));
 }

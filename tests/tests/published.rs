@@ -197,3 +197,36 @@ fn a_sloppy_feed_keeps_its_events_and_its_problems_are_shown() {
     server.answer_with(feed("20260102T000000Z", ":soon"));
     shows("DTSTART is no date: \"soon\"");
 }
+
+#[test]
+fn oversized_attachments_never_cost_a_feed_its_event() {
+    let (server, home) = (Server::start(), tempfile::tempdir().unwrap());
+    let publish = |title: &str, files: &[(&str, usize)]| {
+        let attachment = |(data, repeats): &(&str, usize)| {
+            format!("ATTACH;ENCODING=BASE64;VALUE=BINARY:{}\r\n", data.repeat(*repeats))
+        };
+        let files: String = files.iter().map(attachment).collect();
+        server.answer_with(format!(
+            "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nUID:1\r\nDTSTART;VALUE=DATE:20360704\r\nSUMMARY:{title}\r\n\
+             {files}END:VEVENT\r\nEND:VCALENDAR\r\n"
+        ));
+    };
+    fasti().prints(home.path(), &["init", "--office", "Denver", "--level", "1"]);
+    let mut node = Node::new(&fasti(), "Denver", home.path());
+    node.start().unwrap();
+    let links_of = |title: &str| {
+        wait_for(title, || Ok(titles(&node) == [title])).unwrap();
+        let events = node.api().get("/v1/events").unwrap();
+        let links = events["events"][0]["event"]["links"].as_object().cloned().unwrap_or_default();
+        let is_note = |link: &Value| link["title"] == "attachment-too-large.txt";
+        links.values().map(|link| if is_note(link) { "note" } else { "file" }).collect::<Vec<_>>()
+    };
+    publish("Above level 1", &[("QUFB", 50_000)]);
+    fasti()
+        .prints(node.dir(), &["system", "add", "Feed", &server.url, "--option", "look_every_s=1"]);
+    assert_eq!(links_of("Above level 1"), ["note"]);
+    publish("Another file", &[("QkJC", 2_000)]);
+    assert_eq!(links_of("Another file"), ["file"]);
+    publish("Above every level", &["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| (data, 200_000)));
+    assert_eq!(links_of("Above every level"), ["note"; 4]);
+}

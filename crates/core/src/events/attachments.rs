@@ -3,11 +3,12 @@
 //! A calendar app cannot show a warning, so the note takes the attachment's place where users look for it.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::ical::{self, Line};
 use serde_json::{Value, json};
 
-use super::event::ICALENDAR_BYTES_MAX;
+use super::event::{EVENT_BYTES_MAX, ICALENDAR_BYTES_MAX};
 use crate::error::Object;
 
 /// "This attachment was too large to store in the calendar.", in Base64.
@@ -37,7 +38,7 @@ pub fn shorten_copy(copy: &str) -> Cow<'_, [u8]> {
     shorten(copy.as_bytes(), line_limit(copy))
 }
 
-/// Puts the attachments that [`shorten_copy`] replaced in `copy` back into the text that will overwrite it.
+/// Puts the attachments of `copy` that Fasti replaced with notes back into the text that will overwrite it.
 ///
 /// ```
 /// use fasti_core::attachments::{restore_copy, shorten_copy};
@@ -47,21 +48,45 @@ pub fn shorten_copy(copy: &str) -> Cow<'_, [u8]> {
 /// assert!(restore_copy(edited, &copy) == copy.replace("Audit", "Review"));
 /// ```
 pub fn restore_copy(text: String, copy: &str) -> String {
-    let limit = line_limit(copy);
-    let originals: Vec<&[u8]> =
-        lines(copy.as_bytes()).filter(|line| is_oversized(line, limit)).collect();
-    if originals.is_empty() {
+    let large = || lines(copy.as_bytes()).filter(|line| is_oversized(line, SMALL_BYTES_MAX));
+    if large().next().is_none() {
         return text;
     }
-    let is_note = |line: &[u8]| {
-        let unfolded = String::from_utf8_lossy(line).replace("\r\n ", "");
-        is_oversized(line, 0) && unfolded.trim_end().ends_with(NOTE)
+    // A note that the core wrote has its attachment's ID.
+    let by_id: BTreeMap<String, &[u8]> =
+        large().filter_map(|line| Some((ical::attachment_id(&parse(line)?), line))).collect();
+    // The notes from `shorten_copy` have none. A new override repeats the attachments of its series.
+    let limit = line_limit(copy);
+    let mut unnamed =
+        large().filter(|line| line.len() > limit).collect::<Vec<_>>().into_iter().cycle();
+    let mut original = |line: &[u8]| {
+        let is_small_attachment = is_oversized(line, 0) && line.len() <= SMALL_BYTES_MAX;
+        let note = is_small_attachment.then(|| parse(line))?.filter(|line| line.value == NOTE)?;
+        match note.param("JSID") {
+            Some(id) => by_id.get(id).copied(),
+            None => unnamed.next(),
+        }
     };
-    // A new override repeats the attachments of its series.
-    let mut originals = originals.into_iter().cycle();
-    let restored = lines(text.as_bytes())
-        .flat_map(|line| if is_note(line) { originals.next().unwrap_or(line) } else { line });
+    let restored = lines(text.as_bytes()).flat_map(|line| original(line).unwrap_or(line));
     String::from_utf8_lossy(&restored.copied().collect::<Vec<u8>>()).into_owned()
+}
+
+/// Replaces all but small attachments of a parsed event, if they alone exceed the limit on events.
+pub fn shorten_event(event: &mut Object) {
+    let mut bytes = 0;
+    each_link(event, &mut |_, link| bytes += inline_file(link).map_or(0, str::len));
+    if bytes > EVENT_BYTES_MAX {
+        replace(event, |_, _| true);
+    }
+}
+
+fn parse(folded: &[u8]) -> Option<Line> {
+    let folded = String::from_utf8_lossy(folded);
+    let mut parts = folded.lines();
+    let first = parts.next();
+    Line::parse(
+        &first.into_iter().chain(parts.filter_map(|part| part.get(1..))).collect::<String>(),
+    )
 }
 
 fn line_limit(copy: &str) -> usize {
@@ -97,22 +122,41 @@ pub(crate) fn without_new(
     event: &Object,
     stored: impl FnOnce() -> Option<Object>,
 ) -> Option<Object> {
-    if !event.contains_key("links") && !event.contains_key("recurrenceOverrides") {
-        return None;
-    }
-    let mut shorter = event.clone();
-    let mut has_inline = false;
-    each_inline(&mut shorter, &mut |_| has_inline = true);
-    if !has_inline {
+    if !has_inline(event) {
         return None;
     }
     let mut known = BTreeSet::new();
-    each_inline(&mut stored().unwrap_or_default(), &mut |link| {
-        known.insert(link["href"].to_string());
+    each_link(&mut stored().unwrap_or_default(), &mut |_, link| {
+        known.extend(inline_file(link).map(str::to_owned));
     });
+    let mut shorter = event.clone();
+    replace(&mut shorter, |_, file| !known.contains(file)).then_some(shorter)
+}
+
+/// Gives another system's copy the notes that `stored` has in place of its attachments.
+pub(crate) fn adopt_notes(copy: &mut Object, stored: &Object) {
+    let mut ids = BTreeSet::new();
+    each_link(&mut stored.clone(), &mut |id, link| {
+        if link["href"].as_str().is_some_and(|href| href.ends_with(NOTE)) {
+            ids.insert(id.to_owned());
+        }
+    });
+    replace(copy, |id, _| ids.contains(id));
+}
+
+/// Whether the series or an occurrence holds a file that is not small.
+pub(crate) fn has_inline(event: &Object) -> bool {
+    event.iter().any(|(path, value)| {
+        inline_file(value).is_some()
+            || path != "participants" && value.as_object().is_some_and(has_inline)
+    })
+}
+
+/// Replaces the files that `is_wanted` selects by their link's ID and their content. Returns whether there were any.
+fn replace(event: &mut Object, is_wanted: impl Fn(&str, &str) -> bool) -> bool {
     let mut is_changed = false;
-    each_inline(&mut shorter, &mut |link| {
-        if !known.contains(&link["href"].to_string()) {
+    each_link(event, &mut |id, link| {
+        if inline_file(link).is_some_and(|file| is_wanted(id, file)) {
             is_changed = true;
             *link = json!({
                 "@type": "Link",
@@ -123,18 +167,19 @@ pub(crate) fn without_new(
             });
         }
     });
-    is_changed.then_some(shorter)
+    is_changed
 }
 
-/// Visits the links that hold a file, in the series and in its occurrences.
-fn each_inline(event: &mut Object, visit: &mut dyn FnMut(&mut Value)) {
+fn inline_file(link: &Value) -> Option<&str> {
+    link["href"].as_str().filter(|href| href.len() > SMALL_BYTES_MAX && href.starts_with("data:"))
+}
+
+/// Visits the links of the series and of its occurrences, with their IDs.
+fn each_link(event: &mut Object, visit: &mut dyn FnMut(&str, &mut Value)) {
     for (path, value) in event {
-        let is_inline = value["href"]
-            .as_str()
-            .is_some_and(|href| href.len() > SMALL_BYTES_MAX && href.starts_with("data:"));
         match value {
-            _ if is_inline => visit(value),
-            Value::Object(inner) if path != "participants" => each_inline(inner, visit),
+            _ if value["href"].is_string() => visit(path.rsplit('/').next().unwrap_or(path), value),
+            Value::Object(inner) if path != "participants" => each_link(inner, visit),
             _ => {}
         }
     }

@@ -4,7 +4,7 @@ use fasti_calendar::ical;
 use serde_json::json;
 
 use super::claims::{self, Reason};
-use super::events;
+use super::{attachments, events};
 use crate::error::{CommandError, Condition, Object};
 use crate::events::origin::{EXTERNAL, INVITE, is_external_meeting, is_invited_elsewhere};
 use crate::events::participant::Response;
@@ -27,8 +27,16 @@ pub(crate) fn import(
     edit: &ImportEdit,
     branch_log: Incarnation,
 ) -> Result<Vec<EntryHash>, CommandError> {
-    let uid = &edit.uid;
     mark_earlier_import(tx, edit)?;
+    attachments::retry_copy_without(tx, edit, |tx, edit| apply_copy(tx, edit, branch_log))
+}
+
+fn apply_copy(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    branch_log: Incarnation,
+) -> Result<Vec<EntryHash>, CommandError> {
+    let uid = &edit.uid;
     let interpretation =
         tx.interpret(uid, Change::Import { edit, branch_log }, &Condition::Always)?;
     let is_protected = parts::is_part(uid)
