@@ -4,7 +4,8 @@
 
 use std::path::Path;
 
-use fasti_tests::{Cluster, fasti, refuses, says, tests_dir};
+use fasti_tests::mocks::SmtpSink;
+use fasti_tests::{Cluster, fasti, refuses, says, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 const FILE: &str = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Other//EN\r\n\
@@ -162,4 +163,53 @@ fn a_long_list_of_policies_is_imported_once() {
     assert_eq!(says(core, &import), "250 policies imported: 0 new, 250 known before\n");
     let events = api.get("/v1/events/policy-HB%20249/history").unwrap();
     assert_eq!(events["edits"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn a_dry_run_predicts_messages_that_are_many_requests_apart() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let (core, file) = (cluster.nodes[0].dir(), cluster.root().join("inbox.ics"));
+    let message = |method: &str, uid: usize| {
+        format!(
+            "BEGIN:VCALENDAR\nMETHOD:{method}\nBEGIN:VEVENT\nUID:{uid}@example.org\nSUMMARY:Budget\n\
+             DTSTART:20270607T090000Z\nEND:VEVENT\nEND:VCALENDAR\n"
+        )
+    };
+    // The command sends 200 items at a time.
+    let requests: String = (0..210).map(|uid| message("REQUEST", uid)).collect();
+    std::fs::write(&file, requests + &message("CANCEL", 0)).unwrap();
+    let import = ["event", "import", file.to_str().unwrap(), "--json"];
+    let predicted = says(core, &[&import[..], &["--dry-run"]].concat());
+    assert_eq!(predicted, says(core, &import));
+    let report: Value = serde_json::from_str(&predicted).unwrap();
+    assert_eq!([&report["created"], &report["changed"], &report["skipped"]], [210, 1, 0]);
+}
+
+#[test]
+fn repairing_a_meeting_sends_no_mail_and_keeps_the_responses() {
+    let (cluster, smtp) = (Cluster::found(&fasti(), "Core").unwrap(), SmtpSink::start().unwrap());
+    let core = &cluster.nodes[0];
+    let meeting = |uid: &str, zone: &str| {
+        let text = format!(
+            "BEGIN:VEVENT\nUID:{uid}\nSUMMARY:{uid}\nDTSTART;TZID={zone}:20360607T090000\n\
+             ORGANIZER:mailto:ann@example.org\nATTENDEE;PARTSTAT=ACCEPTED:mailto:bob@example.org\nEND:VEVENT\n"
+        );
+        let event = fasti_calendar::ical::read(text.as_bytes()).events.remove(0).1;
+        core.api().send("PUT", &format!("/v1/events/{uid}"), &event.into()).unwrap();
+    };
+    meeting("old", "Europe/Berlim");
+    says(
+        core.dir(),
+        &["system", "add", "Mail", &smtp.url(), "--option", "from=calendar@example.org"],
+    );
+    says(core.dir(), &["event", "check", "--repair", "--time-zone", "Europe/Berlin"]);
+    meeting("new", "Europe/Berlin");
+    let is_done =
+        || Ok(smtp.count() > 0 && core.api().get("/v1/status")?["deliveries"]["pending"] == 0);
+    wait_for("the mail", is_done).unwrap();
+    let invitations = smtp.invitations();
+    assert!(invitations.iter().all(|text| text.contains("UID:new")), "{invitations:?}");
+    let repaired = core.api().event("old").unwrap().unwrap();
+    assert_eq!(repaired["timeZone"], "Europe/Berlin");
+    assert!(repaired["participants"].to_string().contains("accepted"), "{repaired}");
 }

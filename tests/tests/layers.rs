@@ -29,6 +29,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "format options table",
             "archive event_rows policy_rows",
             "file",
+            "groups",
         ],
     ),
     ("webhook", &["delivery signature", "receiver"]),

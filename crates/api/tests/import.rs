@@ -320,3 +320,51 @@ fn a_policy_that_ends_in_9999_is_shown() {
     let agenda = json(&node, "GET /v1/events?expand=true&from=2027-04-01&to=2027-04-01", "").json();
     assert_eq!(agenda["occurrences"][0]["uid"], "policy-Q");
 }
+
+#[test]
+fn a_dry_run_predicts_further_messages_about_one_uid() {
+    let message = |method: &str, uid: &str, lines: &str| {
+        format!(
+            "BEGIN:VCALENDAR\nMETHOD:{method}\nBEGIN:VEVENT\nUID:{uid}@example.org\nDTSTAMP:20270101T000000Z\n\
+             ORGANIZER:mailto:ann@example.org\n{lines}\nEND:VEVENT\nEND:VCALENDAR\n"
+        )
+    };
+    let request = |uid: &str, sequence: u8, title: &str| {
+        let lines = format!(
+            "SEQUENCE:{sequence}\nSUMMARY:{title}\nDTSTART:20270607T090000Z\nRRULE:FREQ=WEEKLY;COUNT=3\n\
+             ATTENDEE:mailto:bob@example.org\nBEGIN:VALARM\nACTION:DISPLAY\nTRIGGER:-PT5M\nEND:VALARM"
+        );
+        message("REQUEST", uid, &lines)
+    };
+    let later = [
+        request("a", 1, "Budget"),
+        request("a", 2, "Hearing"),
+        request("a", 0, "Draft"),
+        message("REPLY", "a", "SEQUENCE:2\nATTENDEE;PARTSTAT=ACCEPTED:mailto:bob@example.org"),
+        message("CANCEL", "a", "SEQUENCE:3\nRECURRENCE-ID:20270614T090000Z"),
+        message("CANCEL", "a", "SEQUENCE:4"),
+        message("CANCEL", "a", "SEQUENCE:4"),
+    ];
+    // The API gives the core 200 items at a time.
+    for others in [0, 210] {
+        let between: String = (0..others).map(|n| request(&n.to_string(), 0, "Other")).collect();
+        let file = request("a", 1, "Budget") + &between + &later.concat();
+        let report = import(&TestNode::start(), "events", file.as_bytes());
+        let counts = ["created", "updated", "changed", "skipped"].map(|name| &report[name]);
+        assert_eq!(counts, [others + 1, 6, 4, 1], "{report}");
+    }
+}
+
+#[test]
+fn a_dry_run_predicts_two_items_about_one_policy() {
+    let item = |line: u8, title: &str| json!({ "line": line, "content": { "policy_id": "P-1", "start_date": "2027-06-07", "title": title } });
+    let (node, items) =
+        (TestNode::start(), json!([item(1, "Parks"), item(2, "Pools")]).to_string());
+    let run = |dry_run: bool| {
+        json(&node, &format!("POST /v1/import/items?subject=policies&dry_run={dry_run}"), &items)
+            .json()
+    };
+    let (predicted, real) = (run(true), run(false));
+    assert_eq!(predicted, real);
+    assert_eq!([&real["created"], &real["changed"]], [1, 1]);
+}

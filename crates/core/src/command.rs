@@ -35,7 +35,7 @@ pub use crate::model::{CopyOwner, PlannedAction, PlannedChange, SyncPreview};
 pub use crate::model::{
     EvidenceView, OfficeEvidence, PrivateVisibility, SignOffView, VersionReport, VersionTotals,
 };
-pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
+pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome, Predictions};
 pub use crate::person::{Person, PersonRole};
 use crate::receipt_proof::ReceiptProof;
 use crate::statement::{Admit, Invite, Remove, Succeed};

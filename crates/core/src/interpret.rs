@@ -56,6 +56,8 @@ pub(crate) struct Input<'a> {
     pub(crate) condition: &'a Condition,
     /// Unix time in milliseconds.
     pub(crate) time: i64,
+    /// For a dry run, a working copy that stands in for the stored one. The result must not be committed.
+    pub(crate) predicted: Option<&'a Object>,
 }
 
 /// The meaning of a change that is not refused.
@@ -108,11 +110,15 @@ pub(crate) fn interpret(
     calendars: &CalendarState,
     input: Input<'_>,
 ) -> Result<Interpretation, CommandError> {
-    let Input { uid, change, actor, condition, time } = input;
+    let Input { uid, change, actor, condition, time, predicted } = input;
     if parts::is_part(uid) && matches!(change, Change::Import { .. }) {
         return Ok(Interpretation::Outdated(Vec::new()));
     }
-    let (target, user) = (Target::load(log, calendars, uid), meetings::user(log, actor));
+    let target = match predicted {
+        Some(event) => Target::predicted(log, uid, event)?,
+        None => Target::load(log, calendars, uid),
+    };
+    let user = meetings::user(log, actor);
     let creates =
         matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
     meetings::check_visible(log, calendars, actor, uid)

@@ -20,7 +20,8 @@ pub use bookings::{
 };
 pub(crate) use conflicts::conflict_id;
 pub use conflicts::{ChoiceView, ConflictKind, ConflictValue, ConflictView, ConflictsQuery};
-pub use file_import::{FileImport, FileImported, FileItem, ImportOutcome};
+pub(crate) use file_import::Prediction;
+pub use file_import::{FileImport, FileImported, FileItem, ImportOutcome, Predictions};
 pub use plans::{ErasurePlan, EventSample, KeepReason, PersonErasureView};
 pub use report::*;
 pub use systems::{

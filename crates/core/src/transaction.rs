@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::actor::Actor;
 use crate::approvals::{Approval, FourEyes};
 use crate::booking::resource::Reservation;
-use crate::error::{CommandError, Condition};
+use crate::error::{CommandError, Condition, Object};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
@@ -140,7 +140,20 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {
-        let input = Input { uid, change, actor: &self.actor, condition, time: self.time };
+        let (actor, time) = (&self.actor, self.time);
+        let input = Input { uid, change, actor, condition, time, predicted: None };
+        interpret(self.log, self.calendars, input)
+    }
+
+    /// Interprets a change to the working copy that the earlier items of a dry run predict.
+    pub(crate) fn predict(
+        &self,
+        uid: &str,
+        change: Change<'_>,
+        predicted: &Object,
+    ) -> Result<Interpretation, CommandError> {
+        let (actor, time, condition) = (&self.actor, self.time, &Condition::Always);
+        let input = Input { uid, change, actor, condition, time, predicted: Some(predicted) };
         interpret(self.log, self.calendars, input)
     }
 

@@ -83,7 +83,12 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             condition: Condition::Always,
         }
         .into(),
-        FileImport { item: Box::new(FileItem::Policy(Object::new())), dry_run: true }.into(),
+        FileImport {
+            item: Box::new(FileItem::Policy(Object::new())),
+            dry_run: true,
+            predictions: Default::default(),
+        }
+        .into(),
         Discard { uid: uid.clone(), condition: condition.clone() }.into(),
         EditCalendar { calendar: "team".into(), patch: None }.into(),
         Resolve { conflict: none(), keep: Value::Null }.into(),

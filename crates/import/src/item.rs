@@ -38,3 +38,11 @@ pub struct Item {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_uid: Option<String>,
 }
+
+impl Item {
+    /// The event's UID or the policy's ID. Items with different keys never affect each other.
+    pub fn key(&self, subject: Subject) -> &str {
+        let name = if subject == Subject::Policies { "policy_id" } else { "uid" };
+        self.content.get(name).and_then(|key| key.as_str()).unwrap_or_default()
+    }
+}

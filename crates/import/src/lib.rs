@@ -21,6 +21,7 @@ mod error;
 mod event_rows;
 mod file;
 mod format;
+mod groups;
 mod item;
 mod options;
 mod policy_rows;
@@ -29,6 +30,7 @@ mod table;
 
 pub use error::Error;
 pub use file::read;
+pub use groups::read_groups;
 pub use item::{Item, Subject};
 pub use options::Options;
 pub use report::{Message, Report};

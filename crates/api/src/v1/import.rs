@@ -3,12 +3,14 @@
 mod bodies;
 mod legacy;
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use fasti_calendar::Zone;
 use fasti_calendar::merge::Incoming;
-use fasti_core::command::{FileImport, FileImported, FileItem, ImportOutcome};
+use fasti_core::command::{FileImport, FileImported, FileItem, ImportOutcome, Predictions};
 use fasti_import::dates::DateOrder;
 use fasti_import::{Item, Message, Options, Report, Subject};
 use jiff::Timestamp;
@@ -144,7 +146,7 @@ pub(crate) async fn policies(
 }
 
 pub(crate) const ITEMS: Doc = Doc::new("importItems", "Import items that the client read from a file")
-    .details("Merges items as the file routes do. The command line uses it to import large files in batches.")
+    .details("Merges items as the file routes do. The command line uses it to import large files in batches. A dry run needs all items about one UID in the same request.")
     .outcomes(OUTCOMES);
 
 pub(crate) async fn items(
@@ -152,11 +154,24 @@ pub(crate) async fn items(
     Query(query): Query<ItemsQuery>,
     Items(items): Items,
 ) -> Result<ImportResponse, Problem> {
-    let (mut result, mut items) = (ImportResult::default(), items.into_iter());
-    while items.len() > 0 && result.stopped.is_none() {
-        write(&app, items.by_ref().take(BATCH).collect(), &query, &mut result).await?;
+    let (mut result, mut groups) = (ImportResult::default(), group(items, &query).into_iter());
+    while groups.len() > 0 && result.stopped.is_none() {
+        write(&app, groups.by_ref().take(BATCH).collect(), &query, &mut result).await?;
     }
+    result.report.finish(Vec::new());
     Ok(respond(result))
+}
+
+/// In a dry run, the items about one UID form a group. Otherwise each item is its own.
+fn group(items: Vec<Item>, query: &ItemsQuery) -> Vec<Vec<Item>> {
+    if !query.dry_run {
+        return items.into_iter().map(|item| vec![item]).collect();
+    }
+    let mut groups: BTreeMap<String, Vec<Item>> = BTreeMap::new();
+    for item in items {
+        groups.entry(item.key(query.subject).to_owned()).or_default().push(item);
+    }
+    groups.into_values().collect()
 }
 
 /// Writes items while the file is being read, so that only a few batches are in memory.
@@ -168,8 +183,13 @@ async fn import_file(
 ) -> Result<ImportResponse, Problem> {
     options.encoding = options.encoding.or(file.charset);
     let (sender, mut receiver) = mpsc::channel(BATCH);
+    let dry_run = query.dry_run;
     let reading = app.handle.aside(move || {
-        fasti_import::read(&file.bytes, &options, |item| sender.blocking_send(item).is_ok())
+        let send = |group| sender.blocking_send(group).is_ok();
+        match dry_run {
+            true => fasti_import::read_groups(&file.bytes, &options, send),
+            false => fasti_import::read(&file.bytes, &options, |item| send(vec![item])),
+        }
     });
     let writing = async move {
         let (mut result, mut batch) = (ImportResult::default(), Vec::new());
@@ -200,21 +220,49 @@ fn respond(result: ImportResult) -> ImportResponse {
     }
 }
 
+/// Items that are imported one after the other.
+struct Group {
+    items: std::vec::IntoIter<Item>,
+    predictions: Predictions,
+}
+
 /// Fails only if the node fails before anything was imported.
 async fn write(
     app: &AppState,
-    items: Vec<Item>,
+    groups: Vec<Vec<Item>>,
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
-    let items = legacy::find_former_uids(app, items).await?;
+    let start =
+        |items: Vec<Item>| Group { items: items.into_iter(), predictions: Predictions::default() };
+    let mut groups: Vec<Group> = groups.into_iter().map(start).collect();
+    while !groups.is_empty() && result.stopped.is_none() {
+        write_next(app, &mut groups, query, result).await?;
+        groups.retain(|group| group.items.len() > 0);
+    }
+    Ok(())
+}
+
+/// Imports the next item of each group.
+async fn write_next(
+    app: &AppState,
+    groups: &mut [Group],
+    query: &ItemsQuery,
+    result: &mut ImportResult,
+) -> Result<(), Problem> {
+    let items = groups.iter_mut().filter_map(|group| group.items.next()).collect();
+    let items = legacy::find_former_uids(app, items).await?.into_iter().zip(&*groups);
     let (places, requests): (Vec<Message>, Vec<FileImport>) =
-        items.into_iter().map(|item| request(item, query)).unzip();
+        items.map(|(item, group)| request(item, query, group.predictions.clone())).unzip();
+    let answers = app.handle.ask_all(requests).await;
     let (mut report, mut failure) = (Report::default(), None);
-    for (place, answer) in places.into_iter().zip(app.handle.ask_all(requests).await) {
+    for ((place, answer), group) in places.into_iter().zip(answers).zip(groups) {
         report.found += 1;
         match answer.map_err(Problem::from) {
-            Ok(imported) => count(&mut report, &place, imported),
+            Ok(mut imported) => {
+                group.predictions = std::mem::take(&mut imported.predictions);
+                count(&mut report, &place, imported);
+            }
             Err(problem)
                 if matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422) =>
             {
@@ -237,7 +285,7 @@ async fn write(
 }
 
 /// The core's request, and a message without a reason that locates the item.
-fn request(item: Item, query: &ItemsQuery) -> (Message, FileImport) {
+fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message, FileImport) {
     let Item { content, line, source, method, modified, former_uid } = item;
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
     let name = name.and_then(Value::as_str).map(|name| name.chars().take(80).collect());
@@ -256,7 +304,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, FileImport) {
         }
     };
     let place = Message { source, line, item: name, reason: String::new(), is_error: false };
-    (place, FileImport { item: Box::new(item), dry_run: query.dry_run })
+    (place, FileImport { item: Box::new(item), dry_run: query.dry_run, predictions })
 }
 
 fn count(report: &mut Report, place: &Message, imported: FileImported) {

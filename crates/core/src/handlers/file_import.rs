@@ -1,24 +1,24 @@
 //! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
 
+mod destination;
+
 use std::collections::BTreeSet;
 
 use fasti_calendar::ical::{KEPT, fingerprint};
 use fasti_calendar::merge::{self, Incoming, Note};
 use serde_json::{Value, json};
 
-use super::events::apply;
-use crate::error::{CommandError, Condition, Object};
+use self::destination::Destination;
+use crate::error::{CommandError, Object};
 use crate::events::meeting::has_participants;
 use crate::events::origin::INVITE;
 use crate::events::place::{CALENDAR, KNOWN_AS, uid_beside};
 use crate::events::policy::{self, PolicyEvent, PolicyKind};
 use crate::events::{attachments, event};
-use crate::interpret::{Change, Edit, Interpretation, Parts};
+use crate::interpret::{Change, Interpretation};
 use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 use crate::rules::{meetings, policies};
-use crate::statement::{EventEdit, Statement};
 use crate::transaction::Transaction;
-use crate::views;
 
 const PENDING: &str =
     "this change is pending; calendars show the approved version until it is approved";
@@ -27,56 +27,55 @@ pub(crate) fn import(
     tx: &mut Transaction<'_>,
     request: FileImport,
 ) -> Result<FileImported, CommandError> {
-    match *request.item {
-        FileItem::Policy(payload) => import_policy(tx, payload, request.dry_run),
+    let mut to = Destination { tx, predictions: request.dry_run.then_some(request.predictions) };
+    let (mut warnings, mut kept_edits) = (Vec::new(), false);
+    let outcome = match *request.item {
+        FileItem::Policy(payload) => import_policy(&mut to, payload, &mut warnings)?,
         FileItem::Event { mut incoming, former_uid, calendar, overwrite } => {
-            let mut warnings = Vec::new();
             let uid = place(
-                tx,
+                &to,
                 &mut incoming,
                 former_uid,
                 calendar.as_deref(),
                 overwrite,
                 &mut warnings,
             )?;
-            // A user's earlier import put the file's alarms into their personal data.
-            let stored = views::event(tx.log(), tx.calendars(), tx.actor(), &uid);
-            let stored = stored.ok().map(|view| view.event);
+            let stored = to.view(&uid);
             let merged = merge::merge(stored.as_ref(), &incoming, overwrite);
-            let kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
+            kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
             warnings.extend(merged.notes.iter().map(Note::to_string));
             let is_skipped = merged.event.is_none() && !merged.notes.is_empty() && !kept_edits;
             let event = merged.event.or(stored.clone()).filter(|_| !is_skipped).map(|mut event| {
                 event.extend(calendar.map(|calendar| (CALENDAR.to_owned(), json!(calendar))));
                 event
             });
-            let outcome = match event {
+            match event {
                 None => ImportOutcome::Skipped,
                 Some(event) if Some(&event) == stored.as_ref() => ImportOutcome::Unchanged,
                 Some(mut event) => {
                     if has_participants(&event) {
                         event.insert(INVITE.into(), json!(false));
                     }
-                    write_event(tx, &uid, event, stored, request.dry_run, &mut warnings)?
+                    write_event(&mut to, &uid, event, stored, &mut warnings)?
                 }
-            };
-            Ok(FileImported { outcome, warnings, kept_edits })
+            }
         }
-    }
+    };
+    let predictions = to.predictions.unwrap_or_default();
+    Ok(FileImported { outcome, warnings, kept_edits, predictions })
 }
 
 /// Writes an event, without its new attachments if it is too large with them.
 fn write_event(
-    tx: &mut Transaction<'_>,
+    to: &mut Destination<'_, '_>,
     uid: &str,
     event: Object,
     stored: Option<Object>,
-    dry_run: bool,
     warnings: &mut Vec<String>,
 ) -> Result<ImportOutcome, CommandError> {
     let smaller = attachments::without_new(&event, || stored);
     let mut attempt = |event, warnings: &mut Vec<String>| {
-        write(tx, uid, Change::ReplaceFromFile(event), Object::clone, dry_run, warnings)
+        write(to, uid, Change::ReplaceFromFile(event), Object::clone, warnings)
     };
     let earlier_warnings = warnings.len();
     match (attempt(event, warnings), smaller) {
@@ -91,7 +90,7 @@ fn write_event(
 
 /// Finds the UID to store an event under, and sets it in the event.
 fn place(
-    tx: &Transaction<'_>,
+    to: &Destination<'_, '_>,
     incoming: &mut Incoming,
     former_uid: Option<String>,
     calendar: Option<&str>,
@@ -106,20 +105,19 @@ fn place(
         }
         uid => uid.to_owned(),
     };
-    let exists = |uid: &String| tx.event(uid).is_ok();
+    let exists = |uid: &String| to.working_copy(uid).is_some();
     let beside = calendar.map(|calendar| uid_beside(&own, calendar));
     let mut uid =
         beside.clone().filter(exists).or(former_uid.filter(exists)).unwrap_or_else(|| own.clone());
     // Warnings quote the stored event.
     let check_visible = |uid: &str| {
-        meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
+        meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), uid)
             .map_err(|_| meetings::private_to_another_user(uid))
     };
     check_visible(&uid)?;
-    if let Ok(stored) = tx.event(&uid) {
-        let is_other_calendar =
-            calendar.is_some_and(|calendar| calendar != stored.event.calendar());
-        if !overwrite && merge::is_unrelated(stored.event.object(), incoming, is_other_calendar) {
+    if let Some(stored) = to.working_copy(&uid) {
+        let is_other_calendar = calendar.is_some_and(|calendar| calendar != stored.calendar());
+        if !overwrite && merge::is_unrelated(stored.object(), incoming, is_other_calendar) {
             // In another calendar the event keeps its UID for calendar apps. One calendar cannot have it twice.
             let by_content = || fingerprint(&[&uid, text("title"), text("start")]);
             uid = beside.clone().filter(|_| is_other_calendar).unwrap_or_else(by_content);
@@ -127,7 +125,7 @@ fn place(
             if !exists(&uid) {
                 warnings.push(format!(
                     "UID {own:?} belongs to a different event, {:?}; both are kept, and this one has the UID {uid}",
-                    stored.event.title()
+                    stored.title()
                 ));
             }
         }
@@ -140,12 +138,12 @@ fn place(
 }
 
 fn import_policy(
-    tx: &mut Transaction<'_>,
+    to: &mut Destination<'_, '_>,
     mut payload: Object,
-    dry_run: bool,
-) -> Result<FileImported, CommandError> {
+    warnings: &mut Vec<String>,
+) -> Result<ImportOutcome, CommandError> {
     let uid = policy::uid(payload.get("policy_id").and_then(Value::as_str).unwrap_or_default());
-    let published = tx.event(&uid).ok().and_then(|copy| policy::published(copy.event.object()));
+    let published = to.working_copy(&uid).and_then(|event| policy::published(event.object()));
     for (name, value) in &mut payload {
         // Cells are text. A number that was published stays a number while it is the same.
         let known = published.as_ref().and_then(|fields| fields.get(name));
@@ -155,23 +153,21 @@ fn import_policy(
     }
     let kind = if published.is_some() { PolicyKind::Update } else { PolicyKind::Start };
     let publication = PolicyEvent::new(kind, payload)?;
-    let mut warnings = publication.warnings.clone();
+    warnings.clone_from(&publication.warnings);
     // These fields omit the type of the last publication, which alone is no change.
     let fields = |event: &Object| policy::published(event).unwrap_or_default();
-    let outcome = write(tx, &uid, Change::Publish(&publication), fields, dry_run, &mut warnings)?;
-    Ok(FileImported { outcome, warnings, kept_edits: false })
+    write(to, &uid, Change::Publish(&publication), fields, warnings)
 }
 
 /// Writes a change if it creates the event or alters one of its `fields`.
 fn write(
-    tx: &mut Transaction<'_>,
+    to: &mut Destination<'_, '_>,
     uid: &str,
     change: Change<'_>,
     fields: fn(&Object) -> Object,
-    dry_run: bool,
     warnings: &mut Vec<String>,
 ) -> Result<ImportOutcome, CommandError> {
-    let Interpretation::Edit(edit) = tx.interpret(uid, change, &Condition::Always)? else {
+    let Interpretation::Edit(edit) = to.interpret(uid, change)? else {
         return Ok(ImportOutcome::Unchanged);
     };
     let effect = edit.effect();
@@ -193,13 +189,10 @@ fn write(
             .collect(),
     };
     warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
-    if policies::approved(tx.log(), tx.calendars(), uid).is_some() {
+    if policies::approved(to.tx.log(), to.tx.calendars(), uid).is_some() {
         warnings.push(PENDING.into());
     }
-    match dry_run {
-        true => check_size(tx, *edit)?,
-        false => drop(apply(tx, uid, Interpretation::Edit(edit))?),
-    }
+    to.write(uid, edit)?;
     Ok(outcome)
 }
 
@@ -213,12 +206,4 @@ fn changed_fields(before: &Object, after: &Object) -> Option<Vec<String>> {
         names.retain(|name| *name != KEPT);
     }
     (!names.is_empty()).then(|| names.into_iter().map(str::to_owned).collect())
-}
-
-/// The one check that otherwise happens only when the log appends an edit.
-fn check_size(tx: &Transaction<'_>, edit: Edit) -> Result<(), CommandError> {
-    let Parts { uid, shared, .. } = edit.into_parts();
-    let size =
-        Statement::Edit(EventEdit { uid, fields: shared.into_iter().collect() }).encode().1.len();
-    tx.log().capacity().check_bytes(size)
 }

@@ -41,6 +41,18 @@ impl<'a> Target<'a> {
         Self { uid, fields, current: calendars.event(log, uid), capacity: log.capacity() }
     }
 
+    /// The event as an earlier item of a dry run would have left it.
+    pub(super) fn predicted(
+        log: &Replica,
+        uid: &'a str,
+        event: &Object,
+    ) -> Result<Self, CommandError> {
+        let mut content = event.clone();
+        remove_derived(&mut content);
+        let current = Some(WorkingCopy::new(uid, Some(log.office()), event.clone()));
+        Ok(Self { uid, fields: event::flatten(&content)?, current, capacity: log.capacity() })
+    }
+
     pub(crate) fn uid(&self) -> &'a str {
         self.uid
     }

@@ -1,5 +1,8 @@
 //! The request that imports one item of a file, and its result.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use fasti_calendar::merge::Incoming;
 
 use crate::error::Object;
@@ -11,6 +14,20 @@ pub struct FileImport {
     pub item: Box<FileItem>,
     /// Whether to return the result without writing it.
     pub dry_run: bool,
+    /// For a dry run, the [`FileImported::predictions`] of the previous item about the same UID.
+    pub predictions: Predictions,
+}
+
+/// The events that earlier items of a dry run would have written, by UID.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Predictions(pub(crate) BTreeMap<String, Arc<Prediction>>);
+
+/// An event after a write that did not take place.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Prediction {
+    pub(crate) working_copy: Object,
+    /// The working copy with the importing user's personal data.
+    pub(crate) view: Object,
 }
 
 /// One event or policy from a file.
@@ -40,6 +57,8 @@ pub struct FileImported {
     pub warnings: Vec<String>,
     /// Whether later edits were kept that `overwrite` would replace.
     pub kept_edits: bool,
+    /// The request's predictions, with this item's. Empty unless it was a dry run.
+    pub predictions: Predictions,
 }
 
 /// The effect of importing one item.

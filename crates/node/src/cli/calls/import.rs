@@ -71,15 +71,20 @@ impl Job<'_> {
         let is_offline =
             self.dry_run && client().and_then(|client| client.get("/v1/status")).is_err();
         // Items are written while the file is read, because they may not all fit into memory.
-        let (sender, items) = mpsc::sync_channel(2 * BATCH);
+        let (sender, groups) = mpsc::sync_channel(2 * BATCH);
         let messages = thread::scope(|scope| {
             let reading = scope.spawn(|| {
                 let sender = sender;
-                fasti_import::read(&bytes, &self.options, |item| sender.send(item).is_ok())
+                let send = |group| sender.send(group).is_ok();
+                // The node predicts the items about one UID only if they come in one request.
+                match self.dry_run && !is_offline {
+                    true => fasti_import::read_groups(&bytes, &self.options, send),
+                    false => fasti_import::read(&bytes, &self.options, |item| send(vec![item])),
+                }
             });
             match is_offline {
-                true => report.found = items.into_iter().count(),
-                false => self.send_all(client, items, &mut report)?,
+                true => report.found = groups.into_iter().count(),
+                false => self.send_all(client, groups, &mut report)?,
             }
             reading.join().map_err(|_| anyhow!("{name} can't be read; please report this"))
         })?;
@@ -106,16 +111,19 @@ impl Job<'_> {
     fn send_all(
         &self,
         client: impl Fn() -> anyhow::Result<Client>,
-        items: mpsc::Receiver<Item>,
+        groups: mpsc::Receiver<Vec<Item>>,
         report: &mut Report,
     ) -> anyhow::Result<()> {
-        let mut items = items.into_iter().peekable();
-        if items.peek().is_none() {
+        let mut groups = groups.into_iter().peekable();
+        if groups.peek().is_none() {
             return Ok(());
         }
         let (client, progress) = (client()?, Progress::start());
-        while items.peek().is_some() {
-            let batch: Vec<Item> = items.by_ref().take(BATCH).collect();
+        while groups.peek().is_some() {
+            let mut batch = Vec::new();
+            while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
+                batch.extend(group);
+            }
             self.send(&client, &batch, report).map_err(|(line, error)| {
                 let (name, count) = (self.file.display(), self.counted(report.created + report.updated));
                 error.context(format!(
@@ -160,9 +168,10 @@ impl Job<'_> {
                 return Ok(());
             }
             Err(_) => {
-                return batch
-                    .chunks(batch.len().div_ceil(2))
-                    .try_for_each(|half| self.send(client, half, report));
+                let (front, back) = batch.split_at(self.middle(batch));
+                return self
+                    .send(client, front, report)
+                    .and_then(|()| self.send(client, back, report));
             }
         };
         report.add(read(&answer).map_err(|error| (first.line, error))?);
@@ -172,6 +181,13 @@ impl Job<'_> {
             read(&stop["line"]).unwrap_or(first.line),
             Refused::new(status, &stop["problem"]).into(),
         ))
+    }
+
+    /// Where to split a batch of several items, if possible without separating those about one UID.
+    fn middle(&self, batch: &[Item]) -> usize {
+        let (half, key) = (batch.len() / 2, |at: usize| batch[at].key(self.options.subject));
+        let boundaries = (1..batch.len()).filter(|at| key(at - 1) != key(*at));
+        boundaries.min_by_key(|at| at.abs_diff(half)).unwrap_or(half)
     }
 
     fn as_json(&self, report: &Report) -> String {

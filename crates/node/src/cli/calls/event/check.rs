@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use anyhow::bail;
 use fasti_calendar::{Diagnostic, Zone, diagnose, repair};
 use fasti_core::command::Object;
-use fasti_core::domain::Status;
+use fasti_core::domain::{Participant, Status};
+use fasti_core::scheduling::INVITE;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -78,8 +79,8 @@ fn check_one(
         needs_zone: remaining.iter().any(|found| matches!(found, Diagnostic::UnknownZone(_))),
     };
     if let Some(fixed) = fixed.filter(|_| args.repair) {
-        match client.ask("PUT", &super::path(&checked.uid), etag, Some(&Value::Object(fixed))) {
-            Ok(_) => checked.repaired = checked.repairable,
+        match store(client, &checked.uid, etag, fixed) {
+            Ok(()) => checked.repaired = checked.repairable,
             Err(error)
                 if error.downcast_ref::<Refused>().is_some_and(|refused| refused.status < 500) =>
             {
@@ -89,6 +90,21 @@ fn check_one(
         }
     }
     Ok(Some(checked))
+}
+
+/// A repair moves nothing for the attendees, so it sends no mail and keeps their responses.
+fn store(client: &Client, uid: &str, etag: Option<&str>, mut event: Object) -> anyhow::Result<()> {
+    let is_meeting = !Participant::all(&event).is_empty();
+    if is_meeting {
+        event.insert(INVITE.into(), json!(false));
+    }
+    let (path, event) = (super::path(uid), Value::Object(event));
+    let (_, etag) = client.ask("PUT", &path, etag, Some(&event))?;
+    // The node took the new zone for a new time, and reset the responses.
+    if is_meeting {
+        client.ask("PUT", &path, Some(&etag), Some(&event))?;
+    }
+    Ok(())
 }
 
 fn describe(found: &[Checked]) -> String {

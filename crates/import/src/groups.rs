@@ -1,0 +1,42 @@
+//! Brings together the items about one event or policy, because a dry run predicts each from the one before.
+
+use std::collections::BTreeMap;
+
+use crate::error::Error;
+use crate::file::read;
+use crate::item::Item;
+use crate::options::Options;
+use crate::report::Message;
+
+/// Like [`read`], but passes all items with the same [`Item::key`] at once, in the order of the file.
+///
+/// The file is read twice, so that only items with a repeated key wait in memory.
+///
+/// # Errors
+/// Those of [`read`].
+pub fn read_groups(
+    bytes: &[u8],
+    options: &Options,
+    mut take: impl FnMut(Vec<Item>) -> bool,
+) -> Result<Vec<Message>, Error> {
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    read(bytes, options, |item| {
+        *counts.entry(item.key(options.subject).to_owned()).or_default() += 1;
+        true
+    })?;
+    counts.retain(|_, count| *count > 1);
+    // JSON text takes a fraction of an item's memory.
+    let mut waiting: BTreeMap<String, Vec<Vec<u8>>> = BTreeMap::new();
+    read(bytes, options, |item| {
+        let key = item.key(options.subject);
+        let Some(count) = counts.get(key) else { return take(vec![item]) };
+        let mut earlier = waiting.remove(key).unwrap_or_default();
+        if earlier.len() + 1 < *count {
+            earlier.push(serde_json::to_vec(&item).unwrap_or_default());
+            waiting.insert(key.to_owned(), earlier);
+            return true;
+        }
+        let earlier = earlier.iter().filter_map(|json| serde_json::from_slice(json).ok());
+        take(earlier.chain([item]).collect())
+    })
+}
