@@ -7,6 +7,8 @@
 //!
 //! All of it follows from the entries that are held and count, and not from their order of arrival. Leaves to `roster`
 //! who is a member, and to `replica` which entries count.
+//!
+//! Bookings and their states are stored (`rows`). Memory holds one `summary` per resource.
 
 mod fold;
 mod held;
@@ -14,9 +16,11 @@ mod held;
 mod measure;
 mod register;
 pub mod resource;
+mod rows;
 mod said;
 #[cfg(test)]
 mod small_worlds;
+mod summary;
 mod tenures;
 mod times;
 
@@ -28,9 +32,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use self::held::{OPEN_MAX, State, Why};
 pub(crate) use self::register::ResourceBookings;
-use self::said::What;
+use self::rows::{Kind, Rows};
+use self::summary::Summary;
 pub(crate) use self::times::{Key, Span};
-use crate::booking::resource::Reservation;
+use crate::booking::resource::{Grant, Reservation};
+use crate::disk::Pages;
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::{Graph, Index};
 use crate::log::row::Rejection;
@@ -48,13 +54,13 @@ pub(crate) trait People {
     fn is_admin(&self, at: Index) -> bool;
 }
 
-#[derive(Default)]
 pub(crate) struct Bookings {
-    registers: BTreeMap<ResourceId, ResourceBookings>,
+    rows: Rows,
+    summaries: BTreeMap<ResourceId, Summary>,
+    /// Resources by the entries that define them.
+    by_entry: BTreeMap<Index, ResourceId>,
     /// The entries by which each key defined a resource.
     defined: BTreeMap<OfficeId, Vec<Index>>,
-    /// Where an event has bookings.
-    by_uid: BTreeMap<String, BTreeSet<ResourceId>>,
     /// Resources with requests that wait for the owner.
     asked: BTreeSet<ResourceId>,
     /// Resources of which it has to be found anew what all comes to.
@@ -65,7 +71,51 @@ pub(crate) struct Bookings {
     unfollowed: BTreeSet<String>,
 }
 
+#[cfg(test)]
+impl Default for Bookings {
+    fn default() -> Self {
+        Self::open(Rows::in_memory().pages)
+    }
+}
+
 impl Bookings {
+    pub(crate) fn open(pages: Pages) -> Self {
+        let mut bookings = Self {
+            rows: Rows::new(pages),
+            summaries: BTreeMap::new(),
+            by_entry: BTreeMap::new(),
+            defined: BTreeMap::new(),
+            asked: BTreeSet::new(),
+            stale: BTreeSet::new(),
+            changed: BTreeSet::new(),
+            unfollowed: BTreeSet::new(),
+        };
+        for summary in bookings.rows.values(&Kind::Summary.key(&[])) {
+            bookings.add(summary);
+        }
+        bookings
+    }
+
+    /// Removes all rows, before the statements are applied again.
+    pub(crate) fn clear(&mut self) {
+        self.rows.remove_all();
+        self.summaries.clear();
+        self.by_entry.clear();
+        self.defined.clear();
+        self.asked.clear();
+        self.stale.clear();
+    }
+
+    pub(crate) fn pages(&self) -> &Pages {
+        &self.rows.pages
+    }
+
+    /// The write buffer, at the end of a step.
+    pub(crate) fn pages_mut(&mut self) -> &mut Pages {
+        self.rows.clear_cache();
+        &mut self.rows.pages
+    }
+
     /// Whether this may be said on top of these, whoever says it.
     pub(crate) fn judge(
         &self,
@@ -83,8 +133,8 @@ impl Bookings {
             let full = below.count() >= RESOURCES_MAX;
             return if full { Err(Rejection::NotAllowed) } else { Ok(()) };
         };
-        let register = self.registers.get(&resource);
-        let known = register.is_some_and(|register| graph.is_ancestor(register.defined, parents));
+        let summary = self.summaries.get(&resource);
+        let known = summary.is_some_and(|summary| graph.is_ancestor(summary.defined, parents));
         known.then_some(()).ok_or(Rejection::NoEffect)
     }
 
@@ -96,66 +146,55 @@ impl Bookings {
         said: &Reservation,
         people: &dyn People,
     ) {
-        let (node, key) = (graph.node(at), graph.author(at));
-        let author = people.origin(key, at);
         if let Reservation::Define(define) = said {
-            let id = ResourceId(node.hash.0);
-            self.registers.insert(id, ResourceBookings::new(id, at, define, people));
-            self.defined.entry(key).or_default().push(at);
+            let mut summary = Summary::new(graph, at, define, people);
+            summary.flush(&mut self.rows, &mut self.changed);
+            self.add(summary);
+        } else if let Some(id) = said.resource() {
+            self.update(id, |summary, rows, changed| {
+                summary.take((graph, people), rows, (at, said), changed);
+            });
         }
-        let Some(id) = said.resource() else { return };
-        let Some(register) = self.registers.get_mut(&id) else { return };
-        let what = match said {
-            Reservation::Define(_) => return,
-            Reservation::Describe(it) => What::Describe(Box::new(it.description.clone())),
-            Reservation::Book(it) => {
-                self.by_uid.entry(it.uid.clone()).or_default().insert(id);
-                What::Book(register.note(graph, at, author, it))
-            }
-            Reservation::Grant(it) => What::Grant(register.named(graph, at, &it.requests)),
-            Reservation::Assign(it) => {
-                let (key, after) = (it.owner, it.after);
-                let (owner, is_admin) = (people.origin(key, at), people.is_admin(at));
-                What::Assign { key, owner, after, is_admin }
-            }
-        };
-        let folds = !self.stale.contains(&id);
-        if register.take(graph, at, author, what, folds) {
-            self.stale.insert(id);
-        }
-        // `append` would rebuild the whole set, which makes startup quadratic.
-        self.changed.extend(std::mem::take(&mut register.changed));
-        self.note_asked(id);
     }
 
     /// Finds anew what all that was said of a resource comes to.
     pub(crate) fn fold_anew(&mut self, graph: &Graph, resource: ResourceId, people: &dyn People) {
-        let Some(register) = self.registers.get_mut(&resource) else { return };
-        register.judge(graph, people);
-        self.stale.insert(resource);
+        self.update(resource, |summary, rows, changed| {
+            summary.judge((graph, people), rows, None, changed);
+        });
+    }
+
+    /// Like [`Self::fold_anew`], after the verdict of one entry changed.
+    pub(crate) fn reapply(
+        &mut self,
+        graph: &Graph,
+        at: Index,
+        said: &Reservation,
+        people: &dyn People,
+    ) {
+        let resource = said.resource().unwrap_or_else(|| ResourceId(graph.node(at).hash.0));
+        self.update(resource, |summary, rows, changed| {
+            summary.judge((graph, people), rows, Some(at), changed);
+        });
     }
 
     /// Resources of which somebody said something under one of these keys, or that were given to one.
-    pub(crate) fn involving(&self, graph: &Graph, keys: &BTreeSet<OfficeId>) -> Vec<ResourceId> {
-        let registers = self.registers.values().filter(|register| register.involves(graph, keys));
-        registers.map(|register| register.id).collect()
+    pub(crate) fn involving(&self, keys: &BTreeSet<OfficeId>) -> Vec<ResourceId> {
+        let involved = self.summaries.values().filter(|summary| !summary.keys.is_disjoint(keys));
+        involved.map(|summary| summary.id).collect()
     }
 
-    /// The events that these requests are for.
-    pub(crate) fn events_of(&self, requests: &[EntryHash]) -> BTreeSet<String> {
-        let registers = || self.registers.values();
-        let event = |hash| registers().find_map(|register| register.event_of(hash));
-        requests.iter().filter_map(event).map(str::to_owned).collect()
+    /// The events that a grant's requests are for.
+    pub(crate) fn events_of(&self, graph: &Graph, grant: &Grant) -> BTreeSet<String> {
+        let Some(summary) = self.summaries.get(&grant.resource) else { return BTreeSet::new() };
+        let find = |hash| self.rows.find(summary.defined, graph.index(hash)?);
+        grant.requests.iter().filter_map(find).map(|booked| booked.uid.clone()).collect()
     }
 
     /// Makes sure that all has come to what it comes to.
     pub(crate) fn refresh(&mut self, graph: &Graph) {
         while let Some(id) = self.stale.pop_first() {
-            if let Some(register) = self.registers.get_mut(&id) {
-                register.fold_anew(graph);
-                self.changed.extend(std::mem::take(&mut register.changed));
-            }
-            self.note_asked(id);
+            self.update(id, |summary, rows, changed| summary.fold_anew(graph, rows, changed));
         }
     }
 
@@ -165,26 +204,66 @@ impl Bookings {
         std::mem::take(&mut self.changed)
     }
 
-    fn note_asked(&mut self, id: ResourceId) {
-        match self.register(&id).is_some_and(ResourceBookings::is_asked) {
+    fn add(&mut self, summary: Summary) {
+        let id = summary.id;
+        self.by_entry.insert(summary.defined, id);
+        self.defined.entry(summary.definer).or_default().push(summary.defined);
+        self.summaries.insert(id, summary);
+        self.update(id, |_, _, _| {});
+    }
+
+    /// Changes a resource, and notes whether it has requests or needs another fold.
+    fn update(
+        &mut self,
+        id: ResourceId,
+        change: impl FnOnce(&mut Summary, &mut Rows, &mut BTreeSet<String>),
+    ) {
+        let Some(summary) = self.summaries.get_mut(&id) else { return };
+        change(summary, &mut self.rows, &mut self.changed);
+        if summary.is_stale {
+            self.stale.insert(id);
+        }
+        match summary.counts && summary.requests > 0 {
             true => self.asked.insert(id),
             false => self.asked.remove(&id),
         };
     }
 
-    pub(crate) fn registers(&self) -> impl Iterator<Item = &ResourceBookings> {
-        self.registers.values().filter(|register| register.counts)
+    pub(crate) fn registers(&self) -> impl Iterator<Item = ResourceBookings<'_>> {
+        let accepted = self.summaries.values().filter(|summary| summary.counts);
+        accepted.map(|summary| ResourceBookings::new(summary, &self.rows))
     }
 
-    pub(crate) fn register(&self, id: &ResourceId) -> Option<&ResourceBookings> {
-        self.registers.get(id).filter(|register| register.counts)
+    pub(crate) fn register(&self, id: &ResourceId) -> Option<ResourceBookings<'_>> {
+        let summary = self.summaries.get(id).filter(|summary| summary.counts)?;
+        Some(ResourceBookings::new(summary, &self.rows))
     }
 
     /// An event was edited: what it has booked may have to follow.
     pub(crate) fn note_edited(&mut self, uid: &str) {
-        if self.by_uid.contains_key(uid) {
+        if self.of_event(uid).next().is_some() {
             self.unfollowed.insert(uid.to_owned());
         }
+    }
+
+    /// Records until which Unix time an event may need rebooking even without another edit.
+    pub(crate) fn set_rebooking(&mut self, uid: &str, until: Option<i64>) {
+        let key = Kind::Rebook.key(&[uid.as_bytes()]);
+        match until {
+            _ if self.rows.get(&key) == until => {}
+            Some(until) => self.rows.put(&key, &until),
+            None => self.rows.remove(&key),
+        }
+    }
+
+    /// The events that may need rebooking at this Unix time.
+    pub(crate) fn to_rebook(&self, now: i64) -> Vec<String> {
+        let mut uids = Vec::new();
+        self.rows.scan_prefix(&Kind::Rebook.key(&[]), |uid, until: i64| {
+            uids.extend((until >= now).then(|| String::from_utf8_lossy(uid).into_owned()));
+            true
+        });
+        uids
     }
 
     /// Like [`Self::note_edited`], for an event that may need its first booking.
@@ -206,8 +285,13 @@ impl Bookings {
     }
 
     /// On which resources an event has bookings.
-    pub(crate) fn of_event(&self, uid: &str) -> impl Iterator<Item = ResourceId> {
-        self.by_uid.get(uid).into_iter().flatten().copied()
+    pub(crate) fn of_event(&self, uid: &str) -> impl Iterator<Item = ResourceId> + use<> {
+        let mut resources = BTreeSet::<ResourceId>::new();
+        if !self.summaries.is_empty() {
+            let bookings = self.rows.of_event(uid);
+            resources.extend(bookings.iter().filter_map(|(defined, _)| self.by_entry.get(defined)));
+        }
+        resources.into_iter()
     }
 
     /// Whether an event has a booking of a resource that was not given up, by whichever office.

@@ -14,7 +14,7 @@ use crate::model::{Appended, Rsvp};
 use crate::mutation::{Mutation, is};
 use crate::replica::Replica;
 use crate::rules::conflicts::{detect, moved};
-use crate::rules::{history, invitations, policies};
+use crate::rules::{bookings, history, invitations, policies};
 use crate::state::CalendarState;
 use crate::state::changes::Change;
 use crate::state::documents::Changed;
@@ -56,7 +56,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     note_booking_changes(log, calendars);
     note_private_changes(log, calendars, &mut edited);
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
-    let responded = changed_responses(log, calendars, &rebooked, &edited);
+    let responded = changed_responses(calendars, &rebooked, &edited);
     let edited: Vec<(String, Changed, Projected)> = edited
         .into_iter()
         .map(|(uid, changed)| {
@@ -93,6 +93,9 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     }
     for (uid, versions) in unedited {
         store(log, calendars, &uid, versions, number_of(&uid));
+        if !rebooked.contains(&uid) {
+            note_rebooking(log, calendars, &uid);
+        }
     }
     for uid in calendars.projection_mut().take_resent() {
         calendars.projection_mut().renumber(&uid, number_of(&uid));
@@ -105,9 +108,19 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         for (mark, is_set) in moved::detect(log, calendars, &uid) {
             calendars.conflicts_mut().set(&uid, &mark, is_set);
         }
+        note_rebooking(log, calendars, &uid);
     }
     calendars.documents_mut().close();
     finished
+}
+
+/// Lists the events that a start and the daily check must look at, so that they need not read all bookings.
+fn note_rebooking(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    // The merge of a queued event leads here again.
+    if !calendars.merge_queue().contains(uid) {
+        let until = bookings::rebook_until(log, calendars, uid);
+        calendars.bookings_mut().set_rebooking(uid, until);
+    }
 }
 
 /// An entry about a resource can change other events' bookings without naming them.
@@ -140,7 +153,6 @@ fn note_private_changes(
 
 /// The unedited events whose resources now respond differently.
 fn changed_responses(
-    log: &Replica,
     calendars: &CalendarState,
     rebooked: &BTreeSet<String>,
     edited: &[(String, Changed)],
@@ -152,7 +164,7 @@ fn changed_responses(
     let gist = |rsvp: &Rsvp| (rsvp.occurrence.clone(), rsvp.attendance, rsvp.reason.clone());
     let changed = |uid: &String| {
         let (copy, before) = calendars.projection().with_rsvps(uid)?;
-        let now = invitations::responses(log, calendars, uid, &copy.event);
+        let now = invitations::responses(calendars, uid, &copy.event);
         now.iter().map(gist).ne(before.iter().map(gist)).then(|| (uid.clone(), copy))
     };
     unedited.into_iter().filter_map(changed).collect()
@@ -229,7 +241,7 @@ fn store(
         people::purge_if_final(log, calendars, uid);
     }
     let rsvps =
-        versions.as_ref().map(|(copy, _)| invitations::responses(log, calendars, uid, &copy.event));
+        versions.as_ref().map(|(copy, _)| invitations::responses(calendars, uid, &copy.event));
     if calendars.projection_mut().store(uid, number, versions, rsvps.unwrap_or_default()) {
         calendars.approvals_mut().note_found_anew(uid);
     }

@@ -29,7 +29,7 @@ pub enum Table {
     Chains,
     /// Entries by the beginning of their hashes.
     Hashes,
-    /// Entries that a start has to read: those that are no edits, or not understood.
+    /// Entries that a start has to read (`replica::startup`), and bookings (`booking::rows`).
     Statements,
     /// The entries about each event, in the order in which they came.
     Past,
@@ -345,6 +345,17 @@ impl Pages {
         self.noted(self.range(table, from, &mut each));
     }
 
+    /// Like [`Self::each`], for the keys below `to`. Rows that were removed beyond it cost nothing.
+    pub(crate) fn each_between(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: &[u8],
+        mut each: impl FnMut(&[u8], &[u8]) -> bool,
+    ) {
+        self.noted(self.range_until(table, from, Some(to), &mut each));
+    }
+
     /// Remembers what went wrong.
     pub(crate) fn noted<T>(&self, found: Result<T, DiskError>) -> Option<T> {
         match found {
@@ -376,10 +387,24 @@ impl Pages {
         from: &[u8],
         each: &mut Each<'_>,
     ) -> Result<(), DiskError> {
+        self.range_until(table, from, None, each)
+    }
+
+    fn range_until(
+        &self,
+        table: Table,
+        from: &[u8],
+        to: Option<&[u8]>,
+        each: &mut Each<'_>,
+    ) -> Result<(), DiskError> {
+        let is_inside = |key: &[u8]| to.is_none_or(|to| key < to);
         let written = self.written.range((table, from.to_vec())..);
-        let mut written = written.take_while(|it| it.0.0 == table).peekable();
+        let mut written = written.take_while(|it| it.0.0 == table && is_inside(&it.0.1)).peekable();
         let mut goes_on = true;
         self.disk.range(table, from, &mut |key, value| {
+            if !is_inside(key) {
+                return false;
+            }
             while goes_on && let Some(((_, new), row)) = written.next_if(|it| &*it.0.1 < key) {
                 goes_on = row.as_ref().is_none_or(|row| each(new, row));
             }

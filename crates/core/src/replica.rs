@@ -7,6 +7,7 @@ mod bundle;
 pub(crate) mod erasures;
 mod levels;
 mod rewind;
+mod startup;
 mod state_machine;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use self::bundle::NewRun;
 pub(crate) use self::bundle::{Refused, RunCost};
 use self::erasures::Erasures;
 use self::levels::Levels;
+use self::startup::Startup;
 pub(crate) use self::state_machine::{StateMachine, Update};
 use self::validation::{Position, Validator};
 use crate::disk::{Disk, DiskError, Pages, Table, Write};
@@ -55,6 +57,7 @@ pub(crate) struct Replica {
     membership: Membership,
     levels: Levels,
     erasures: Erasures,
+    startup: Startup,
     alarms: Vec<String>,
 }
 
@@ -115,6 +118,7 @@ impl Replica {
             membership: Membership::default(),
             levels: Levels::new(limits.level, limits.gated_kinds),
             erasures: Erasures::default(),
+            startup: Startup::default(),
             alarms: Vec::new(),
         }
     }
@@ -130,11 +134,11 @@ impl Replica {
             incarnation.map(|incarnation| LogId { author: self.office(), incarnation });
         self.graph.load(self.limits.cached_entries)?;
         self.erasures = Erasures::load(&self.pages);
-        let (mut indexed, length) = (Vec::new(), self.graph.len());
-        self.pages.each(Table::Statements, &[], |key, _| {
-            indexed.extend(key.try_into().ok().map(Index::from_be_bytes).filter(|at| *at < length));
-            true
-        });
+        self.startup = Startup::open(&self.pages);
+        if !self.startup.is_current(&self.graph) {
+            self.notify(state, Update::Reindexing);
+        }
+        let indexed = self.startup.entries(&self.graph, &mut self.pages);
         let (mut of_roster, mut others) = (Vec::new(), Vec::new());
         for at in indexed {
             let verdict = self.graph.node(at).verdict;
@@ -177,6 +181,7 @@ impl Replica {
     /// # Errors
     /// A failed read, after which nothing may be committed.
     pub(crate) fn take_writes(&mut self) -> Result<Vec<Write>, DiskError> {
+        self.startup.save(&self.graph, &mut self.pages);
         let mut writes = self.pages.take()?;
         writes.extend(self.graph.save()?);
         Ok(writes)
@@ -561,7 +566,7 @@ impl Replica {
         let (at, has_body) = (self.graph.append(&header, parents), body.is_ok());
         self.graph.say(at, &Said { signature, about, body });
         if is_replayed(kind) || verdict == Verdict::Deferred {
-            self.pages.put(Table::Statements, &at.to_be_bytes(), Vec::new());
+            startup::add(&self.graph, &mut self.pages, at);
         }
         let statement = decoded.as_ref().and_then(|decoded| decoded.as_ref().ok());
         self.notify(state, Update::Appended { at, statement, has_body });
@@ -718,9 +723,7 @@ impl Replica {
             let proposal = decoded.as_ref().map(|found| proposal(&self.context(), &node, found));
             let verdict = validator.validate(state, position, &node.parents, proposal);
             self.graph.set_verdict(at, verdict);
-            if !is_replayed(node.kind) {
-                self.pages.remove(Table::Statements, &at.to_be_bytes());
-            }
+            startup::settle(&self.graph, &mut self.pages, at);
             if let Ok(statement) = &decoded {
                 self.notify(state, Update::Undeferred { at, statement });
             }
@@ -733,7 +736,7 @@ impl Replica {
         let is_absent = self.graph.said(at).is_some_and(|stored| stored.body.is_err());
         if is_absent && !self.is_erased(state, subject, at) {
             self.erasures.add_missing(at);
-            self.pages.put(Table::Statements, &at.to_be_bytes(), Vec::new());
+            startup::add(&self.graph, &mut self.pages, at);
         }
     }
 
@@ -746,9 +749,7 @@ impl Replica {
 
     fn cancel_body_request(&mut self, at: Index) {
         self.erasures.remove_missing(at);
-        if !is_replayed(self.graph.node(at).kind) {
-            self.pages.remove(Table::Statements, &at.to_be_bytes());
-        }
+        startup::settle(&self.graph, &mut self.pages, at);
     }
 
     /// An entry's hash covers its body, so a late body needs no signature.

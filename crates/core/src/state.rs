@@ -43,7 +43,7 @@ use crate::disk::{Disk, DiskError, Pages, Write};
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{remove_orphans, without_orphans};
 use crate::events::{policy, responses};
-use crate::ids::{NetworkId, OfficeId, ResourceId};
+use crate::ids::{NetworkId, OfficeId};
 use crate::log::entry::About;
 use crate::log::graph::{Graph, Index};
 use crate::log::row::{Rejection, Verdict};
@@ -96,7 +96,7 @@ impl CalendarState {
             private: PrivateDetails::new(pages()),
             merge_queue: MergeQueue::open(pages()),
             approvals: Approvals::default(),
-            bookings: Bookings::default(),
+            bookings: Bookings::open(pages()),
             retention: Retention::default(),
             cleanup: Cleanup::new(pages()),
             conflicts: Conflicts::open(pages()),
@@ -129,11 +129,12 @@ impl CalendarState {
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 10] {
+    pub(crate) fn pages(&self) -> [&Pages; 11] {
         [
             self.documents.pages(),
             self.private.pages(),
             self.merge_queue.pages(),
+            self.bookings.pages(),
             self.cleanup.pages(),
             self.conflicts.pages(),
             self.changes.pages(),
@@ -150,6 +151,7 @@ impl CalendarState {
             self.documents.pages_mut(),
             self.private.pages_mut(),
             self.merge_queue.pages_mut(),
+            self.bookings.pages_mut(),
             self.cleanup.pages_mut(),
             self.conflicts.pages_mut(),
             self.changes.pages_mut(),
@@ -272,11 +274,11 @@ impl CalendarState {
     }
 
     /// The events that a statement changes.
-    fn affected_events(&self, statement: &Statement) -> Vec<String> {
+    fn affected_events(&self, graph: &Graph, statement: &Statement) -> Vec<String> {
         match statement {
             Statement::Approval(approval) => approval.uids().cloned().collect(),
             Statement::Reservation(Reservation::Grant(grant)) => {
-                self.bookings.events_of(&grant.requests).into_iter().collect()
+                self.bookings.events_of(graph, grant).into_iter().collect()
             }
             Statement::SignOff(_) => Vec::new(),
             other => other.event().map(str::to_owned).into_iter().collect(),
@@ -310,9 +312,6 @@ impl CalendarState {
                 if let Reservation::Book(book) = &reservation {
                     self.conflicts.recheck_bookings([book.uid.clone()]);
                 }
-                if !members.counts(at) {
-                    self.rebuild_resource(members, at, &reservation);
-                }
             }
             _ => {}
         }
@@ -329,11 +328,11 @@ impl CalendarState {
                 self.cleanup.retry_blocked();
             }
             Statement::Reservation(reservation) => {
-                self.rebuild_resource(members, at, reservation);
+                self.bookings.reapply(members.graph, at, reservation, members);
                 if let Reservation::Book(book) = reservation {
                     self.conflicts.recheck_bookings([book.uid.clone()]);
                 }
-                self.changes.add(cause, self.affected_events(&statement));
+                self.changes.add(cause, self.affected_events(members.graph, &statement));
             }
             _ => {}
         }
@@ -356,18 +355,11 @@ impl CalendarState {
         }
     }
 
-    fn rebuild_resource(&mut self, members: &Members<'_>, at: Index, reservation: &Reservation) {
-        let defined = || ResourceId(members.graph.node(at).hash.0);
-        let resource = reservation.resource().unwrap_or_else(defined);
-        self.bookings.fold_anew(members.graph, resource, members);
-    }
-
     fn rebuild_resources_of(&mut self, members: &Members<'_>, offices: &BTreeSet<OfficeId>) {
-        for resource in self.bookings.involving(members.graph, offices) {
+        for resource in self.bookings.involving(offices) {
             self.bookings.fold_anew(members.graph, resource, members);
             let Some(register) = self.bookings.register(&resource) else { continue };
-            let uids = register.books(None).map(|book| register.book(book).uid.clone());
-            self.conflicts.recheck_bookings(uids);
+            self.conflicts.recheck_bookings(register.all_books().map(|booked| booked.uid));
         }
     }
 
@@ -432,11 +424,11 @@ impl StateMachine for CalendarState {
                 self.changes.add_edit(at, &edit.uid);
             }
             Update::Appended { at, statement, .. } => {
-                let uids = statement.map(|statement| self.affected_events(statement));
+                let uids = statement.map(|statement| self.affected_events(graph, statement));
                 self.changes.add(at, uids.unwrap_or_default());
             }
             Update::Undeferred { at, statement } => {
-                self.changes.add(at, self.affected_events(statement));
+                self.changes.add(at, self.affected_events(graph, statement));
             }
             Update::Mentioned { at, subject, counter } => {
                 self.documents.note_beside(graph, &subject, (at, counter));
@@ -478,6 +470,7 @@ impl StateMachine for CalendarState {
                 }
             }
             Update::RolesChanged(offices) => self.rebuild_resources_of(members, offices),
+            Update::Reindexing => self.bookings.clear(),
             Update::Loaded => {
                 // These changes were reported before the restart.
                 self.bookings.take_unfollowed();

@@ -258,6 +258,11 @@ pub(crate) fn is_replayed(kind: u16) -> bool {
     !matches!(kind, EDIT | RECEIPT | SIGN_OFF)
 }
 
+/// Whether this is the kind of a [`Reservation`]. They are replayed only to rebuild their stored results.
+pub(crate) fn is_reservation(kind: u16) -> bool {
+    (6..=10).contains(&kind)
+}
+
 /// The body of an entry.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Statement {

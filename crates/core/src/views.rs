@@ -227,7 +227,7 @@ pub(crate) fn status(
 ) -> StatusView {
     let members = members(log, gossip, actor, wall);
     let office = log.office();
-    let [conflicts, to_decide] = conflicts::count(log, calendars, actor);
+    let [conflicts, to_decide] = conflicts::count(log, calendars, actor, wall);
     StatusView {
         office,
         name: log.name_of(&office),

@@ -37,6 +37,7 @@ mod retention;
 mod rights;
 mod safety;
 mod split;
+mod stored_bookings;
 mod stories;
 mod subscriptions;
 mod takeover;

@@ -2,15 +2,15 @@
 //! what its owner says, have one order: by depth in the graph, then by hash. An owner's log lies in it as it is; only where
 //! an office signed two histories, or two had the resource at a time, is it needed.
 
-use std::collections::BTreeSet;
+use serde::{Deserialize, Serialize};
 
-use super::held::{Held, State};
-use super::said::{Booked, Said, What};
+use super::held::Held;
+use super::rows::{Kind, Rows};
+use super::said::{Said, What};
 use super::tenures::{Right, Tenure, Tenures};
-use super::times::Key;
 use crate::booking::resource::{CLAIMS_MAX, Description};
 use crate::ids::EntryHash;
-use crate::log::graph::Graph;
+use crate::log::graph::{Graph, Index};
 use crate::mutation::{Mutation, is};
 
 /// Most claims that a grant makes count.
@@ -19,161 +19,151 @@ pub(crate) const GRANTED_CLAIMS_MAX: usize = 4 * CLAIMS_MAX;
 /// A place in the order of operations. What lies under an entry has a lower one.
 type Place = (u32, EntryHash);
 
-#[derive(Clone, Debug)]
-pub(crate) struct Fold {
-    pub(crate) description: Description,
-    pub(crate) tenures: Tenures,
-    pub(crate) held: Held,
-    /// Requests that the owner has not granted.
-    pub(crate) asked: BTreeSet<u32>,
-    /// Bookings that were made or granted by somebody who had owned the resource, and didn't know that he does no more.
-    pub(crate) lapsed: BTreeSet<u32>,
-    /// What its author or the owner gives up, granted or not.
-    pub(crate) given_up: BTreeSet<Key>,
-    /// Bookings that operations have made count.
-    counted: BTreeSet<u32>,
+/// The part of the result that does not grow with bookings. The rest is in [`Rows`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Fold {
+    pub(super) description: Description,
+    pub(super) tenures: Tenures,
+    pub(super) held: Held,
     /// The last operation.
     last: Place,
 }
 
 impl Fold {
-    pub(crate) fn new(description: Description, first: Tenure) -> Self {
+    pub(super) fn new(description: Description, first: Tenure) -> Self {
         Self {
-            held: Held::new(description.terms),
+            held: Held::new(first.since, description.terms),
             description,
             tenures: Tenures::new(first),
-            asked: BTreeSet::new(),
-            lapsed: BTreeSet::new(),
-            given_up: BTreeSet::new(),
-            counted: BTreeSet::new(),
             last: (0, EntryHash([0; 32])),
         }
     }
 
-    /// All on which it hangs what people are shown of a claim.
-    pub(crate) fn standing(&self, key: Key) -> (bool, bool, Option<State>) {
-        let is_lapsed = self.lapsed.contains(&key.book) && self.asked.contains(&key.book);
-        let state = self.held.claims.get(&key).map(|it| it.state);
-        (self.given_up.contains(&key), is_lapsed, state)
-    }
-
     /// Takes all of it at once, on top of what the definition says. It comes with parents before children.
-    pub(crate) fn take_all<'a>(
-        &mut self,
-        graph: &Graph,
-        books: &[Booked],
-        said: impl Iterator<Item = &'a Said> + Clone,
-    ) {
-        for it in said.clone() {
+    pub(super) fn take_all(&mut self, graph: &Graph, rows: &mut Rows, said: &[Said]) {
+        for it in said {
             if let What::Assign { owner, after, is_admin, .. } = it.what {
                 let to = Tenure { owner, since: it.at, hash: graph.node(it.at).hash };
                 self.tenures.assign(graph, to, after, &it.author, is_admin);
             }
         }
-        let operations = said.filter(|it| self.note(graph, books, it));
+        let operations = said.iter().filter(|it| self.note(graph, rows, it));
         let mut operations: Vec<(Place, &Said)> =
             operations.map(|it| (place(graph, it), it)).collect();
         operations.sort_unstable_by_key(|it| it.0);
         for (place, it) in operations {
-            self.apply(books, it);
+            self.apply(rows, it);
             self.last = place;
         }
     }
 
     /// Takes one more; says if it can't, as it belongs before others or changes what they are worth.
-    pub(crate) fn take(&mut self, graph: &Graph, books: &[Booked], said: &Said) -> bool {
+    pub(super) fn take(&mut self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
         if matches!(said.what, What::Assign { .. }) {
             return false;
         }
-        if !self.note(graph, books, said) {
+        if !self.note(graph, rows, said) {
             return true;
         }
         let place = place(graph, said);
         let is_last = place > self.last || is(Mutation::AsTheyCome);
         if is_last {
-            self.apply(books, said);
+            self.apply(rows, said);
             self.last = place;
         }
         is_last
     }
 
     /// Notes what hangs on no order. Says whether it is an operation.
-    fn note(&mut self, graph: &Graph, books: &[Booked], said: &Said) -> bool {
+    fn note(&self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
+        let resource = self.held.resource;
         let mut right = self.tenures.right(graph, said.at, &said.author);
         match &said.what {
             What::Book(book) => {
-                if right != Right::Owner {
-                    self.asked.insert(*book);
+                let booked = rows.edit(resource, *book);
+                booked.is_asked |= right != Right::Owner;
+                booked.by_former_owner |= right == Right::Lapsed;
+                for key in booked.releases.clone() {
+                    let other = rows.edit(resource, key.book);
+                    if (right == Right::Owner || other.author == said.author)
+                        && let Some(claim) = other.claim_mut(key)
+                    {
+                        claim.is_given_up = true;
+                    }
                 }
-                if right == Right::Lapsed {
-                    self.lapsed.insert(*book);
-                }
-                let may = |key: &&Key| {
-                    right == Right::Owner || books[key.book as usize].author == said.author
-                };
-                self.given_up.extend(books[*book as usize].releases.iter().filter(may));
             }
             What::Grant(requests) => {
                 if is(Mutation::AnyoneGrants) {
                     right = Right::Owner;
                 }
-                for book in granted(books, requests) {
+                for book in granted(rows, resource, requests) {
                     match right {
-                        Right::Owner => drop(self.asked.remove(&book)),
-                        Right::Lapsed => drop(self.lapsed.insert(book)),
+                        Right::Owner => rows.edit(resource, book).is_asked = false,
+                        Right::Lapsed => rows.edit(resource, book).by_former_owner = true,
                         Right::None => {}
                     }
                 }
             }
-            What::Describe(_) => {}
+            What::Describe(description) => {
+                let name = description.name.as_bytes();
+                rows.put(&Kind::Name.key(&[&resource.to_be_bytes(), name]), &());
+            }
             What::Assign { .. } => return false,
         }
         right == Right::Owner
     }
 
     /// Applies an operation to what those before it have come to.
-    fn apply(&mut self, books: &[Booked], said: &Said) {
+    fn apply(&mut self, rows: &mut Rows, said: &Said) {
         match &said.what {
             What::Describe(description) => {
                 self.held.terms = description.terms;
                 self.description = (**description).clone();
             }
-            What::Book(book) => self.count(books, *book, true),
+            What::Book(book) => self.count(rows, *book, true),
             What::Grant(requests) => {
-                granted(books, requests).for_each(|book| self.count(books, book, false));
+                for book in granted(rows, self.held.resource, requests) {
+                    self.count(rows, book, false);
+                }
             }
             What::Assign { .. } => {}
         }
     }
 
     /// Lets a booking count from here on: first what it gives up, then what it claims.
-    fn count(&mut self, books: &[Booked], book: u32, is_owners: bool) {
-        let booked = &books[book as usize];
-        if !self.counted.insert(book) {
+    fn count(&mut self, rows: &mut Rows, book: Index, is_owners: bool) {
+        let resource = self.held.resource;
+        if std::mem::replace(&mut rows.edit(resource, book).is_applied, true) {
             return;
         }
+        let booked = rows.booking(resource, book);
         for key in &booked.releases {
-            let other = &books[key.book as usize];
-            if is_owners || other.author == booked.author {
-                self.held.release(*key, other.author, other.span(*key));
+            // Holding on to the other booking would make each edit copy it.
+            let (author, span) = {
+                let other = rows.booking(resource, key.book);
+                (other.author, other.span(*key))
+            };
+            if is_owners || author == booked.author {
+                self.held.release(rows, *key, span);
             }
         }
-        for key in booked.keys(book) {
-            self.held.claim(key, booked.author, booked.span(key));
+        for key in booked.keys() {
+            self.held.claim(rows, key, booked.author, booked.span(key));
         }
     }
 }
 
 /// Which of the requests that a grant names it makes count: not too much at once, so that few bytes can't cost all nodes
 /// much time.
-fn granted(books: &[Booked], requests: &[u32]) -> impl Iterator<Item = u32> {
+fn granted(rows: &Rows, resource: Index, requests: &[Index]) -> Vec<Index> {
     let mut claims = 0;
-    requests.iter().copied().filter(move |book| {
-        let booked = &books[*book as usize];
-        let fits = booked.counts && claims + booked.slots.len() <= GRANTED_CLAIMS_MAX;
-        claims += if fits { booked.slots.len() } else { 0 };
+    let fits = |book: &Index| {
+        let booked = rows.booking(resource, *book);
+        let fits = booked.counts && claims + booked.claims.len() <= GRANTED_CLAIMS_MAX;
+        claims += if fits { booked.claims.len() } else { 0 };
         fits
-    })
+    };
+    requests.iter().copied().filter(fits).collect()
 }
 
 fn place(graph: &Graph, said: &Said) -> Place {

@@ -1,20 +1,24 @@
 //! Who holds and who waits: what operations on a resource come to, one after the other.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
+use super::rows::{Kind, Rows};
 use super::times::{Key, Span, Times};
 use crate::booking::resource::Terms;
 use crate::ids::OfficeId;
+use crate::log::graph::Index;
 use crate::mutation::{Mutation, is};
 
 /// Most claims of one office that hold or wait on one resource, those of the past among them: 30 years of nine a day. So
-/// that a member can't take a resource's time, and every node's memory, for ever.
+/// that a member can't take a resource's time, and every node's disk, for ever.
 pub(crate) const OPEN_MAX: u32 = 100_000;
 /// Most claims that wait for overlapping times. Each is tried again whenever something frees its place.
 pub(crate) const WAITING_MAX: usize = 64;
 
 /// What became of a claim.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum State {
     /// It has its time.
     Held,
@@ -27,7 +31,7 @@ pub(crate) enum State {
 }
 
 /// Why a claim is displaced for good.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Why {
     /// Its author has too many.
     TooMany,
@@ -35,133 +39,91 @@ pub(crate) enum Why {
     Crowded,
 }
 
-/// Who claims, numbered here: cheaper to keep and to count by than an office's id.
-type Author = u32;
-
 /// A claim that came up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Claimed {
     /// How many came up before.
     pub(crate) nth: u32,
-    author: Author,
     /// The time that it takes, with what it needs before and after.
     pub(crate) span: Span,
     capacity: u32,
     pub(crate) state: State,
 }
 
-/// Claims by their keys, which are places in lists.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Claims(Vec<Vec<Option<Claimed>>>);
-
-impl Claims {
-    pub(crate) fn get(&self, key: &Key) -> Option<&Claimed> {
-        self.0.get(key.book as usize)?.get(key.slot as usize)?.as_ref()
-    }
-
-    fn insert(&mut self, key: Key, claimed: Claimed) -> Option<Claimed> {
-        let (book, slot) = (key.book as usize, key.slot as usize);
-        if self.0.len() <= book {
-            self.0.resize_with(book + 1, Vec::new);
-        }
-        let slots = &mut self.0[book];
-        if slots.len() <= slot {
-            // Most bookings have one claim, and a vector would start with room for four.
-            slots.reserve_exact(usize::from(slots.is_empty()));
-            slots.resize(slot + 1, None);
-        }
-        slots[slot].replace(claimed)
-    }
-}
-
-impl std::ops::Index<&Key> for Claims {
-    type Output = Claimed;
-
-    fn index(&self, key: &Key) -> &Claimed {
-        match self.get(key) {
-            Some(claimed) => claimed,
-            None => unreachable!("a claim that came up"),
-        }
-    }
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct Held {
-    pub(crate) terms: Terms,
-    pub(crate) claims: Claims,
-    pub(crate) holding: Times,
+/// The totals of a resource's claims. The claims themselves are in [`Rows`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Held {
+    pub(super) resource: Index,
+    pub(super) terms: Terms,
+    pub(super) holding: Times,
     waiting: Times,
-    /// The claims that wait or are displaced permanently.
-    pub(crate) displaced: BTreeSet<Key>,
-    authors: BTreeMap<OfficeId, Author>,
     /// Claims that hold or wait, by author.
-    open: Vec<u32>,
+    open: BTreeMap<OfficeId, u32>,
     /// How many claims came up.
     count: u32,
-    /// Claims of which something else has become.
-    pub(super) changed: Vec<Key>,
 }
 
 impl Held {
-    pub(crate) fn new(terms: Terms) -> Self {
+    pub(super) fn new(resource: Index, terms: Terms) -> Self {
         Self {
+            resource,
             terms,
-            claims: Claims::default(),
-            holding: Times::default(),
-            waiting: Times::default(),
-            displaced: BTreeSet::new(),
-            authors: BTreeMap::new(),
-            open: Vec::new(),
+            holding: Times::new(Kind::Held, resource),
+            waiting: Times::new(Kind::Waiting, resource),
+            open: BTreeMap::new(),
             count: 0,
-            changed: Vec::new(),
         }
     }
 
     /// A time is claimed. It is held if there is room beside those that are; else it waits.
-    pub(crate) fn claim(&mut self, key: Key, author: OfficeId, span: Span) {
-        if self.claims.get(&key).is_some() {
+    pub(super) fn claim(&mut self, rows: &mut Rows, key: Key, author: OfficeId, span: Span) {
+        if self.claimed(rows, key).is_some() {
             return;
         }
-        let (author, taken) = (self.author(author), self.taken(span));
-        let state = if self.open[author as usize] >= OPEN_MAX {
+        let taken = self.taken(span);
+        let state = if self.open.get(&author).is_some_and(|open| *open >= OPEN_MAX) {
             State::Out(Why::TooMany)
-        } else if self.is_free(taken, self.terms.capacity) {
+        } else if self.is_free(rows, taken, self.terms.capacity) {
             State::Held
-        } else if self.waiting.overlapping(taken).take(WAITING_MAX).count() < WAITING_MAX {
+        } else if self.waiting.overlapping(rows, taken, WAITING_MAX).len() < WAITING_MAX {
             State::Waits
         } else {
             State::Out(Why::Crowded)
         };
-        self.enter(key, author, taken, state);
+        self.enter(rows, key, taken, state);
     }
 
-    fn author(&mut self, office: OfficeId) -> Author {
-        let next = self.open.len() as Author;
-        let author = *self.authors.entry(office).or_insert(next);
-        if author == next {
-            self.open.push(0);
-        }
-        author
+    pub(super) fn claimed(&self, rows: &Rows, key: Key) -> Option<Claimed> {
+        rows.booking(self.resource, key.book).claimed(key)
     }
 
-    fn enter(&mut self, key: Key, author: Author, taken: Span, state: State) {
+    /// The claims of an index that overlap a span, in the order in which they came up.
+    pub(super) fn in_order(&self, rows: &Rows, times: &Times, span: Span) -> Vec<(Key, Claimed)> {
+        let keys = times.overlapping(rows, span, usize::MAX).into_iter().map(|(key, _)| key);
+        let mut claims: Vec<_> =
+            keys.filter_map(|key| Some((key, self.claimed(rows, key)?))).collect();
+        claims.sort_unstable_by_key(|(_, claimed)| claimed.nth);
+        claims
+    }
+
+    fn enter(&mut self, rows: &mut Rows, key: Key, taken: Span, state: State) {
         let (nth, capacity) = (self.count, self.terms.capacity);
         self.count += 1;
-        self.set(key, Claimed { nth, author, span: taken, capacity, state });
+        self.set(rows, key, Claimed { nth, span: taken, capacity, state });
     }
 
     /// With what is needed before and after.
-    pub(crate) fn taken(&self, span: Span) -> Span {
+    fn taken(&self, span: Span) -> Span {
         let Terms { before, after, .. } = self.terms;
         Span { start: span.start - i64::from(before), end: span.end + i64::from(after) }
     }
 
     /// Whether no moment of it is taken so many times.
-    pub(crate) fn is_free(&self, span: Span, capacity: u32) -> bool {
-        let mut taken = self.holding.overlapping(span);
+    fn is_free(&self, rows: &Rows, span: Span, capacity: u32) -> bool {
         if capacity == 1 {
-            return taken.next().is_none();
+            return self.holding.overlapping(rows, span, 1).is_empty();
         }
+        let taken = self.holding.overlapping(rows, span, usize::MAX).into_iter();
         let mut edges: Vec<(i64, i32)> =
             taken.flat_map(|(_, it)| [(it.start.max(span.start), 1), (it.end, -1)]).collect();
         // Ends come before beginnings at the same moment.
@@ -174,10 +136,10 @@ impl Held {
     }
 
     /// The times within these in which a booking may lie, with what it needs before and after: the longest ones.
-    pub(crate) fn free(&self, within: Span) -> Vec<Span> {
+    pub(super) fn free(&self, rows: &Rows, within: Span) -> Vec<Span> {
         let Terms { capacity, before, after } = self.terms;
         let all = self.taken(within);
-        let taken = self.holding.overlapping(all);
+        let taken = self.holding.overlapping(rows, all, usize::MAX).into_iter();
         let mut edges: Vec<(i64, i64)> =
             taken.flat_map(|(_, it)| [(it.start.max(all.start), 1), (it.end, -1)]).collect();
         edges.push((all.end, i64::from(capacity)));
@@ -204,64 +166,51 @@ impl Held {
 
     /// A claim is given up; one that has not come up yet never will. Those that wait for its time are tried in the order in
     /// which they came up, and never push anyone out.
-    pub(crate) fn release(&mut self, key: Key, author: OfficeId, span: Span) {
-        let Some(claimed) = self.claims.get(&key).copied() else {
-            let (author, taken) = (self.author(author), self.taken(span));
-            return self.enter(key, author, taken, State::Released);
+    pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) {
+        let Some(claimed) = self.claimed(rows, key) else {
+            return self.enter(rows, key, self.taken(span), State::Released);
         };
         if claimed.state == State::Released {
             return;
         }
-        self.set(key, Claimed { state: State::Released, ..claimed });
+        self.set(rows, key, Claimed { state: State::Released, ..claimed });
         if claimed.state != State::Held {
             return;
         }
-        let mut waiting: Vec<(u32, Key)> = self
-            .waiting
-            .overlapping(claimed.span)
-            .map(|it| (self.claims[&it.0].nth, it.0))
-            .collect();
-        waiting.sort_unstable();
-        for (_, key) in waiting {
-            let it = self.claims[&key];
+        for (key, waiting) in self.in_order(rows, &self.waiting, claimed.span) {
             if is(Mutation::PushOut) {
-                self.push_out(it.span);
+                self.push_out(rows, waiting.span);
             }
-            if self.is_free(it.span, it.capacity) {
-                self.set(key, Claimed { state: State::Held, ..it });
+            if self.is_free(rows, waiting.span, waiting.capacity) {
+                self.set(rows, key, Claimed { state: State::Held, ..waiting });
             }
         }
     }
 
     /// The mistake of [`Mutation::PushOut`].
-    fn push_out(&mut self, span: Span) {
-        let out: Vec<Key> = self.holding.overlapping(span).map(|it| it.0).collect();
-        for key in out {
-            let it = self.claims[&key];
-            self.set(key, Claimed { state: State::Waits, ..it });
+    fn push_out(&mut self, rows: &mut Rows, span: Span) {
+        for (key, held) in self.in_order(rows, &self.holding, span) {
+            self.set(rows, key, Claimed { state: State::Waits, ..held });
         }
     }
 
-    fn set(&mut self, key: Key, claimed: Claimed) {
-        self.changed.push(key);
-        match claimed.state {
-            State::Waits | State::Out(_) => self.displaced.insert(key),
-            State::Held | State::Released => self.displaced.remove(&key),
-        };
-        let before = self.claims.insert(key, claimed);
-        for (it, adds) in [(before, false), (Some(claimed), true)] {
-            let Some(it) = it else { continue };
-            let times = match it.state {
+    fn set(&mut self, rows: &mut Rows, key: Key, claimed: Claimed) {
+        let booked = rows.edit(self.resource, key.book);
+        let author = booked.author;
+        let before = booked.claim_mut(key).and_then(|claim| claim.claimed.replace(claimed));
+        for (claim, adds) in [(before, false), (Some(claimed), true)] {
+            let Some(claim) = claim else { continue };
+            let times = match claim.state {
                 State::Held => &mut self.holding,
                 State::Waits => &mut self.waiting,
                 State::Out(_) | State::Released => continue,
             };
-            let open = &mut self.open[it.author as usize];
+            let open = self.open.entry(author).or_default();
             if adds {
-                times.add(key, it.span);
+                times.add(rows, key, claim.span);
                 *open += 1;
             } else {
-                times.remove(key, it.span);
+                times.remove(rows, key, claim.span);
                 *open = open.saturating_sub(1);
             }
         }

@@ -80,6 +80,7 @@ fn what_a_booking_costs_and_to_find_all_anew() {
         let one = before.elapsed() / count as u32;
         let before = Instant::now();
         node.bookings.fold_anew(&node.graph, resource, &Strangers);
+        node.bookings.refresh(&node.graph);
         println!("{count} bookings of one room: {one:?} each; all anew {:?}", before.elapsed());
     }
 }

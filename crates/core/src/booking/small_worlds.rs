@@ -252,9 +252,9 @@ impl Node {
     fn shown(&self) -> Shown {
         let (mut states, mut listed) = (BTreeMap::new(), BTreeSet::new());
         for register in self.bookings.registers() {
-            let keys = register.books(None).flat_map(|book| register.keys(book));
+            let keys = register.all_books().flat_map(|booked| booked.keys());
             states.extend(keys.map(|key| (register.id(key).entry, state(register, key))));
-            listed.extend(register.displaced().map(|key| register.id(key).entry));
+            listed.extend(register.displaced(i64::MIN).iter().map(|key| register.id(*key).entry));
         }
         Shown { states, listed, owners: self.bookings.registers().map(|it| it.owner()).collect() }
     }

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::ids::{EntryHash, OfficeId};
 use crate::log::graph::{Graph, Index};
 use crate::mutation::{Mutation, is};
 
 /// The time for which a resource is one office's.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tenure {
     pub(crate) owner: OfficeId,
     /// The entry that begins it.
@@ -17,7 +19,7 @@ pub(crate) struct Tenure {
 }
 
 /// How a tenure began. Takeovers come first: who takes over has not heard of a hand-over beside that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum How {
     TakenOver,
     HandedOn,
@@ -34,7 +36,7 @@ pub(crate) enum Right {
     None,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Tenures {
     /// Never empty. Each begins with an entry that lies under the next one's.
     path: Vec<Tenure>,

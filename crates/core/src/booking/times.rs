@@ -1,18 +1,20 @@
 //! Times that claims take, so that those which overlap a span are found without a look at all others: by how long
 //! they are, in powers of two, and then by their beginning.
 
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
 
-/// A claim: a place among the bookings of its resource, and which of that one's slots. Local, as is the order of the
-/// bookings.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+use super::rows::{Kind, Rows, parse_timed, timed};
+use crate::log::graph::Index;
+
+/// A claim: the local index of its booking's entry, and one of that booking's slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Key {
     pub(crate) book: u32,
     pub(crate) slot: u32,
 }
 
 /// Seconds from the first to the one after the last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Span {
     pub(crate) start: i64,
     pub(crate) end: i64,
@@ -29,32 +31,49 @@ impl Span {
     }
 }
 
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Times(BTreeMap<u32, BTreeMap<(i64, Key), i64>>);
+/// One index of a resource's claims.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Times {
+    kind: Kind,
+    resource: Index,
+    /// A bit for each class that ever had a row.
+    classes: u64,
+}
 
 impl Times {
-    pub(crate) fn add(&mut self, key: Key, span: Span) {
-        self.0.entry(span.class()).or_default().insert((span.start, key), span.end);
+    pub(super) fn new(kind: Kind, resource: Index) -> Self {
+        Self { kind, resource, classes: 0 }
     }
 
-    pub(crate) fn remove(&mut self, key: Key, span: Span) {
-        if let Some(times) = self.0.get_mut(&span.class()) {
-            times.remove(&(span.start, key));
-            if times.is_empty() {
-                self.0.remove(&span.class());
+    pub(super) fn add(&mut self, rows: &mut Rows, key: Key, span: Span) {
+        self.classes |= 1 << span.class();
+        rows.put(&self.key(span.class(), span.start, key), &span.end);
+    }
+
+    pub(super) fn remove(&self, rows: &mut Rows, key: Key, span: Span) {
+        rows.remove(&self.key(span.class(), span.start, key));
+    }
+
+    /// At most `limit` of the claims that overlap a span, in no particular order.
+    pub(super) fn overlapping(&self, rows: &Rows, span: Span, limit: usize) -> Vec<(Key, Span)> {
+        let mut found = Vec::new();
+        for class in (0..u64::BITS).filter(|class| self.classes >> class & 1 == 1) {
+            if found.len() == limit {
+                break;
             }
+            let early = span.start.saturating_sub_unsigned(1 << class).min(span.end);
+            let lowest = |start| self.key(class, start, Key { book: 0, slot: 0 });
+            rows.scan(&lowest(early), &lowest(span.end), |row, end| {
+                let claim = rows.parsed(parse_timed(row));
+                let claim = claim.map(|(start, key)| (key, Span { start, end }));
+                found.extend(claim.filter(|(_, taken)| taken.overlaps(span)));
+                found.len() < limit
+            });
         }
+        found
     }
 
-    /// Those that overlap, in no order that means anything.
-    pub(crate) fn overlapping(&self, span: Span) -> impl Iterator<Item = (Key, Span)> {
-        self.0.iter().flat_map(move |(class, times)| {
-            let early = span.start.saturating_sub(1 << class);
-            let lowest = |start| (start, Key { book: 0, slot: 0 });
-            times
-                .range(lowest(early.min(span.end))..lowest(span.end))
-                .map(|((start, key), end)| (*key, Span { start: *start, end: *end }))
-                .filter(move |(_, it)| it.overlaps(span))
-        })
+    fn key(&self, class: u32, start: i64, key: Key) -> Vec<u8> {
+        self.kind.key(&[&self.resource.to_be_bytes(), &[class as u8], &timed(start, key)])
     }
 }

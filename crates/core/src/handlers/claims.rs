@@ -138,7 +138,7 @@ pub(super) fn claim(
     for key in register.live(uid, |author| *author == office) {
         let slot = register.slot(key);
         let is_refused = matches!(register.state(key), Some(State::Out(_)));
-        match claims.binary_search(slot) {
+        match claims.binary_search(&slot) {
             // A claim that is refused for good can only be replaced.
             Ok(_) if reason == Reason::Requested && is_refused => releases.push(register.id(key)),
             Ok(position) => drop(claims.remove(position)),
@@ -149,8 +149,9 @@ pub(super) fn claim(
     if reason == Reason::Following {
         // A released occurrence may have been booked again since.
         let booked = register.occurrences(uid, |author| *author == office);
+        let given_up = register.given_up(uid, &office);
         claims.retain(|Slot { occurrence, .. }| {
-            booked.contains(occurrence) || !register.was_given_up(uid, &office, occurrence)
+            booked.contains(occurrence) || !given_up.contains(occurrence)
         });
     }
     releases.sort();

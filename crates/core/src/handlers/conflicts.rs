@@ -26,7 +26,7 @@ pub(crate) fn resolve(
 ) -> Result<Written, CommandError> {
     tx.refresh_bookings();
     let (log, calendars) = (tx.log(), tx.calendars());
-    let conflict = conflicts::open(log, calendars)
+    let conflict = conflicts::open(log, calendars, tx.time())
         .find(|conflict| views::conflicts::id(log, calendars, conflict) == id)
         .ok_or_else(|| CommandError::UnknownConflict(id.to_owned()))?;
     permissions::check_decision(log, calendars, tx.actor(), &conflict, choice)?;

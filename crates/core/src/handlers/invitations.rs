@@ -75,15 +75,13 @@ pub(super) fn update_bookings(
         let register = bookings::register(tx.calendars(), &resource)?;
         let booked = register.occurrences(uid, |_| true);
         // After the owner cancels a booking, a new time requests it again, but a new title does not.
-        let is_fresh =
-            booked.is_empty() && (is_moved || register.books(Some(uid)).next().is_none());
+        let is_fresh = booked.is_empty() && (is_moved || register.books(uid).next().is_none());
         let is_requested =
             |id: &String| !booked.contains(id) && (is_fresh || !old.includes(resource, id));
         let mut times = times_to_book(tx.log(), register, uid, &new, times.clone());
         if times.occurrences().any(is_requested) {
-            times.retain(|id| {
-                is_requested(id) || booked.contains(id) || !register.was_given_up(uid, &office, id)
-            });
+            let given_up = register.given_up(uid, &office);
+            times.retain(|id| is_requested(id) || booked.contains(id) || !given_up.contains(id));
             claims::claim(tx, resource, uid, times, Reason::Requested)?;
         }
     }

@@ -176,7 +176,8 @@ fn transfer(
     let booked = register.occurrences(old, |_| true);
     let times = Times::of(following, tx.time()).ok().filter(|_| !following.is_canceled());
     let times = times.map(|mut times| {
-        times.retain(|id| booked.contains(id) || !register.was_given_up(old, &office, id));
+        let given_up = register.given_up(old, &office);
+        times.retain(|id| booked.contains(id) || !given_up.contains(id));
         times_to_book(tx.log(), register, new, &Invited::of(tx.calendars(), new, following), times)
     });
     claims::release_claims(tx, resource, old, claims)?;

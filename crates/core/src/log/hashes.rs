@@ -25,6 +25,9 @@ pub(crate) struct Hashes {
     round: Index,
     /// Whether any is.
     is_used: bool,
+    /// Whether the present round must end with the next save. Each start begins a new round, so on a node that is
+    /// restarted often none would end, and each start would read more entries.
+    is_overdue: bool,
 }
 
 fn bucket(hash: &EntryHash) -> [u8; 2] {
@@ -35,7 +38,8 @@ impl Hashes {
     /// After a start all entries from `stored` on have to be added again.
     pub(crate) fn new(room: usize, stored: Index, length: Index) -> Self {
         let is_used = stored > 0;
-        Self { young: BTreeMap::new(), room, next: 0, stored, round: length, is_used }
+        let is_overdue = length.saturating_sub(stored) as usize > room;
+        Self { young: BTreeMap::new(), room, next: 0, stored, round: length, is_used, is_overdue }
     }
 
     pub(crate) fn stored(&self) -> Index {
@@ -63,15 +67,17 @@ impl Hashes {
 
     /// Puts some on the disk if there are too many; `length` is how many entries there are.
     pub(crate) fn save(&mut self, pages: &mut Pages, length: Index) {
-        while self.young.len() > self.room {
+        while self.young.len() > self.room || self.is_overdue {
             let mut first = EntryHash([0; 32]);
             first.0[..2].copy_from_slice(&(self.next as u16).to_be_bytes());
             let next = self.young.range(first..).next().map(|it| bucket(it.0));
             let Some(key) = next.filter(|_| self.next <= u32::from(u16::MAX)) else {
                 (self.next, self.stored, self.round) = (0, self.round, length);
+                self.is_overdue = false;
                 continue;
             };
             let mut row = pages.read(Table::Hashes, &key).unwrap_or_default();
+            let known = row.len();
             let mut last = EntryHash([0xff; 32]);
             last.0[..2].copy_from_slice(&key);
             for (hash, at) in self.young.extract_if(first..=last, |_, _| true) {
@@ -81,9 +87,36 @@ impl Hashes {
                     row.extend(place);
                 }
             }
-            pages.put(Table::Hashes, &key, row);
+            if row.len() > known {
+                pages.put(Table::Hashes, &key, row);
+            }
             self.is_used = true;
             self.next = u32::from(u16::from_be_bytes(key)) + 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use sha2::{Digest as _, Sha256};
+
+    use super::*;
+    use crate::disk::Memory;
+
+    #[test]
+    fn frequent_restarts_do_not_increase_the_entries_read_at_startup() {
+        const ROOM: usize = 100;
+        let hash = |at: Index| EntryHash(Sha256::digest(at.to_be_bytes()).into());
+        let (mut pages, mut stored) = (Pages::new(Arc::new(Memory::default())), 0);
+        for length in (0..2000).step_by(10) {
+            assert!((length - stored) as usize <= 2 * ROOM, "{stored} of {length} are stored");
+            let mut hashes = Hashes::new(ROOM, stored, length);
+            (stored..length + 10).for_each(|at| hashes.add(hash(at), at));
+            hashes.save(&mut pages, length + 10);
+            stored = hashes.stored();
+            assert!((0..length).all(|at| hashes.find(&pages, &hash(at).0) == [at]));
         }
     }
 }

@@ -23,8 +23,8 @@ pub struct Config {
     pub bootstrap: BTreeMap<OfficeId, Vec<String>>,
     /// How signatures are checked: [`Ed25519`].
     pub verifier: Arc<dyn Verifier>,
-    /// The maximum number of entries cached in memory, at about 200 bytes each. Membership, approvals and bookings
-    /// are always in memory.
+    /// The maximum number of entries cached in memory, at about 200 bytes each. Membership, approvals and a summary
+    /// of each resource are always in memory.
     pub room: usize,
     /// The newest merge rules that it supports: [`RULES`], except in tests of older releases.
     pub rules: u8,

@@ -207,9 +207,8 @@ impl Dispatcher<'_> {
                 views::history(log, calendars, &query.uid, query.limit)
                     .ok_or(CommandError::UnknownEvent(query.uid))
             }),
-            Command::Conflicts(query) => {
-                query.reply(|query| Ok(views::conflicts::page(log, calendars, actor, &query)))
-            }
+            Command::Conflicts(query) => query
+                .reply(|query| Ok(views::conflicts::page(log, calendars, actor, &query, now.wall))),
             Command::Erasures(query) => {
                 query.reply(|_| Ok(views::erasures::all(log, calendars, gossip, now.wall)))
             }

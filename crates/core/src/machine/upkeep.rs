@@ -54,7 +54,7 @@ impl Upkeep {
             claims::grant_requests(&mut transaction(log, calendars, notes, now));
             self.granted = log.graph().len();
         }
-        self.queue_rebooking(log, calendars, now.monotonic);
+        self.queue_rebooking(log, calendars, now);
         if self.following.next_due().is_some_and(|due| due <= now.monotonic) && may_write(log) {
             self.rebook(&mut transaction(log, calendars, notes, now), now.monotonic);
         }
@@ -138,17 +138,12 @@ impl Upkeep {
         deadlines.into_iter().filter_map(|(due, reason)| Some((due?, reason))).min()
     }
 
-    fn queue_rebooking(&mut self, log: &Replica, calendars: &mut CalendarState, now: Instant) {
+    fn queue_rebooking(&mut self, log: &Replica, calendars: &mut CalendarState, now: Now) {
+        let Now { monotonic: now, wall } = now;
         let mut uids = calendars.bookings_mut().take_unfollowed();
         if self.followed_all.is_none_or(|last| last.after(FOLLOW_ALL_INTERVAL) <= now) {
             self.followed_all = Some(now);
-            let office = log.origin();
-            for register in calendars.bookings().registers() {
-                let books = register.books(None).map(|book| register.book(book));
-                uids.extend(
-                    books.filter(|book| book.author == office).map(|book| book.uid.clone()),
-                );
-            }
+            uids.extend(calendars.bookings().to_rebook(wall.div_euclid(1000)));
             calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
                 uids.extend(parts::is_meeting(&uid).then(|| uid.clone()));
                 parts::is_part(&uid)

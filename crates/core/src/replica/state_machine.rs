@@ -56,6 +56,8 @@ pub(crate) enum Update<'a> {
     ErasureChanged { subject: About, cause: Index },
     /// A removal changed the roles or the predecessors of these keys.
     RolesChanged(&'a BTreeSet<OfficeId>),
+    /// An older release wrote to the log. The stored results of reservations are void, and all are replayed next.
+    Reindexing,
     /// The stored statements have been replayed at startup.
     Loaded,
 }

@@ -1,15 +1,19 @@
 //! Resources, the states of their bookings, and the times that an event needs.
 
+use std::collections::BTreeSet;
+
 use fasti_calendar::{Diagnostic, Occurrence, Zone, unknown_zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 
+use super::effective;
 use crate::booking::resource::{CLAIMS_MAX, Slot};
 use crate::booking::{Key, ResourceBookings, State};
 use crate::error::{CommandError, invalid};
 use crate::events::parsed::Event;
 use crate::ids::ResourceId;
 use crate::model::BookingState;
+use crate::replica::Replica;
 use crate::state::CalendarState;
 
 /// How far ahead a series is booked: 400 days, in seconds.
@@ -41,12 +45,12 @@ pub(crate) fn find(calendars: &CalendarState, name: &str) -> Result<ResourceId, 
 pub(crate) fn register<'a>(
     calendars: &'a CalendarState,
     id: &ResourceId,
-) -> Result<&'a ResourceBookings, CommandError> {
+) -> Result<ResourceBookings<'a>, CommandError> {
     calendars.bookings().register(id).ok_or_else(|| CommandError::UnknownResource(id.to_string()))
 }
 
 /// A claim's state, as users see it.
-pub(crate) fn state(register: &ResourceBookings, key: Key) -> BookingState {
+pub(crate) fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
     if register.is_given_up(key) {
         return BookingState::Cancelled;
     }
@@ -57,6 +61,31 @@ pub(crate) fn state(register: &ResourceBookings, key: Key) -> BookingState {
         None if register.is_lapsed(key.book) => BookingState::Displaced,
         None => BookingState::Tentative,
     }
+}
+
+/// Until which Unix time an event may need rebooking even without another edit: while a series lasts, or while an office's
+/// claims differ from the event's time. `None` if it needs none.
+pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64> {
+    let (bookings, mut claims) = (calendars.bookings(), Vec::new());
+    for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
+        claims.extend(register.live(uid, |_| true).map(|key| (register, key)));
+    }
+    if claims.is_empty() {
+        return None;
+    }
+    let event = effective::scheduled(log, calendars, uid).filter(|event| !event.is_canceled());
+    let Some(event) = event else { return Some(i64::MAX) };
+    let series = event.series().ok()?;
+    if series.is_recurring() {
+        return Some(series.last_second().unwrap_or(i64::MAX));
+    }
+    // A single event's times do not depend on the clock.
+    let (times, mut seen) = (Times::of(&event, 0).ok()?, BTreeSet::new());
+    let is_current = |(register, key): (ResourceBookings<'_>, Key)| {
+        let is_first = seen.insert((register.id, register.book(key.book).author));
+        is_first && times.slots == [register.slot(key)]
+    };
+    (!claims.into_iter().all(is_current)).then_some(i64::MAX)
 }
 
 /// A LocalDateTime of RFC 8984.

@@ -35,6 +35,9 @@ pub(crate) const ADD: &str = "add";
 /// The decision that restores a dropped occurrence.
 pub(crate) const TAKES_PLACE: &str = "confirmed";
 
+/// How long a displaced booking remains a conflict after its time: 30 days, in seconds.
+const DISPLACED_LISTED: i64 = 30 * 86_400;
+
 /// The fields that a merge can derive from a policy's days.
 const DERIVED: [&str; 3] = [START, DURATION, RULES];
 
@@ -72,21 +75,24 @@ impl Conflict {
     }
 }
 
+/// The open conflicts at a Unix time in milliseconds.
 pub(crate) fn open<'a>(
     log: &'a Replica,
     calendars: &'a CalendarState,
+    now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
+    let since = now.div_euclid(1000) - DISPLACED_LISTED;
     let index = calendars.conflicts();
     let of_events = index.marks().filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
     let policies = index.policies().keys().map(|uid| Conflict::Policy { uid: uid.clone() });
     let bookings = calendars.bookings().registers().flat_map(move |register| {
         // No one decides on the bookings of a removed office.
         let mut is_member = BTreeMap::new();
-        let displaced = register.displaced().filter(move |key| {
+        let displaced = register.displaced(since).into_iter().filter(move |key| {
             let author = register.book(key.book).author;
             *is_member.entry(author).or_insert_with(|| log.roster().has_member(&author))
         });
-        displaced.map(|key| Conflict::Booking { resource: register.id, key })
+        displaced.map(move |key| Conflict::Booking { resource: register.id, key })
     });
     let forks = log.graph().forks().filter(move |(forked, seq)| {
         let mut histories = log.graph().histories_at(forked, *seq).into_iter();

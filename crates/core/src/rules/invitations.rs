@@ -81,7 +81,7 @@ impl Invited {
 /// booked. Existing bookings stay, because any office can edit participants.
 pub(crate) fn times_to_book(
     log: &Replica,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     uid: &str,
     invited: &Invited,
     mut times: Times,
@@ -98,12 +98,7 @@ pub(crate) fn times_to_book(
 }
 
 /// Each invited resource's response to the event, and to each of its overrides.
-pub(crate) fn responses(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-) -> Vec<Rsvp> {
+pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> Vec<Rsvp> {
     let invited = Invited::of(calendars, uid, event);
     let mut responses = Vec::new();
     for (address, id) in &invited.resources {
@@ -124,7 +119,7 @@ pub(crate) fn responses(
         if event.is_canceled() {
             responses.push(declined("the event is cancelled"));
         } else if register.live(uid, |_| true).next().is_none() {
-            responses.push(declined(match register.books(Some(uid)).next() {
+            responses.push(declined(match register.books(uid).next() {
                 Some(_) => "given up",
                 None if calendars.private().is_secret(uid) => {
                     "a confidential event books nothing: make it private"
@@ -135,7 +130,7 @@ pub(crate) fn responses(
                 None => "not booked",
             }));
         } else {
-            let mut claimed = claimed_occurrences(log, register, uid, event);
+            let mut claimed = claimed_occurrences(register, uid, event);
             claimed.retain(|(occurrence, _)| {
                 invited.includes(register.id, &occurrence.recurrence_id.to_string())
             });
@@ -158,23 +153,17 @@ fn resolve(calendars: &CalendarState, uid: &str, address: &str) -> Option<Resour
     let booked = bookings
         .of_event(uid)
         .filter_map(|id| bookings.register(&id))
-        .filter(|register| register.books(Some(uid)).next().is_some())
-        .find(|register| register.names().any(|name| matches(name, &register.id)));
+        .filter(|register| register.books(uid).next().is_some())
+        .find(|register| register.was_named(|name| matches(name, &register.id)));
     let mut named =
         bookings.registers().filter(|register| matches(&register.description().name, &register.id));
     booked.or_else(|| named.next().filter(|_| named.next().is_none())).map(|register| register.id)
 }
 
 /// For a series, the range is that of its last booking, so that the result needs no clock.
-fn claimed_occurrences(
-    log: &Replica,
-    register: &ResourceBookings,
-    uid: &str,
-    event: &Event,
-) -> Vec<Claimed> {
+fn claimed_occurrences(register: ResourceBookings<'_>, uid: &str, event: &Event) -> Vec<Claimed> {
     let Ok(series) = event.series() else { return Vec::new() };
-    let mut keys: Vec<Key> =
-        register.books(Some(uid)).flat_map(|book| register.keys(book)).collect();
+    let mut keys: Vec<Key> = register.books(uid).flat_map(|book| register.keys(book)).collect();
     // Of several claims for one time, the last in this order wins.
     keys.sort_by_key(|key| match state(register, *key) {
         BookingState::Cancelled => 0,
@@ -182,13 +171,15 @@ fn claimed_occurrences(
         BookingState::Tentative => 2,
         BookingState::Settled => 3,
     });
-    let by_time = |key: Key| ((register.slot(key).start, register.slot(key).end), key);
+    let by_time = |key: Key| {
+        let span = register.span(key);
+        ((span.start, span.end), key)
+    };
     let claims: BTreeMap<(i64, i64), Key> = keys.into_iter().map(by_time).collect();
     let mut range = Timestamp::MIN..Timestamp::MAX;
     if series.is_recurring() {
-        let books = register.books(Some(uid)).map(|book| register.book(book));
-        let times =
-            books.filter(|book| !book.slots.is_empty()).map(|book| log.graph().node(book.at).time);
+        let books = register.books(uid).map(|book| register.book(book));
+        let times = books.filter(|book| !book.claims.is_empty()).map(|book| book.time);
         let from = times.max().unwrap_or_default().div_euclid(1000);
         let until = claims.keys().map(|(_, end)| *end).max().unwrap_or(from);
         range = timestamp(from.min(until - 1))..timestamp(until);
@@ -202,7 +193,7 @@ fn claimed_occurrences(
 }
 
 /// Completes a response to these occurrences.
-fn respond(register: &ResourceBookings, claimed: &[Claimed], base: Rsvp) -> Rsvp {
+fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> Rsvp {
     let is = |(_, key): &Claimed, expected| key.is_some_and(|key| state(register, key) == expected);
     let waiting = |reason: &str| Rsvp {
         attendance: Attendance::Waiting,

@@ -71,7 +71,7 @@ fn shared_addresses(calendars: &CalendarState) -> BTreeSet<String> {
 fn resource_view(
     log: &Replica,
     actor: &Actor,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     shared: &BTreeSet<String>,
 ) -> ResourceView {
     let (id, description) = (register.id, register.description().clone());
@@ -104,7 +104,7 @@ pub(crate) fn bookings(
     query: &BookingsQuery,
 ) -> Result<(Vec<BookingView>, bool), CommandError> {
     let only = query.resource.as_ref().map(|name| bookings::find(calendars, name)).transpose()?;
-    let after = query.after.as_ref().map(|cursor| position(calendars, cursor)).transpose()?;
+    let after = query.after.as_ref().map(|cursor| position(log, calendars, cursor)).transpose()?;
     let limit = query.limit.clamp(1, BOOKINGS_MAX);
     let (mut page, mut titles) = (Vec::new(), Titles::new());
     let registers = calendars.bookings().registers().filter(|register| {
@@ -112,12 +112,8 @@ pub(crate) fn bookings(
             && after.is_none_or(|(resource, _)| resource <= register.id)
     });
     for register in registers {
-        let order = |key: &Key| (register.slot(*key), register.id(*key));
         let last = after.filter(|(resource, _)| *resource == register.id).map(|(_, key)| key);
-        let mut keys = matching(register, query);
-        keys.retain(|key| last.is_none_or(|last| order(key) > order(&last)));
-        keys.sort_by_key(order);
-        for key in keys {
+        for key in matching(register, query, last) {
             if page.len() == limit {
                 return Ok((page, true));
             }
@@ -127,28 +123,53 @@ pub(crate) fn bookings(
     Ok((page, false))
 }
 
-/// The claims on one resource that pass a query's filters.
-fn matching(register: &ResourceBookings, query: &BookingsQuery) -> Vec<Key> {
-    let span = Span { start: query.from.unwrap_or(i64::MIN), end: query.to.unwrap_or(i64::MAX) };
-    let mut keys: Vec<Key> = match query.uid.as_deref() {
-        None if query.state == Some(BookingState::Displaced) => register.displaced().collect(),
-        None => register.overlapping(span).collect(),
-        uid => register.books(uid).flat_map(|book| register.keys(book)).collect(),
+/// The claims on one resource that pass a query's filters and follow `last`, in order. Their bookings are read lazily.
+fn matching(
+    register: ResourceBookings<'_>,
+    query: &BookingsQuery,
+    last: Option<Key>,
+) -> impl Iterator<Item = Key> {
+    let wanted = Span { start: query.from.unwrap_or(i64::MIN), end: query.to.unwrap_or(i64::MAX) };
+    // All later claims end after the start of the last one.
+    let start = last.map_or(wanted.start, |last| register.span(last).start.max(wanted.start));
+    let with_span = |key| (key, register.span(key));
+    let claims: Vec<(Key, Span)> = match query.uid.as_deref() {
+        Some(uid) => {
+            register.books(uid).flat_map(|book| register.keys(book)).map(with_span).collect()
+        }
+        None if query.state == Some(BookingState::Displaced) => {
+            register.displaced(start).into_iter().map(with_span).collect()
+        }
+        None => register.overlapping(Span { start, ..wanted }),
     };
-    keys.retain(|key| {
-        register.span(*key).overlaps(span)
-            && query.state.is_none_or(|wanted| wanted == state(register, *key))
-    });
-    keys
+    let mut by_span: BTreeMap<Span, Vec<Key>> = BTreeMap::new();
+    for (key, span) in claims.into_iter().filter(|(_, span)| span.overlaps(wanted)) {
+        by_span.entry(span).or_default().push(key);
+    }
+    let order = move |key: &Key| (register.slot(*key), register.id(*key));
+    let last = last.as_ref().map(order);
+    by_span.into_values().flat_map(move |mut keys| {
+        keys.retain(|key| {
+            register.book(key.book).counts
+                && query.state.is_none_or(|wanted| wanted == state(register, *key))
+                && last.as_ref().is_none_or(|last| order(key) > *last)
+        });
+        keys.sort_by_cached_key(order);
+        keys
+    })
 }
 
 /// The claim behind a [`BookingView::cursor`].
-fn position(calendars: &CalendarState, cursor: &str) -> Result<(ResourceId, Key), CommandError> {
+fn position(
+    log: &Replica,
+    calendars: &CalendarState,
+    cursor: &str,
+) -> Result<(ResourceId, Key), CommandError> {
     let find = || {
         let (entry, claim) = cursor.split_once('.')?;
         let entry = entry.parse().ok()?;
         calendars.bookings().registers().find_map(|register| {
-            let mut keys = register.keys(register.book_in(&entry)?);
+            let mut keys = register.keys(register.book_in(log.graph(), &entry)?);
             Some((register.id, keys.find(|key| id(register, *key) == claim)?))
         })
     };
@@ -176,7 +197,7 @@ pub(crate) fn free(
     if !(Slot { start, end, occurrence: String::new() }).is_sound() {
         return Err(invalid("to", "from and to are moments in order, at most 367 days apart"));
     }
-    let spans = bookings::register(calendars, &id)?.held().free(Span { start, end });
+    let spans = bookings::register(calendars, &id)?.free(Span { start, end });
     Ok((id, spans.iter().map(free_view).collect()))
 }
 
@@ -189,10 +210,10 @@ pub(crate) fn of_event(
     resource: ResourceId,
 ) -> Vec<BookingView> {
     let Some(register) = calendars.bookings().register(&resource) else { return Vec::new() };
-    let keys = register.books(Some(uid)).flat_map(|book| register.keys(book));
+    let keys = register.books(uid).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
         keys.filter(|key| state(register, *key) != BookingState::Cancelled).collect();
-    keys.sort_by_key(|key| (register.slot(*key), register.id(*key)));
+    keys.sort_by_cached_key(|key| (register.slot(*key), register.id(*key)));
     let mut titles = Titles::new();
     keys.into_iter().map(|key| booking(log, calendars, actor, register, key, &mut titles)).collect()
 }
@@ -223,7 +244,7 @@ pub(crate) fn states<'a>(
     for uid in uids {
         let resources = calendars.bookings().of_event(uid);
         for register in resources.filter_map(|id| calendars.bookings().register(&id)) {
-            let keys = register.books(Some(uid)).flat_map(|book| register.keys(book));
+            let keys = register.books(uid).flat_map(|book| register.keys(book));
             let of_event = keys.map(|key| state(register, key));
             for state in of_event.filter(|it| *it != BookingState::Cancelled) {
                 states.entry(uid).or_default().insert(state);
@@ -240,7 +261,7 @@ fn booking(
     log: &Replica,
     calendars: &CalendarState,
     actor: &Actor,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     key: Key,
     titles: &mut Titles,
 ) -> BookingView {
@@ -282,21 +303,19 @@ fn booking(
     }
 }
 
-pub(crate) fn id(register: &ResourceBookings, key: Key) -> String {
+pub(crate) fn id(register: ResourceBookings<'_>, key: Key) -> String {
     let claim = register.id(key);
     conflict_id(&claim.entry.to_string(), &claim.slot.to_string())
 }
 
 /// Who holds a time that a claim wants, first those who came first.
-fn holders(register: &ResourceBookings, key: Key) -> Vec<(Key, Span)> {
-    let Some(claimed) = register.held().claims.get(&key) else { return Vec::new() };
-    let mut holders: Vec<(Key, Span)> = register.held().holding.overlapping(claimed.span).collect();
-    holders.sort_by_key(|it| register.held().claims[&it.0].nth);
+fn holders(register: ResourceBookings<'_>, key: Key) -> Vec<(Key, Span)> {
+    let mut holders = register.holders(key);
     holders.truncate(NAMED_MAX);
     holders
 }
 
-fn winners(log: &Replica, register: &ResourceBookings, key: Key) -> Vec<WinnerView> {
+fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<WinnerView> {
     let winner = |(key, span): (Key, Span)| {
         let booked = register.book(key.book);
         WinnerView {
@@ -311,7 +330,7 @@ fn winners(log: &Replica, register: &ResourceBookings, key: Key) -> Vec<WinnerVi
     holders(register, key).into_iter().map(winner).collect()
 }
 
-fn why(log: &Replica, register: &ResourceBookings, key: Key) -> String {
+fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
         Some(State::Waits) => "the time was booked before; it gets it if it becomes free".into(),
         Some(State::Out(Why::TooMany)) => {
@@ -331,7 +350,7 @@ fn why(log: &Replica, register: &ResourceBookings, key: Key) -> String {
     }
 }
 
-fn fits(register: &ResourceBookings, key: Key) -> Vec<FreeView> {
+fn fits(register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
     register.next_free(key).take(NAMED_MAX).map(|it| free_view(&it)).collect()
 }
 
@@ -344,7 +363,7 @@ pub(crate) fn displaced(
     log: &Replica,
     calendars: &CalendarState,
     actor: &Actor,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     key: Key,
 ) -> ConflictView {
     let resource = &register.description().name;
@@ -397,7 +416,7 @@ fn utc(seconds: i64) -> String {
 fn can_move(
     log: &Replica,
     calendars: &CalendarState,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     key: Key,
 ) -> bool {
     calendars.event(log, &register.book(key.book).uid).is_some_and(|copy| {

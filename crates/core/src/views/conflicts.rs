@@ -23,8 +23,8 @@ use crate::state::conflicts::Mark;
 const VALUES_MAX: usize = 16;
 
 /// The number of open conflicts, and of those that the actor can decide. Bookings must be refreshed.
-pub(crate) fn count(log: &Replica, calendars: &CalendarState, actor: &Actor) -> [u64; 2] {
-    visible(log, calendars, actor).fold([0, 0], |[open, decidable], conflict| {
+pub(crate) fn count(log: &Replica, calendars: &CalendarState, actor: &Actor, now: i64) -> [u64; 2] {
+    visible(log, calendars, actor, now).fold([0, 0], |[open, decidable], conflict| {
         [open + 1, decidable + u64::from(can_decide(log, calendars, actor, &conflict))]
     })
 }
@@ -35,8 +35,9 @@ pub(crate) fn page(
     calendars: &CalendarState,
     actor: &Actor,
     query: &ConflictsQuery,
+    now: i64,
 ) -> Vec<ConflictView> {
-    let mut selected: Vec<(String, Conflict)> = visible(log, calendars, actor)
+    let mut selected: Vec<(String, Conflict)> = visible(log, calendars, actor, now)
         .filter(|conflict| {
             query
                 .to_decide
@@ -58,8 +59,9 @@ fn visible<'a>(
     log: &'a Replica,
     calendars: &'a CalendarState,
     actor: &'a Actor,
+    now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    conflicts::open(log, calendars).filter(move |conflict| {
+    conflicts::open(log, calendars, now).filter(move |conflict| {
         conflict
             .event()
             .is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())

@@ -21,7 +21,7 @@ use crate::statement::EDIT;
 pub(crate) fn by_third_party(
     log: &Replica,
     calendars: &CalendarState,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> Option<Index> {
@@ -74,12 +74,12 @@ pub(super) fn replace(mut known: Vec<Mark>, found: Vec<Mark>) -> Vec<(Mark, bool
 fn last_moves(
     log: &Replica,
     calendars: &CalendarState,
-    register: &ResourceBookings,
+    register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> Vec<Index> {
     let graph = log.graph();
-    let books = register.books(Some(uid)).map(|book| register.book(book));
+    let books = register.books(uid).map(|book| register.book(book));
     let books: Vec<Index> =
         books.filter(|book| book.author == *office).map(|book| book.at).collect();
     let booked = tips(graph, books.into_iter().rev());
