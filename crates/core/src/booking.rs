@@ -10,6 +10,7 @@
 //!
 //! Bookings and their states are stored (`rows`). Memory holds one `summary` per resource.
 
+mod claim;
 mod fold;
 mod held;
 #[cfg(test)]
@@ -30,11 +31,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::held::{OPEN_MAX, State, Why};
+pub(crate) use self::claim::{Key, Span, State, Why};
+pub(crate) use self::held::OPEN_MAX;
 pub(crate) use self::register::ResourceBookings;
 use self::rows::{Kind, Rows};
 use self::summary::Summary;
-pub(crate) use self::times::{Key, Span};
 use crate::booking::resource::{Grant, Reservation};
 use crate::disk::Pages;
 use crate::ids::{EntryHash, OfficeId, ResourceId};

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::claim::{Claimed, Key, Span, State, Why};
 use super::rows::{Kind, Rows};
-use super::times::{Key, Span, Times};
+use super::times::Times;
 use crate::booking::resource::Terms;
 use crate::ids::OfficeId;
 use crate::log::graph::Index;
@@ -16,39 +17,6 @@ use crate::mutation::{Mutation, is};
 pub(crate) const OPEN_MAX: u32 = 100_000;
 /// Most claims that wait for overlapping times. Each is tried again whenever something frees its place.
 pub(crate) const WAITING_MAX: usize = 64;
-
-/// What became of a claim.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum State {
-    /// It has its time.
-    Held,
-    /// Others were there first; it is tried again when they go.
-    Waits,
-    /// It is displaced for good.
-    Out(Why),
-    /// It was given up.
-    Released,
-}
-
-/// Why a claim is displaced for good.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Why {
-    /// Its author has too many.
-    TooMany,
-    /// Too many wait for its time.
-    Crowded,
-}
-
-/// A claim that came up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Claimed {
-    /// How many came up before.
-    pub(crate) nth: u32,
-    /// The time that it takes, with what it needs before and after.
-    pub(crate) span: Span,
-    capacity: u32,
-    pub(crate) state: State,
-}
 
 /// The totals of a resource's claims. The claims themselves are in [`Rows`].
 #[derive(Clone, Debug, Serialize, Deserialize)]

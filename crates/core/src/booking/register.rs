@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::claim::{Key, Span, State};
 use super::fold::GRANTED_CLAIMS_MAX;
-use super::held::State;
 use super::rows::{Kind, Rows, after, parse_timed, timed};
 use super::said::Booked;
 use super::summary::Summary;
-use super::times::{Key, Span};
 use crate::booking::resource::{ClaimId, Description, GRANTS_MAX, Slot};
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::{Graph, Index};

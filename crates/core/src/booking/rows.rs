@@ -1,20 +1,21 @@
 //! The stored form of bookings.
 //!
 //! The rows are in [`Table::Statements`], which each booking writes to anyway. Fasti 0.1 ignores keys there that are not four
-//! bytes long. A resource is named by the index of its definition, and a booking by that of its entry.
+//! bytes long. Each key below begins with four zero bytes, so that a scan of recent statements never meets it. A resource is
+//! named by the index of its definition, and a booking by that of its entry.
 //!
 //! ```text
-//! 0xff "bS" | resource                                     its summary
-//! 0xff "bB" | resource | booking                           a booking, with the state of its claims
-//! 0xff "bO" | resource | entry                             any other statement about the resource
-//! 0xff "bT" | resource | class | start | booking | slot    the end of each claim, whatever its state
-//! 0xff "bH" | ...                                          the same for held claims, with buffers
-//! 0xff "bW" | ...                                          the same for waiting claims, with buffers
-//! 0xff "bD" | resource | relevant until | booking | slot   displaced claims
-//! 0xff "bR" | resource | booking                           requests without a grant
-//! 0xff "bN" | resource | name                              names given after the definition
-//! 0xff "bU" | UID tag | resource | booking                 each event's bookings
-//! 0xff "bF" | UID                                          until when an event may need rebooking
+//! "bS" | resource                                     its summary
+//! "bB" | resource | booking                           a booking, with the state of its claims
+//! "bO" | resource | entry                             any other statement about the resource
+//! "bT" | resource | class | start | booking | slot    the end of each claim, whatever its state
+//! "bH" | ...                                          the same for held claims, with buffers
+//! "bW" | ...                                          the same for waiting claims, with buffers
+//! "bD" | resource | relevant until | booking | slot   displaced claims
+//! "bR" | resource | booking                           requests without a grant
+//! "bN" | resource | name                              names given after the definition
+//! "bU" | UID tag | resource | booking                 each event's bookings
+//! "bF" | UID                                          until when an event may need rebooking
 //! ```
 
 use std::cell::RefCell;
@@ -24,14 +25,14 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::claim::Key;
 use super::said::Booked;
-use super::times::Key;
 use crate::disk::{Memory, Pages, Table, decoded};
 use crate::log::graph::Index;
 use crate::person::Tag;
 
 const TABLE: Table = Table::Statements;
-const PREFIX: [u8; 2] = [0xff, b'b'];
+const PREFIX: [u8; 5] = *b"\0\0\0\0b";
 
 /// The limit on the claims and releases of cached bookings, at about 120 bytes each.
 const CACHED_MAX: usize = 64 * 1024;
@@ -55,7 +56,7 @@ pub(super) enum Kind {
 
 impl Kind {
     pub(super) fn key(self, parts: &[&[u8]]) -> Vec<u8> {
-        let mut key = Vec::with_capacity(32);
+        let mut key = Vec::with_capacity(40);
         key.extend(PREFIX);
         key.push(self as u8);
         parts.iter().for_each(|part| key.extend_from_slice(part));

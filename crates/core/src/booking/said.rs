@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::held::{Claimed, State};
-use super::times::{Key, Span};
+use super::claim::{Claimed, Key, Span, State};
 use crate::booking::resource::{Description, Slot};
 use crate::ids::{EntryHash, OfficeId};
 use crate::log::graph::Index;

@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::People;
+use super::claim::Key;
 use super::fold::Fold;
 use super::rows::{Kind, Rows};
 use super::said::{Booked, Claim, Said, What};
 use super::tenures::Tenure;
-use super::times::{Key, Times};
+use super::times::Times;
 use crate::booking::resource::{Book, ClaimId, Define, Description, Reservation};
 use crate::ids::{EntryHash, OfficeId, ResourceId};
 use crate::log::graph::{Graph, Index};

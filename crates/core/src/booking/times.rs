@@ -3,33 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::claim::{Key, Span};
 use super::rows::{Kind, Rows, parse_timed, timed};
 use crate::log::graph::Index;
-
-/// A claim: the local index of its booking's entry, and one of that booking's slots.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Key {
-    pub(crate) book: u32,
-    pub(crate) slot: u32,
-}
-
-/// Seconds from the first to the one after the last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Span {
-    pub(crate) start: i64,
-    pub(crate) end: i64,
-}
-
-impl Span {
-    pub(crate) fn overlaps(self, other: Span) -> bool {
-        self.start < other.end && other.start < self.end
-    }
-
-    /// Such spans are at most `1 << class` seconds long.
-    fn class(self) -> u32 {
-        self.end.saturating_sub(self.start).unsigned_abs().next_power_of_two().trailing_zeros()
-    }
-}
 
 /// One index of a resource's claims.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

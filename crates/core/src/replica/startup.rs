@@ -4,9 +4,9 @@
 //! so it keeps a second list without them. That list and those results are valid only if this release wrote the last entry.
 //!
 //! ```text
-//! Table::Statements   entry               the full list
-//! Table::Statements   0xff "s" | entry    the short list
-//! Table::Meta         "graph indexed"     the length of the log when this release last wrote to it
+//! Table::Statements   entry                    the full list
+//! Table::Statements   0_u32 | "s" | entry      the short list
+//! Table::Meta         "graph indexed"          the length of the log when this release last wrote to it
 //! ```
 
 use crate::disk::{Pages, Table};
@@ -14,8 +14,7 @@ use crate::log::graph::{Graph, Index};
 use crate::log::row::Verdict;
 use crate::statement::{is_replayed, is_reservation};
 
-const SHORT_LIST: [u8; 2] = [0xff, b's'];
-const AFTER_SHORT_LIST: [u8; 2] = [0xff, b't'];
+const SHORT_LIST: &[u8] = b"\0\0\0\0s";
 /// It sorts next to the graph's row, so that it costs a commit no further page.
 const INDEXED: &[u8] = b"graph indexed";
 
@@ -38,7 +37,7 @@ impl Startup {
     /// The entries to read, in order. Unless the short list is current, this rebuilds it and returns the full one.
     pub(super) fn entries(&self, graph: &Graph, pages: &mut Pages) -> Vec<Index> {
         if self.is_current(graph) {
-            let mut entries = read(graph, pages, &SHORT_LIST, &AFTER_SHORT_LIST);
+            let mut entries = read(graph, pages, SHORT_LIST);
             // Fasti 0.1 can receive a missing body without adding an entry.
             entries.retain(|at| {
                 is_replayed(graph.node(*at).kind)
@@ -46,8 +45,8 @@ impl Startup {
             });
             return entries;
         }
-        pages.remove_all(Table::Statements, &SHORT_LIST);
-        let entries = read(graph, pages, &[], &SHORT_LIST[..1]);
+        pages.remove_all(Table::Statements, SHORT_LIST);
+        let entries = read(graph, pages, &[]);
         for at in entries.iter().filter(|at| !has_stored_result(graph, **at)) {
             pages.put(Table::Statements, &short_key(*at), Vec::new());
         }
@@ -87,10 +86,11 @@ fn has_stored_result(graph: &Graph, at: Index) -> bool {
     is_reservation(node.kind) && node.verdict != Verdict::Deferred
 }
 
-fn read(graph: &Graph, pages: &Pages, prefix: &[u8], end: &[u8]) -> Vec<Index> {
+fn read(graph: &Graph, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
     let mut entries = Vec::new();
-    pages.each_between(Table::Statements, prefix, end, |key, _| {
-        let at = key[prefix.len()..].try_into().ok().map(Index::from_be_bytes);
+    pages.each(Table::Statements, prefix, |key, _| {
+        let Some(rest) = key.strip_prefix(prefix) else { return false };
+        let at = rest.try_into().ok().map(Index::from_be_bytes);
         entries.extend(at.filter(|at| *at < graph.len()));
         true
     });
@@ -98,5 +98,5 @@ fn read(graph: &Graph, pages: &Pages, prefix: &[u8], end: &[u8]) -> Vec<Index> {
 }
 
 fn short_key(at: Index) -> Vec<u8> {
-    [&SHORT_LIST[..], &at.to_be_bytes()].concat()
+    [SHORT_LIST, &at.to_be_bytes()].concat()
 }
