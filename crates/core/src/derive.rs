@@ -49,6 +49,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let mut finished = Finished { runs: log.seal(), ..Finished::default() };
     let log = &*log;
     effective::add_missing(log, calendars);
+    effective::resume(log, calendars);
     people::backfill(log, calendars);
     let mut edited = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.

@@ -470,11 +470,15 @@ impl StateMachine for CalendarState {
                 }
             }
             Update::RolesChanged(offices) => self.rebuild_resources_of(members, offices),
-            Update::Reindexing => self.bookings.clear(),
+            Update::Reindexing => {
+                self.bookings.clear();
+                self.projection.require_effective_check();
+            }
             Update::Loaded => {
                 // These changes were reported before the restart.
                 self.bookings.take_unfollowed();
                 self.bookings.take_changed(graph);
+                self.conflicts.note_loaded();
             }
         }
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::events::policy::{self, parts};
 use crate::model::PolicyState;
 use crate::replica::Replica;
-use crate::rules::effective;
+use crate::rules::{effective, policies};
 use crate::state::CalendarState;
 use crate::state::rows::Effective;
 use crate::state::working_copy::WorkingCopy;
@@ -65,6 +65,21 @@ pub(super) fn changed_parts(
         }
     }
     changed
+}
+
+/// Restores the conflicts of policies after a start. Computing every effective version again would dominate the startup
+/// time, so the stored ones are trusted unless another release or office wrote them.
+pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) {
+    let Some(uids) = calendars.conflicts_mut().take_replayed_policies() else { return };
+    if calendars.projection_mut().begin_effective_check(log.origin()) {
+        return calendars.conflicts_mut().recheck_policies(uids);
+    }
+    for uid in uids {
+        if calendars.projection().is_contested(&uid) || calendars.awaits_merge(log, &uid) {
+            let contest = policies::contest(log, calendars, &uid);
+            calendars.conflicts_mut().set_policy(uid, contest);
+        }
+    }
 }
 
 /// Stores the effective versions that release 0.1 lacked, without delivering the policies again.

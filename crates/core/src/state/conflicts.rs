@@ -21,6 +21,8 @@ pub(crate) struct Conflicts {
     /// Policies that are disputed, or were edited after their approval.
     policies: BTreeMap<String, Contest>,
     stale_policies: BTreeSet<String>,
+    /// The policies whose statements were replayed at startup, until the first step.
+    replayed_policies: Option<BTreeSet<String>>,
     stale_bookings: BTreeSet<String>,
     /// The forked histories that admins have reviewed, by the entry of each review.
     reviews: BTreeMap<Index, Vec<EntryHash>>,
@@ -67,6 +69,7 @@ impl Conflicts {
             marks,
             policies: BTreeMap::new(),
             stale_policies: BTreeSet::new(),
+            replayed_policies: None,
             stale_bookings: BTreeSet::new(),
             reviews: BTreeMap::new(),
         };
@@ -152,7 +155,15 @@ impl Conflicts {
         };
     }
 
-    pub(super) fn recheck_policies(&mut self, uids: impl IntoIterator<Item = String>) {
+    pub(super) fn note_loaded(&mut self) {
+        self.replayed_policies = Some(self.take_stale_policies());
+    }
+
+    pub(crate) fn take_replayed_policies(&mut self) -> Option<BTreeSet<String>> {
+        self.replayed_policies.take()
+    }
+
+    pub(crate) fn recheck_policies(&mut self, uids: impl IntoIterator<Item = String>) {
         self.stale_policies.extend(uids);
     }
 

@@ -10,7 +10,12 @@ use super::rows::{
 use super::working_copy::WorkingCopy;
 use crate::disk::{Pages, Table};
 use crate::events::place::{Place, is_calendar};
+use crate::ids::OfficeId;
+use crate::log::row::Release;
 use crate::model::Rsvp;
+
+/// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
+const EFFECTIVE_CHECKED: &[u8] = b"effective versions checked";
 
 pub(crate) struct Projection {
     pages: Pages,
@@ -93,6 +98,26 @@ impl Projection {
     /// The UIDs of a policy's meeting and deadlines, as of the last step.
     pub(crate) fn parts_of(&self, uid: &str) -> Vec<String> {
         EffectiveRow::read(&self.pages, uid).parts
+    }
+
+    /// Whether a policy was disputed or had a pending change, as of the last step.
+    pub(crate) fn is_contested(&self, uid: &str) -> bool {
+        let approval = EffectiveRow::read(&self.pages, uid).approval;
+        approval.is_some_and(|status| status.changed || status.disputed)
+    }
+
+    /// Returns true once for each release and office: all effective versions must then be checked.
+    pub(crate) fn begin_effective_check(&mut self, office: OfficeId) -> bool {
+        let current = (Release::THIS, office);
+        let is_due = self.pages.read_as(Table::Meta, EFFECTIVE_CHECKED) != Some(current);
+        if is_due {
+            self.pages.put_as(Table::Meta, EFFECTIVE_CHECKED, &current);
+        }
+        is_due
+    }
+
+    pub(super) fn require_effective_check(&mut self) {
+        self.pages.remove(Table::Meta, EFFECTIVE_CHECKED);
     }
 
     /// Returns true once for each store: its policies must then get their effective versions.

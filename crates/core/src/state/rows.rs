@@ -67,7 +67,7 @@ pub(crate) struct EffectiveRow {
     /// Where that event is in [`Table::Times`].
     span: Option<(u8, i64)>,
     pub(super) is_hidden: bool,
-    approval: Option<ApprovalStatus>,
+    pub(super) approval: Option<ApprovalStatus>,
     pub(super) parts: Vec<String>,
 }
 
