@@ -27,14 +27,14 @@ groups:
         expr: fasti_deliveries_dead > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} deliveries to {{ $labels.system }} were given up"
+          summary: "{{ $value }} deliveries to {{ $labels.system }} were dead-lettered"
           description: "Mend the system, then: fasti system replay"
       - alert: FastiSystemOff
         expr: fasti_system_active == 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.system }} fails at everything, is paused, or gone"
+          summary: "{{ $labels.system }} is failing, paused or gone"
       - alert: FastiSystemUnread
         expr: fasti_system_readable == 0
         for: 30m
@@ -47,7 +47,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.office }} has had no link for an hour, with this node or with one that is linked with it"
+          summary: "{{ $labels.office }} has been unreachable for an hour"
       - alert: FastiMemberBehind
         # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as away.
         expr: >-
@@ -67,7 +67,7 @@ groups:
         expr: fasti_forks > 0
         labels: {severity: critical}
         annotations:
-          summary: "An office signed two histories: a copied folder, a restored backup, or a thief"
+          summary: "An office signed two histories: a copied data directory, a restored backup, or a stolen key"
       - alert: FastiClock
         expr: abs(fasti_clock_ahead_seconds) > 300
         for: 2m

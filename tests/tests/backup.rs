@@ -165,17 +165,17 @@ fn a_damaged_backup_is_refused_before_anything_is_written() {
     };
     let every = |step: usize| (0..good.len()).step_by(good.len() / step);
     for length in every(20).chain([good.len() - 1]) {
-        refused(&good[..length], "cut short");
+        refused(&good[..length], "truncated");
     }
     for at in every(40).chain([good.len() - 1]) {
         let mut bad = good.clone();
         bad[at] ^= 1 << (at % 8);
         refused(&bad, "backup");
     }
-    refused(&[&good[..], &good].concat(), "goes on after its end");
-    refused(&fs::read("/proc/self/exe").unwrap(), "no backup of Fasti");
+    refused(&[&good[..], &good].concat(), "trailing data");
+    refused(&fs::read("/proc/self/exe").unwrap(), "not a Fasti backup");
     fs::write(&file, &good).unwrap();
-    assert!(does(&dir, &["restore", text(&file), "--check"]).contains("it is whole"));
+    assert!(does(&dir, &["restore", text(&file), "--check"]).contains("is intact"));
     assert_eq!(names_in(folder.path()), BTreeSet::from(["bad".to_owned()]));
 }
 
@@ -185,7 +185,7 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
     let dir = cluster.nodes[0].dir().to_owned();
     let file = cluster.root().join("core.backup");
     let said = does(&dir, &["backup", text(&file)]);
-    assert!(said.contains("office's secret key"), "{said}");
+    assert!(said.contains("office's private key"), "{said}");
     assert_eq!(mode(&file), 0o600);
     let first = fs::read(&file).unwrap();
     refuses(&dir, &["backup", text(&file)], "--force");
@@ -195,13 +195,13 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
         serde_json::from_str(&does(&dir, &["backup", text(&file), "--force", "--json"])).unwrap();
     assert_eq!((&facts["name"], &facts["entries"]), (&json!("Core"), &json!(3)));
     assert_eq!(mode(&file), 0o600);
-    refuses(&dir, &["backup", "/nowhere/file"], "/nowhere/file can't be written");
-    refuses(&cluster.root().join("empty"), &["backup", "x"], "holds no node");
+    refuses(&dir, &["backup", "/nowhere/file"], "cannot write /nowhere/file");
+    refuses(&cluster.root().join("empty"), &["backup", "x"], "contains no node");
 
     // To stdout come its bytes alone.
     let output = fasti().output(&dir, &["backup", "-"]).unwrap();
     assert!(output.status.success());
-    assert!(String::from_utf8_lossy(&output.stderr).contains("office's secret key"));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("office's private key"));
     let piped = cluster.root().join("piped");
     fs::write(&piped, output.stdout).unwrap();
     let check = ["restore", "--json", "--check", text(&piped)];
@@ -213,11 +213,11 @@ fn a_backup_is_for_its_owner_s_eyes_and_overwrites_nothing() {
     assert_eq!(api.without_token("/v1/backup", None).unwrap().status, 401);
     let keyless = cluster.root().join("keyless");
     fs::write(&keyless, api.bytes("/v1/backup").unwrap()).unwrap();
-    refuses(&dir, &["restore", "--check", text(&keyless)], "has no key in it");
-    refuses(&cluster.root().join("x"), &["restore", text(&keyless)], "has no key in it");
+    refuses(&dir, &["restore", "--check", text(&keyless)], "contains no key");
+    refuses(&cluster.root().join("x"), &["restore", text(&keyless)], "contains no key");
 
     // Nor is anything overwritten on the way back.
-    refuses(&dir, &["restore", text(&file)], "holds a node already");
+    refuses(&dir, &["restore", text(&file)], "already contains a node");
     let other = cluster.root().join("other");
     fs::create_dir(&other).unwrap();
     fs::write(other.join("notes"), "").unwrap();
@@ -345,7 +345,7 @@ fn a_backup_of_a_node_that_is_killed_meanwhile_is_none() {
     let mut taken = vec![0; 100_000];
     output.read_exact(&mut taken).unwrap();
     // Nobody reads on, so it is in the midst of it. Another one has to wait, and writes are not delayed.
-    refuses(&dir, &["backup", "-"], "another backup is being taken");
+    refuses(&dir, &["backup", "-"], "another backup is in progress");
     cluster.nodes[0].api().publish("meanwhile", "2024-04-01", "").unwrap();
     cluster.nodes[0].kill().unwrap();
     output.read_to_end(&mut taken).unwrap();
@@ -355,7 +355,7 @@ fn a_backup_of_a_node_that_is_killed_meanwhile_is_none() {
     assert!(said.contains("no backup was made"), "{said}");
     let file = cluster.root().join("taken");
     fs::write(&file, &taken).unwrap();
-    refuses(&dir, &["restore", "--check", text(&file)], "cut short");
+    refuses(&dir, &["restore", "--check", text(&file)], "truncated");
     assert!(taken.len() > 100_000, "nothing was under way");
 }
 
@@ -378,7 +378,7 @@ fn a_node_takes_backups_by_itself_tries_them_and_keeps_them_for_their_time() {
     // What is wrong is said wherever somebody may look.
     run(core, "1s", "8s");
     wait_for("it to miss the folder", || Ok(status(core)["problem"].is_string())).unwrap();
-    let told = "there is no folder";
+    let told = "not found; create it";
     assert!(status(core)["problem"].as_str().unwrap().starts_with(told), "{}", status(core));
     assert!(does(&dir, &["status"]).contains(told));
     assert!(fs::read_to_string(core.log()).unwrap().contains(told));
@@ -418,7 +418,7 @@ fn a_node_takes_backups_by_itself_tries_them_and_keeps_them_for_their_time() {
         Ok(facts["frontier"] == *frontier && facts["entries"] == 3)
     })
     .unwrap();
-    assert!(does(&dir, &["status"]).contains("last good one"));
+    assert!(does(&dir, &["status"]).contains("last verified"));
 
     // A restart takes none too many, and the last good one stays however old it is.
     run(core, "1d", "1s");
@@ -458,10 +458,7 @@ fn two_nodes_with_one_key_are_told_on_every_side_and_lose_nothing() {
     }
     wait_for("somebody else to see two nodes with one key", || {
         let told = [0, 2].map(|at| fs::read_to_string(cluster.nodes[at].log()));
-        Ok(told
-            .into_iter()
-            .flatten()
-            .any(|log| log.contains("two nodes run with this office's key")))
+        Ok(told.into_iter().flatten().any(|log| log.contains("two nodes use this office's key")))
     })
     .unwrap();
     // Once one of them is stopped, all is as ever.

@@ -89,7 +89,7 @@ fn a_node_that_can_not_start_says_why() {
     let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
     let core = cluster.nodes[0].dir().to_owned();
     refused(&cluster.folder_of("Nobody"), &RUN, 1, "fasti init");
-    refused(&core, &["init", "--office", "Again"], 1, "another folder");
+    refused(&core, &["init", "--office", "Again"], 1, "another directory");
     refused(&core, &RUN, 1, "stop the other `fasti`");
     assert!(cluster.nodes[0].api().get("/v1/status").is_ok());
     fasti().call(&core, &["status"]).unwrap();
@@ -129,8 +129,8 @@ fn programs_are_told_what_is_wrong_with_their_requests() {
     let deep = format!("{}1{}", "[".repeat(200), "]".repeat(200));
     let table: [(&str, &str, String, u16, &str); 25] = [
         ("GET", "/v1/events/none", String::new(), 404, "GET /v1/events lists"),
-        ("DELETE", "/v1/events/none", String::new(), 404, "there is no event"),
-        ("PATCH", "/v1/events/none", "{}".into(), 404, "there is no event"),
+        ("DELETE", "/v1/events/none", String::new(), 404, "not found"),
+        ("PATCH", "/v1/events/none", "{}".into(), 404, "not found"),
         ("GET", "/v1/events?limit=0", String::new(), 400, "1 to 1000"),
         ("GET", "/v1/events?color=red", String::new(), 400, "color"),
         ("GET", "/v1/events?from=tomorrow", String::new(), 400, "from"),
@@ -224,16 +224,11 @@ fn an_edit_of_what_has_changed_meanwhile_is_refused() {
         dir,
         &["event", "edit", "policy-A", "title=x", "--if-match", &etag],
         1,
-        "read it again",
+        "fetch it again",
     );
     refused(dir, &["event", "show", "nothing"], 1, "fasti event list");
     refused(dir, &["event", "cancel", "nothing"], 1, "fasti event list");
     refused(dir, &["policy", "publish", "policy_end", "--policy", "A"], 1, "end_date");
-    refused(
-        dir,
-        &["policy", "publish", "policy_update", "--policy", "none"],
-        1,
-        "there is no event",
-    );
+    refused(dir, &["policy", "publish", "policy_update", "--policy", "none"], 1, "not found");
     assert_eq!(core.event("policy-A").unwrap().unwrap()["title"], "second");
 }

@@ -39,7 +39,10 @@ fn own_rooms_are_settled_at_once_and_others_soon() {
     let own = book(&denver, "2024-05-06T09:00", "Round");
     assert!(own.contains("2024-05-06 09:00 - 10:00") && own.contains("settled"), "{own}");
     let asked = book(&core, "2024-05-06T11:00", "Visit");
-    assert!(asked.contains("tentative, waits for Denver") || asked.contains("settled"), "{asked}");
+    assert!(
+        asked.contains("tentative, waiting for Denver") || asked.contains("settled"),
+        "{asked}"
+    );
     wait_for("Denver's word", || Ok(state_of(&core, "Visit")? == "settled")).unwrap();
 
     // With the ten minutes around it, this is too early.
@@ -62,7 +65,7 @@ fn own_rooms_are_settled_at_once_and_others_soon() {
         all["bookings"].as_array().unwrap().iter().find(|it| it["title"] == "Visit").unwrap();
     says(&core, &["event", "cancel", visit["uid"].as_str().unwrap()]);
     wait_for("the room", || Ok(state_of(&core, "Lunch")? == "settled")).unwrap();
-    assert_eq!(says(&core, &["conflicts"]), "nothing needs a decision\n");
+    assert_eq!(says(&core, &["conflicts"]), "no conflicts to resolve\n");
 }
 
 #[test]
@@ -74,10 +77,10 @@ fn what_can_not_be_booked_is_refused_with_a_reason() {
         assert!(said.status == 1 && said.err.contains(why), "{args:?}: {}", said.err);
     };
     let start = ["--start", "2024-05-06T09:00", "--title", "x"];
-    refuses(&[&["booking", "add", "Room 9"], &start[..]].concat(), "there is no resource");
-    assert!(says(core, &["resource", "list"]).starts_with("nothing to book"));
+    refuses(&[&["booking", "add", "Room 9"], &start[..]].concat(), "not found");
+    assert!(says(core, &["resource", "list"]).starts_with("no resources"));
     says(core, &["resource", "add", "Room 1"]);
-    refuses(&["resource", "add", "Van", "--owner", "Nowhere"], "there is no member");
+    refuses(&["resource", "add", "Van", "--owner", "Nowhere"], "not found");
     refuses(&["resource", "add", "Van", "--capacity", "0"], "capacity");
-    refuses(&["booking", "add", "Room 1", "--event", "nothing"], "there is no event");
+    refuses(&["booking", "add", "Room 1", "--event", "nothing"], "not found");
 }

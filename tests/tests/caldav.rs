@@ -200,11 +200,11 @@ fn what_a_person_makes_moves_and_deletes_there_is_done_here() {
     let broken = of_person(&"long".repeat(70), "SUMMARY:Its uid is too long\n");
     world.radicale.write("broken.ics", &(broken + "END:VCALENDAR\n")).unwrap();
     let shown = || fasti().prints(world.denver().dir(), &["system", "show", "Calendar"]);
-    world.wait_for("the problem", || shown().contains("broken.ics can't be taken over"));
+    world.wait_for("the problem", || shown().contains("broken.ics: "));
     let metrics = world.denver().api().text("/metrics").unwrap();
     assert!(metrics.contains("fasti_system_readable{system=\"Calendar\"} 0"), "{metrics}");
     world.radicale.delete("broken.ics").unwrap();
-    world.wait_for("the end of the problem", || !shown().contains("can't be taken over"));
+    world.wait_for("the end of the problem", || !shown().contains("cannot import"));
 
     // Deleted there is cancelled here; what comes to life again here is there again.
     world.radicale.delete("any-name.ics").unwrap();

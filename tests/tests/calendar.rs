@@ -24,8 +24,8 @@ fn the_agenda_tells_days_times_and_states_in_the_readers_zone() {
     );
     let undone = says(core, &["undo", "--since", "2020-01-01", "--preview"]);
     assert!(undone.contains("would be cancelled"), "{undone}");
-    refuses(core, &["policy", "approve", "YSP"], "only others approve what you wrote");
-    assert!(says(core, &["policy", "four-eyes", "off"]).contains("may approve what they wrote"));
+    refuses(core, &["policy", "approve", "YSP"], "only others approve a change that you wrote");
+    assert!(says(core, &["policy", "four-eyes", "off"]).contains("can approve their own changes"));
     says(core, &["policy", "approve", "YSP"]);
     edits_approved(
         core,
@@ -104,7 +104,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     );
     assert!(says(&denver, &["policy", "propose", "YSP"]).contains("state      proposed"));
     refuses(&denver, &["policy", "approve", "YSP"], "only approvers approve policies");
-    refuses(&core, &["policy", "approve", "OTHER"], "there is no policy");
+    refuses(&core, &["policy", "approve", "OTHER"], "not found");
     cluster.wait_until_equal().unwrap();
     let shown: Value =
         serde_json::from_str(&says(&core, &["policy", "show", "YSP", "--json"])).unwrap();
@@ -223,7 +223,7 @@ fn compliance_reports_what_was_approved_and_who_has_it_and_who_has_not() {
     let before: Value =
         serde_json::from_str(&says(&core, &["report", "--json", "--as-of", "2020-01-01"])).unwrap();
     assert_eq!(before["policies"], json!([]));
-    refuses(&core, &["report", "--policy", "NO"], "there is no policy");
+    refuses(&core, &["report", "--policy", "NO"], "not found");
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
     let empty = elsewhere.path().join("no folder");
     let told = says(&empty, &["report", "verify", &path("report.fasti"), "--network", network]);
     for part in [
-        "proves what it says",
+        "is valid",
         network,
         "by Denver",
         "YSP  Youth sports  (approved)",
@@ -292,22 +292,22 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
     refuses(
         &empty,
         &["report", "verify", &path("report.fasti"), "--network", &other],
-        "about another network",
+        "belongs to another network",
     );
     refuses(&empty, &["report", "verify", &path("nothing")], "can't be read");
     for (name, change, why) in [
-        ("short", (|it: &mut Vec<u8>| it.truncate(it.len() - 40)) as fn(&mut Vec<u8>), "cut short"),
+        ("short", (|it: &mut Vec<u8>| it.truncate(it.len() - 40)) as fn(&mut Vec<u8>), "truncated"),
         (
             "flipped",
             |it| {
                 let middle = it.len() / 2;
                 it[middle] ^= 1;
             },
-            "damaged on its way",
+            "is damaged at byte",
         ),
-        ("later", |it| it[15] += 1, "doesn't know"),
-        ("foreign", |it| it[0] += 1, "no bundle"),
-        ("longer", |it| it.push(0), "goes on after its end"),
+        ("later", |it| it[15] += 1, "does not support"),
+        ("foreign", |it| it[0] += 1, "not a bundle"),
+        ("longer", |it| it.push(0), "trailing data"),
     ] {
         let mut bytes = bundle.clone();
         change(&mut bytes);

@@ -498,7 +498,7 @@ fn thunderbird_and_evolution_invite_one_room_apart_and_see_who_has_it() {
 
     cluster.divide(&[&[0], &[1]]).unwrap();
     bob.does(&["invite", "talk", "Talk", "20360401T150000Z", "20360401T160000Z", room]);
-    bob.wait_for_answer("talk", room, "NEEDS-ACTION Room 1 (waits for its office)");
+    bob.wait_for_answer("talk", room, "NEEDS-ACTION Room 1 (waiting for the resource's office)");
     let guests = format!("ORGANIZER:mailto:ann@denver.fasti.invalid\nATTENDEE:mailto:{room}");
     ann.does(&["add", &MEETING.replace("202404", "203604").replace("RRULE:FREQ=WEEKLY", &guests)]);
     ann.wait_to_read("meeting", &["PARTSTAT=ACCEPTED"]);

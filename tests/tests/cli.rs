@@ -125,7 +125,7 @@ fn events_are_added_shown_listed_edited_and_cancelled() {
 fn a_conflict_is_decided_by_what_the_list_says() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let (core, denver) = (cluster.nodes[0].dir(), cluster.nodes[1].dir());
-    assert_eq!(says(core, &["conflicts"]), "nothing needs a decision\n");
+    assert_eq!(says(core, &["conflicts"]), "no conflicts to resolve\n");
     assert_eq!(says_json(core, &["conflicts"]), json!({ "conflicts": [] }));
     says(core, &["policy", "publish", "policy_start", "--policy", "A", "--start", "2024-04-01"]);
     cluster.wait_until_equal().unwrap();
@@ -140,11 +140,11 @@ fn a_conflict_is_decided_by_what_the_list_says() {
     .unwrap();
     assert!(says(core, &["status"]).contains("need a decision: fasti conflicts"));
     let list = says(core, &["conflicts"]);
-    let line = list.lines().find_map(|line| line.strip_prefix("decide: fasti ")).unwrap();
+    let line = list.lines().find_map(|line| line.strip_prefix("resolve: fasti ")).unwrap();
     let args: Vec<&str> =
         line.split(' ').map(|arg| if arg == "VALUE" { "Two" } else { arg }).collect();
     says(core, &args);
-    wait_for("the decision", || Ok(says(denver, &["conflicts"]) == "nothing needs a decision\n"))
+    wait_for("the decision", || Ok(says(denver, &["conflicts"]) == "no conflicts to resolve\n"))
         .unwrap();
     assert_eq!(says_json(denver, &["event", "show", "policy-A"])["event"]["title"], "Two");
 }

@@ -39,7 +39,7 @@ fn only(dirs: &[PathBuf], kind: &str) -> Value {
 /// Decides as the list says, and waits until it is decided everywhere.
 fn decide(dirs: &[PathBuf], at: usize, conflict: &Value, keep: &str) {
     let list = says(&dirs[at], &["conflicts"]);
-    let call = list.lines().find_map(|line| line.strip_prefix("decide: fasti ")).unwrap();
+    let call = list.lines().find_map(|line| line.strip_prefix("resolve: fasti ")).unwrap();
     let args: Vec<&str> =
         call.split(' ').map(|arg| if arg == "VALUE" { keep } else { arg }).collect();
     assert_eq!(args[2], conflict["id"]);

@@ -40,10 +40,10 @@ fn a_store_that_is_not_as_it_was_left_is_told_apart() {
     let dir = cluster.nodes[0].dir().to_owned();
     let file = dir.join("fasti.redb");
     let good = fs::read(&file).unwrap();
-    let restore = "restore the folder from a backup";
+    let restore = "restore the data directory from a backup";
 
     fs::write(&file, "a shopping list").unwrap();
-    refuses_to_run(&dir, &["is not a store of Fasti", "move the file away"]);
+    refuses_to_run(&dir, &["is not a Fasti database", "move the file away"]);
     fs::write(&file, "").unwrap();
     refuses_to_run(&dir, &["fasti.redb"]);
     for length in [good.len() / 2, 4096, 700] {
@@ -86,7 +86,7 @@ fn a_key_that_is_missing_or_anothers_is_told() {
         refuses_to_run(&dir, &["office.key", "restore it from a backup"]);
     }
     fs::write(&key, "11".repeat(32)).unwrap();
-    refuses_to_run(&dir, &["another office's", "same backup"]);
+    refuses_to_run(&dir, &["a different office", "same backup"]);
     fs::write(&key, good).unwrap();
     cluster.nodes[0].start().unwrap();
     assert_eq!(cluster.nodes[0].api().get("/v1/status").unwrap()["events"], 20);

@@ -93,7 +93,7 @@ fn each_office_s_system_gets_a_policy_and_every_office_sees_that() {
     wait_for("what it was owed", has_it).unwrap();
     wait_for("nothing to be owed", || Ok(owed(boston) == 0)).unwrap();
     let body = fasti().says(boston.dir(), &args).unwrap();
-    assert!(body.status == 1 && body.err.contains("nothing of event"), "{body:?}");
+    assert!(body.status == 1 && body.err.contains("no pending delivery of event"), "{body:?}");
     let listed = told(boston.dir(), &["system", "deliveries", "--event", uid]);
     let delivery = &listed["deliveries"][0];
     assert_eq!(delivery["status"], "confirmed");

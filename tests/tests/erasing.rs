@@ -30,10 +30,13 @@ fn what_is_erased_is_in_no_folder_afterwards() {
     cluster.nodes[2].stop().unwrap();
     refuses(&denver, &["event", "erase", UID, "--yes"], "admins");
     let said = says(&core, &["event", "erase", UID, "--yes"]);
-    assert!(said.contains("once these have heard of it: ") && said.contains("Boston"), "{said}");
+    assert!(
+        said.contains("once these offices have received the erasure: ") && said.contains("Boston"),
+        "{said}"
+    );
     assert!(cluster.nodes[0].api().get(&path).is_err());
     let listed = says(&core, &["event", "erase"]);
-    assert!(listed.contains("waits for"), "{listed}");
+    assert!(listed.contains("waiting for"), "{listed}");
     wait_for("the system to lose it", || Ok(!has(&told, TITLE))).unwrap();
 
     cluster.nodes[2].start().unwrap();

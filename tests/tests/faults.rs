@@ -114,7 +114,7 @@ fn a_panic_in_a_step_is_survived() {
     wait_for("it to work again", || Ok(core.api().publish("C", "2024-04-01", "after").is_ok()))
         .unwrap();
     let log = std::fs::read_to_string(core.log()).unwrap();
-    assert!(log.contains("the program failed, which it must not"), "{lost:?} {log}");
+    assert!(log.contains("internal error"), "{lost:?} {log}");
     assert_eq!(core.pid(), pid);
     cluster.wait_until_equal().unwrap();
     for node in &cluster.nodes {

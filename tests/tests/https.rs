@@ -86,14 +86,14 @@ fn where_others_reach_the_port_there_is_tls_and_calls_trust_this_node_alone() {
     // The fingerprint is told, as browsers show it.
     let pinned = file.certificate.clone().unwrap();
     let told = fs::read_to_string(cluster.nodes[0].log()).unwrap().to_lowercase().replace(':', "");
-    assert!(told.contains(&pinned) && told.contains("told to trust it"), "{pinned} in {told}");
+    assert!(told.contains(&pinned) && told.contains("must trust"), "{pinned} in {told}");
 
     // Another node's certificate is not trusted, nor is any if none is named.
     for wrong in [Some("00".repeat(32)), Some("nonsense".into()), None] {
         NodeFile { certificate: wrong.clone(), socket: None, ..file.clone() }.write(&dir).unwrap();
         let said = fasti().says(&dir, &["status"]).unwrap();
         assert_eq!((said.status, said.out.as_str()), (1, ""), "{wrong:?}");
-        assert!(said.err.contains("another certificate"), "{}", said.err);
+        assert!(said.err.contains("certificate differs"), "{}", said.err);
     }
 
     // The same certificate after a restart; with another name another one, of the same key.
@@ -121,7 +121,7 @@ fn plain_http_is_for_this_machine_and_for_proxies() {
         assert_eq!(file.certificate, None);
         assert!(in_clear(&file.http).ends_with("ok\n"));
         let log = fs::read_to_string(cluster.nodes[0].log()).unwrap();
-        assert_eq!(log.contains("in clear"), args.len() == 3, "{log}");
+        assert_eq!(log.contains("unencrypted HTTP"), args.len() == 3, "{log}");
         assert!(fasti().call(&dir, &["status"]).unwrap().starts_with("Core"));
         cluster.nodes[0].stop().unwrap();
     }
@@ -143,8 +143,10 @@ fn the_operators_certificate_is_used_and_its_renewal_too() {
     let renewed = Pair::write(cluster.root(), "renewed", |_| ());
     fs::rename(&renewed.certificate, &pair.certificate).unwrap();
     let log = cluster.nodes[0].log();
-    wait_for("the node to look", || Ok(fs::read_to_string(&log)?.contains("the old one still is")))
-        .unwrap();
+    wait_for("the node to look", || {
+        Ok(fs::read_to_string(&log)?.contains("still using the old one"))
+    })
+    .unwrap();
     status(&before).unwrap();
     fs::rename(&renewed.key, &pair.key).unwrap();
     wait_for("the renewed certificate", || {

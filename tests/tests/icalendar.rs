@@ -84,7 +84,7 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
         {
             assert!(lines.contains(&line.to_owned()), "{line}: {lines:#?}");
         }
-        assert_eq!(says(dir, &["conflicts"]), "nothing needs a decision\n");
+        assert_eq!(says(dir, &["conflicts"]), "no conflicts to resolve\n");
     }
     assert_eq!(exported(&core), exported(&denver));
 }

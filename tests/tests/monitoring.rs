@@ -95,7 +95,7 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
         "the operator invited office \"Denver\" from=127.0.0.1",
         "the operator added user \"ann\" from=127.0.0.1",
         "the operator logged in to the page from=127.0.0.1",
-        "an external system doesn't confirm; it is tried again system=\"Scheduling\"",
+        "an external system is not confirming deliveries; retrying system=\"Scheduling\"",
     ] {
         assert_eq!(log().matches(line).count(), 1, "{line}: {}", log());
     }

@@ -155,9 +155,9 @@ fn a_published_calendar_is_followed_and_harms_nothing() {
     server.publish(&[]);
     problem("are gone there at once");
     server.answer_with("<html>Please log in</html>");
-    problem("no whole calendar");
+    problem("not a complete calendar");
     server.answer_with("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:1\r\n");
-    problem("no whole calendar");
+    problem("not a complete calendar");
     server.shelf.lock().unwrap().is_endless = true;
     problem("longer than");
     server.shelf.lock().unwrap().is_endless = false;
@@ -195,7 +195,7 @@ fn a_sloppy_feed_keeps_its_events_and_its_problems_are_shown() {
     };
     shows("time zone \"Mars/Olympus\" was not recognized");
     server.answer_with(feed("20260102T000000Z", ":soon"));
-    shows("DTSTART is no date: \"soon\"");
+    shows("DTSTART is not a valid date: \"soon\"");
 }
 
 #[test]

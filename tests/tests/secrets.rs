@@ -220,7 +220,7 @@ fn secret_files_are_their_owners_alone() {
     let node = run(&log);
     all_private();
     drop(node);
-    assert!(!fs::read_to_string(&log).unwrap().contains("could be used by others"));
+    assert!(!fs::read_to_string(&log).unwrap().contains("was accessible to other users"));
 
     // As a copy or a backup may leave them.
     for path in files(&dir).iter().chain([&dir]) {
@@ -239,7 +239,7 @@ fn secret_files_are_their_owners_alone() {
     let said = fs::read_to_string(&log).unwrap();
     for name in ["office.key", "http.token", "http.key", "fasti.redb"] {
         let told =
-            said.lines().any(|line| line.contains(name) && line.contains("could be used by"));
+            said.lines().any(|line| line.contains(name) && line.contains("was accessible to"));
         assert!(told, "{name}: {said}");
     }
 }

@@ -190,7 +190,10 @@ async fn answer(
         && *name != asked.person
         && method.as_str() != "PROPFIND"
     {
-        return Err(CommandError::NotAllowed(format!("this is {name}'s: use your own")).into());
+        return Err(CommandError::NotAllowed(format!(
+            "this belongs to {name}; use your own address"
+        ))
+        .into());
     }
     let is_of_other = matches!(&target, Target::Principal(name) if *name != asked.person);
     if method == Method::POST
@@ -237,11 +240,11 @@ async fn answer(
         "PROPPATCH" => collections::proppatch(&asked, &target, body).await,
         _ => {
             let Some(body) = body else {
-                return Err(Refusal::malformed("a REPORT has a body that says which"));
+                return Err(Refusal::malformed("REPORT requires a request body"));
             };
             let told = body.child(CALDAV, "timezone").map(Element::text);
             if told.is_some_and(|it| reports::zone_in(&it).is_none()) {
-                let detail = "timezone holds a VCALENDAR with one VTIMEZONE";
+                let detail = "timezone must contain a VCALENDAR with one VTIMEZONE";
                 let answer = error(StatusCode::FORBIDDEN, "c:valid-calendar-data", "", detail);
                 return Err(Refusal::Answer(Box::new(answer)));
             }
@@ -301,7 +304,7 @@ async fn check_if(asked: &Asked, target: &Target, headers: &HeaderMap) -> Result
             match holds {
                 Some(true) => Ok(()),
                 Some(false) => Err(CommandError::Precondition { now }.into()),
-                None => Err(Refusal::malformed("If can't be read: see RFC 4918, section 10.4")),
+                None => Err(Refusal::malformed("invalid If header; see RFC 4918, section 10.4")),
             }
         })
         .await
@@ -328,7 +331,7 @@ async fn report(asked: &Asked, target: Target, body: Element) -> Result<Response
 }
 
 fn unsupported() -> Refusal {
-    let detail = "this report is not given here; supported-report-set names those that are";
+    let detail = "this report is not supported here; see supported-report-set";
     Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, "d:supported-report", "", detail)))
 }
 

@@ -97,7 +97,7 @@ impl Handle {
         let user = PERSON.try_with(|person| person.name.clone()).unwrap_or_default();
         let reading = self.aside(move || {
             let disk = storage.snapshot().map_err(|error| {
-                CommandError::Unavailable(format!("the disk can't be read: {error}"))
+                CommandError::Unavailable(format!("cannot read the database: {error}"))
             })?;
             read(Reader(&Reader(&*disk).for_user(&user).map_err(CommandError::from)?))
         });
@@ -163,7 +163,9 @@ impl Handle {
         };
         let (reply, answer) = oneshot::channel();
         if self.requests.send(Request { command, reply }).await.is_err() {
-            return Err(CommandError::Unavailable("it is stopping; nothing was done".into()));
+            return Err(CommandError::Unavailable(
+                "it is shutting down; nothing was changed".into(),
+            ));
         }
         Ok(answer)
     }
@@ -175,7 +177,7 @@ impl Handle {
     pub fn follow(&self) -> Result<broadcast::Receiver<Arc<[Appended]>>, CommandError> {
         match self.appended.upgrade() {
             Some(appended) => Ok(appended.subscribe()),
-            None => Err(CommandError::Unavailable("it is stopping".into())),
+            None => Err(CommandError::Unavailable("it is shutting down".into())),
         }
     }
 
@@ -202,7 +204,7 @@ impl Handle {
 async fn answered(answer: oneshot::Receiver<Reply>) -> Reply {
     answer.await.unwrap_or_else(|_| {
         Err(CommandError::Unavailable(
-            "it stopped before it answered; a write may or may not have been done".into(),
+            "it shut down before responding; a write may or may not have been stored".into(),
         ))
     })
 }

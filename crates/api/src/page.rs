@@ -95,7 +95,7 @@ fn sent(name: &str, version: Option<&str>, asked: &HeaderMap) -> Result<Response
     let page = PAGE.as_ref().map_err(|_| Problem::unexpected())?;
     let Some(Sent { file, bytes, packed, etag }) = page.iter().find(|sent| sent.file.name == name)
     else {
-        let detail = format!("the page has no file {name}");
+        let detail = format!("the web UI has no file {name}");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail));
     };
     let mut headers = HeaderMap::from_iter(conditions::etag(etag)?);

@@ -245,11 +245,11 @@ pub(crate) fn router(app: AppState) -> Router {
             ),
         )
         .fallback(async |uri: Uri| {
-            let detail = format!("there is nothing at {}; see /v1/openapi.json", uri.path());
+            let detail = format!("no route for {}; see /v1/openapi.json", uri.path());
             Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail)
         })
         .method_not_allowed_fallback(async || {
-            let detail = "this path has other methods; the Allow header names them";
+            let detail = "method not allowed; see the Allow header";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", detail)
         })
         .layer(from_fn_with_state(app.clone(), browser::guard))

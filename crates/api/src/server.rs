@@ -109,7 +109,7 @@ pub async fn serve(
         let (stream, peer) = match accepted {
             Ok((stream, address)) => (stream, Peer(address.ip())),
             Err(error) => {
-                tracing::warn!(%error, "no HTTP connection can be accepted for now");
+                tracing::warn!(%error, "cannot accept HTTP connections; retrying");
                 tokio::time::sleep(ACCEPT_RETRY).await;
                 continue;
             }
@@ -133,14 +133,14 @@ pub async fn serve(
             match shaken {
                 Ok(Ok(stream)) => converse(stream, peer, place, router, watcher).await,
                 Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
-                Err(_) => tracing::debug!("a TLS handshake took too long"),
+                Err(_) => tracing::debug!("TLS handshake timed out"),
             }
         };
         connections.spawn(async move {
             tokio::select! {
                 () = conversing => {}
                 () = over.over() => {
-                    tracing::debug!(from = %peer.0, "an HTTP connection makes room for another one");
+                    tracing::debug!(from = %peer.0, "closing an HTTP connection: the connection limit is reached");
                 }
             }
         });
@@ -148,7 +148,7 @@ pub async fn serve(
     drop(listener);
     stop.send_replace(true);
     if tokio::time::timeout(STOP_TIMEOUT, graceful.shutdown()).await.is_err() {
-        tracing::warn!("some HTTP requests were cut off because they took too long to finish");
+        tracing::warn!("aborted HTTP requests that did not finish in time");
     }
     Ok(())
 }

@@ -110,14 +110,14 @@ fn lost_updates_are_refused() {
     let day = r#"{"start":"2024-04-01T00:00:00","title":"Retreat"}"#;
     let first = put(&[("if-none-match", "*")], day);
     assert_eq!((first.status, first.json()["uid"].clone()), (201, json!("retreat/1")));
-    put(&[("if-none-match", "*")], "{}").assert_problem(412, "precondition-failed", "etag is now");
+    put(&[("if-none-match", "*")], "{}").assert_problem(412, "precondition-failed", "ETag is now");
     let etag = first.header("etag");
 
     let red = r#"{"start":"2024-04-01T00:00:00","title":"Retreat","color":"red"}"#;
     let second = put(&[("if-match", etag)], red);
     assert_eq!(second.status, 200);
     let stale = put(&[("if-match", etag)], "{}");
-    stale.assert_problem(412, "precondition-failed", "read it again");
+    stale.assert_problem(412, "precondition-failed", "fetch it again");
     assert_eq!(stale.json()["etag"], second.json()["etag"]);
     put(&[("if-match", "unquoted")], "{}").assert_problem(400, "malformed", "double quotes");
 
@@ -180,7 +180,7 @@ fn events_are_listed_in_pages() {
     for (query, words) in [
         ("?from=tomorrow", "2024-04-01"),
         ("?limit=0", "1 to 1000"),
-        ("?expand=true&from=2024-04-01", "takes from and to"),
+        ("?expand=true&from=2024-04-01", "requires from and to"),
         ("?expand=true&from=2024-04-01&to=2024-04-30&limit=10001", "1 to 10000"),
         ("?zone=UTC", "expand=true"),
         ("?form=2024-04-01", "form"),

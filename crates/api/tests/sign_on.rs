@@ -109,14 +109,14 @@ fn who_signs_on_has_a_session_and_makes_passwords_that_edit_at_most() {
     send(&node, "POST /v1/passwords", &with_phone, r#"{"label":"more"}"#).assert_problem(
         403,
         "sign-on-only",
-        "signed on",
+        "signed in",
     );
     ask(&node, "POST /v1/passwords", &with, r#"{"label":""}"#)
         .assert_problem(422, "invalid", "label");
     let id = ask(&node, "GET /v1/passwords", &with, "").json()["passwords"][0]["id"].clone();
     let path = format!("DELETE /v1/passwords/{}", id.as_str().unwrap());
     assert_eq!(ask(&node, &path, &with, "").status, 200);
-    ask(&node, &path, &with, "").assert_problem(404, "unknown-password", "no such");
+    ask(&node, &path, &with, "").assert_problem(404, "unknown-password", "not found");
     send(&node, "GET /v1/events", &with_phone, "").assert_problem(401, "unauthorized", "password");
     let records: Vec<String> = node.audited().into_iter().map(|it| it.did).collect();
     assert!(records.iter().any(|it| it == "signed on to the page"), "{records:?}");
@@ -134,7 +134,7 @@ fn nobody_ends_what_another_browser_began() {
         let cookie = format!("fasti-{office}-away={cookie}");
         let done = browse(&node, &format!("/sign-on/done?{query}"), &cookie);
         assert_eq!(done.status, 400, "{query}");
-        assert!(done.text.contains("begin anew") && done.header("set-cookie").is_empty());
+        assert!(done.text.contains("try again") && done.header("set-cookie").is_empty());
     }
     let wrong =
         browse(&node, "/sign-on/done?error=access_denied&error_description=%3Cscript%3E", "");
@@ -192,7 +192,7 @@ fn passwords_lapse_when_their_person_signs_on_no_more() {
     while read().status == 200 {
         std::thread::sleep(Duration::from_millis(100));
     }
-    read().assert_problem(401, "lapsed", "sign on");
+    read().assert_problem(401, "lapsed", "sign in");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn only_the_proxy_names_people() {
         "--sign-on-proxy",
     );
     let twice = through(&[("fasti-proxy", "secret"), ("remote-user", "boss")]);
-    ask(&node, "GET /v1/events", &twice, "").assert_problem(400, "malformed", "in place of");
+    ask(&node, "GET /v1/events", &twice, "").assert_problem(400, "malformed", "must replace");
 
     // The proxy knows a browser again, whichever page asks.
     let event = r#"{"start":"2024-04-01T09:00:00"}"#;
@@ -221,5 +221,5 @@ fn only_the_proxy_names_people() {
     };
     assert_eq!(post(OWN).status, 201);
     post(("sec-fetch-site", "cross-site")).assert_problem(403, "foreign-origin", "origin");
-    post(("accept", "*/*")).assert_problem(403, "foreign-origin", "own page");
+    post(("accept", "*/*")).assert_problem(403, "foreign-origin", "cross-origin");
 }

@@ -82,7 +82,7 @@ pub enum Problem {
         source: PatchError,
     },
     /// A zone that is not known; local times are taken in the default zone.
-    #[error("{path}: expected a time zone of the IANA, or one of timeZones, found \"{name}\"")]
+    #[error("{path}: expected an IANA time zone or one defined in timeZones, found \"{name}\"")]
     Zone {
         /// The property.
         path: String,

@@ -30,7 +30,7 @@ pub enum SplitError {
     IsFirst(DateTime),
     /// Two events can't say what the rules of the one say, as where one of several rules has its own
     /// step, or what it says can't be read whole.
-    #[error("expected rules that go on in the same way from {0}")]
+    #[error("expected rules that continue unchanged from {0}")]
     NotTheSame(DateTime),
 }
 

@@ -193,7 +193,7 @@ fn floating_and_unknown_zones_use_the_default_zone() {
     assert_eq!(within(&unknown, year(2024))[0].anchor, Anchor::UnknownZone);
     assert_eq!(
         unknown.problems()[0].to_string(),
-        "timeZone: expected a time zone of the IANA, or one of timeZones, found \"Customer/Standard Time\""
+        "timeZone: expected an IANA time zone or one defined in timeZones, found \"Customer/Standard Time\""
     );
 }
 

@@ -457,7 +457,7 @@ fn errors_name_the_property_and_what_it_may_be() {
         ),
         (
             json!({ "frequency": "daily", "interval": 0 }),
-            "r/interval: expected a whole number from 1, found 0",
+            "r/interval: expected a positive integer, found 0",
         ),
         (
             json!({ "frequency": "daily", "byMonth": ["5L"] }),
@@ -477,7 +477,7 @@ fn errors_name_the_property_and_what_it_may_be() {
         ),
         (
             json!({ "frequency": "daily", "count": 2, "until": "2024-01-01T00:00:00" }),
-            "r/until: expected no until beside a count, found \"2024-01-01T00:00:00\"",
+            "r/until: expected either until or count, not both, found \"2024-01-01T00:00:00\"",
         ),
         (
             json!({ "frequency": "daily", "until": "2024-01-01T00:00:00Z" }),

@@ -18,7 +18,7 @@ impl Actor {
     pub(crate) fn user(person: Person) -> Result<Self, CommandError> {
         if !is_person(&person.name) {
             let problem = format!(
-                "a person's name is at most {PERSON_BYTES_MAX} bytes without control characters"
+                "a user name must be at most {PERSON_BYTES_MAX} bytes without control characters"
             );
             return Err(CommandError::Invalid { path: "person".into(), problem });
         }

@@ -154,15 +154,15 @@ pub struct Write {
 
 /// The disk can't be read, or holds what nobody wrote.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("the disk can't be read")]
+#[error("cannot read the database")]
 pub struct DiskError(#[source] pub Arc<dyn std::error::Error + Send + Sync>);
 
 impl DiskError {
     /// A row that can't be decoded.
     pub fn damaged(table: Table) -> Self {
         let what = format!(
-            "the store is damaged (a row of {:?} can't be read): restore the folder from a backup, or move it away \
-             and join again as a new office",
+            "the database is damaged (unreadable row in {:?}); restore the data directory from a backup, or move it away and \
+             join again as a new office",
             table.name()
         );
         Self(Arc::from(Box::<dyn std::error::Error + Send + Sync>::from(what)))

@@ -81,16 +81,16 @@ impl Written {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
     /// No such event.
-    #[error("there is no event {0:?}")]
+    #[error("event {0:?} not found")]
     UnknownEvent(String),
     /// No such policy.
-    #[error("there is no policy {0:?}")]
+    #[error("policy {0:?} not found")]
     UnknownPolicy(String),
     /// No such conflict.
-    #[error("there is no open conflict {0:?}")]
+    #[error("open conflict {0:?} not found")]
     UnknownConflict(String),
     /// The precondition failed.
-    #[error("the event is not as the caller believes: {}", precondition(now))]
+    #[error("precondition failed for this event: {}", precondition(now))]
     Precondition {
         /// The present etag; none if there is no such event.
         now: Option<String>,
@@ -112,16 +112,16 @@ pub enum CommandError {
         max: usize,
     },
     /// No such resource, by name or id.
-    #[error("there is no resource {0:?}")]
+    #[error("resource {0:?} not found")]
     UnknownResource(String),
     /// More than one has this name.
-    #[error("there are several resources {0:?}")]
+    #[error("several resources are named {0:?}")]
     AmbiguousResource(String),
     /// No such external system.
-    #[error("this node has no system {0:?}")]
+    #[error("subscription {0:?} not found")]
     UnknownSystem(String),
     /// Nothing of an event is owed to a system.
-    #[error("nothing of event {uid:?} is owed to {system:?}")]
+    #[error("no pending delivery of event {uid:?} to {system:?}")]
     NotOwed {
         /// The system.
         system: String,
@@ -129,7 +129,7 @@ pub enum CommandError {
         uid: String,
     },
     /// No such member.
-    #[error("there is no member {0:?}")]
+    #[error("member {0:?} not found")]
     UnknownMember(String),
     /// It is for others to do.
     #[error("only {who} {what}")]
@@ -147,12 +147,12 @@ pub enum CommandError {
     Ticket(&'static str),
     /// The node is not a member of its network yet: it has not received the entry that admits it.
     #[error(
-        "this node has not yet received its admission from the network; it connects to {0} or another member by itself"
+        "this node has not yet received its admission; it is connecting to {0} or another member"
     )]
     NotYetMember(String),
     /// This machine's clock can't be right, and all that is written has a date.
     #[error(
-        "nothing is written, as this machine's clock is {} the median of the {offices} offices that it is linked with",
+        "writes are blocked because this machine's clock is {} the median of {offices} connected offices",
         apart(*ahead)
     )]
     Clock {
@@ -162,7 +162,7 @@ pub enum CommandError {
         offices: u64,
     },
     /// The disk refused. Whether the write is on it nobody knows before it is read again.
-    #[error("not confirmed, as the disk failed: {0}")]
+    #[error("the write was not confirmed because of a disk error: {0}")]
     Storage(String),
     /// The node is going down or too busy.
     #[error("the node is not available: {0}")]
@@ -219,7 +219,7 @@ pub enum CollectionError {
     #[error("this calendar does not accept {0} components")]
     UnsupportedComponent(&'static str),
     /// The UID is in use under another name, or the name is in use for another UID.
-    #[error("a UID has one address in a calendar, and an address one UID")]
+    #[error("a UID can have only one URL in a calendar, and a URL only one UID")]
     UidConflict {
         /// The calendar of the existing event.
         calendar: String,
@@ -254,10 +254,10 @@ impl fmt::Display for Who {
         out.write_str(match self {
             Self::Admins => "admins",
             Self::ApprovingOffices => "approvers",
-            Self::People(PersonRole::Reader) => "people of this office",
-            Self::People(PersonRole::Editor) => "people who are editors",
-            Self::People(PersonRole::Approver) => "people who are approvers",
-            Self::People(PersonRole::Operator) => "people who are operators",
+            Self::People(PersonRole::Reader) => "users at this office",
+            Self::People(PersonRole::Editor) => "editors",
+            Self::People(PersonRole::Approver) => "approvers",
+            Self::People(PersonRole::Operator) => "operators",
             Self::Others => "others",
         })
     }
@@ -273,8 +273,8 @@ pub(crate) fn only(who: Who, what: &str) -> CommandError {
 
 fn precondition(now: &Option<String>) -> String {
     match now {
-        Some(etag) => format!("its etag is now {etag:?}"),
-        None => "there is none".into(),
+        Some(etag) => format!("its ETag is now {etag:?}"),
+        None => "it does not exist".into(),
     }
 }
 

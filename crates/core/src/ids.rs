@@ -88,7 +88,7 @@ bytes32! {
 
 /// A text that is not 64 hex digits where an id was expected.
 #[derive(Debug, thiserror::Error)]
-#[error("{what} is 64 hex digits")]
+#[error("{what} must be 64 hex digits")]
 pub struct ParseIdError {
     what: &'static str,
     source: hex::FromHexError,

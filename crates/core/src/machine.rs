@@ -75,7 +75,7 @@ pub enum OpenError {
     Disk(#[from] DiskError),
     /// The rows are inconsistent.
     #[error(
-        "the log on this disk is damaged: {0}; restore a backup, or move the folder away and join again"
+        "the stored log is damaged: {0}; restore a backup, or move the data directory away and join again"
     )]
     Damaged(String),
 }

@@ -274,7 +274,8 @@ impl Reader<'_> {
         let invalid =
             |path: &str, problem: String| CommandError::Invalid { path: path.into(), problem };
         let zone = Zone::iana(&query.zone).ok_or_else(|| {
-            let problem = format!("{:?} is no IANA time zone, such as America/Denver", query.zone);
+            let problem =
+                format!("{:?} is not an IANA time zone such as America/Denver", query.zone);
             invalid("zone", problem)
         })?;
         let moment = |name: &str, text: &str| {

@@ -478,10 +478,10 @@ impl Replica {
         self.alarms.extend(match self.graph.node(at).verdict {
             Verdict::Accepted => None,
             Verdict::Deferred => Some(
-                "this node writes under rules that it doesn't understand itself: upgrade it".into(),
+                "this node wrote an entry under rules that it does not support; upgrade it".into(),
             ),
             Verdict::Rejected(why) => {
-                Some(format!("our own entry {hash} is rejected ({why:?}); please report this"))
+                Some(format!("local entry {hash} was rejected ({why:?}); please report this"))
             }
         });
         self.writer.add(at, entry, &mut self.graph);
@@ -518,9 +518,9 @@ impl Replica {
             let Some((hash, entry, signature)) = remaining[run].next() else { continue };
             if self.writer.is_first_elsewhere(&entry) {
                 self.alarms.push(format!(
-                    "entry {hash} of this office was written elsewhere since this node started: another node runs \
-                     with its key, from a copied folder or a restored backup; stop one of the two for good (or set \
-                     this machine's clock, if it is slow)"
+                    "entry {hash} of this office was written elsewhere since this node started: another node uses its key, from \
+                     a copied data directory or a restored backup; permanently stop one of the two (or correct this machine's \
+                     clock, if it is slow)"
                 ));
             }
             let before = self.graph.histories();
@@ -584,8 +584,8 @@ impl Replica {
         let prev = (seq > 1).then(|| parents.first().copied()).flatten();
         if self.graph.is_followed(&log, prev) && !self.graph.is_forked(&log) {
             self.alarms.push(format!(
-                "{} signed two different histories (incarnation {:?}, entry {seq}): its disk was copied or \
-                 restored, or its key is in other hands; both are kept",
+                "{} signed two different histories (incarnation {:?}, entry {seq}): its data directory was copied or restored, \
+                 or its key was stolen; both histories are kept",
                 self.label(&log.author),
                 log.incarnation
             ));

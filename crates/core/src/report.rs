@@ -60,7 +60,7 @@ impl Cut {
                 let find = |hash| {
                     graph.index(hash).ok_or_else(|| CommandError::Invalid {
                         path: "as_of".into(),
-                        problem: format!("this node holds no entry {hash}"),
+                        problem: format!("entry {hash} not found on this node"),
                     })
                 };
                 graph.clock(heads.iter().map(find).collect::<Result<Vec<_>, _>>()?)
@@ -132,7 +132,7 @@ pub(crate) fn evidence(
 ) -> Result<Box<Evidence>, CommandError> {
     let (cut, question) = look(log, calendars, query, now)?;
     if cut.heads.is_empty() {
-        let problem = "nothing was written by then: not even the network was founded".into();
+        let problem = "the network did not exist at that time".into();
         return Err(CommandError::Invalid { path: "as_of".into(), problem });
     }
     let evidence = gather(log, calendars, cut, question);
@@ -204,7 +204,7 @@ fn view(
     let offices = offices(log, cut);
     if uids.len().saturating_mul(offices.len()) > HOLDERS_MAX {
         let problem = format!(
-            "a report on {} policies in {} offices is too large; ask for one policy after the other",
+            "a report on {} policies in {} offices is too large; request one policy at a time",
             uids.len(),
             offices.len()
         );

@@ -42,7 +42,9 @@ impl std::str::FromStr for Role {
             "approver" => Ok(Self::Approver),
             "office" => Ok(Self::Office),
             "auditor" => Ok(Self::Auditor),
-            _ => Err(format!("{text:?} is no role; roles are admin, approver, office and auditor")),
+            _ => Err(format!(
+                "unknown role {text:?}; the roles are admin, approver, office and auditor"
+            )),
         }
     }
 }

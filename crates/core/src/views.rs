@@ -134,8 +134,7 @@ pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     let when = when.as_str().unwrap_or_default();
     let (who, by) = (&member.name, log.name_of(&removal.by));
     format!(
-        "{who} was removed from the network by {by} on {when}; to come back it needs a new ticket, and a \
-         new folder to join in"
+        "{who} was removed from the network by {by} on {when}; to join again it needs a new ticket and a new data directory"
     )
 }
 

@@ -103,7 +103,7 @@ fn a_displaced_booking_says_by_whom_and_what_is_free() {
     let second = book(&mut world, denver, "Room 1", "review", &[(9, 11)]).remove(0);
     assert_eq!(second.state, Displaced);
     assert_eq!(second.displaced_by[0].uid, "standup");
-    assert!(second.reason.contains("booked before"), "{}", second.reason);
+    assert!(second.reason.contains("already booked"), "{}", second.reason);
     assert_eq!(second.next_free[0].start, "2030-01-01T10:00:00Z");
     assert_eq!(second.next_free[0].end, "2030-01-01T12:00:00Z");
     world.settle();
@@ -327,7 +327,7 @@ fn an_admin_takes_a_room_over_and_what_was_settled_unheard_is_decided_anew() {
         assert_eq!(states(&mut world, austin, uid), states_now, "{uid}");
         let view = bookings(&mut world, austin, uid).remove(0);
         assert_eq!(view.waits_for.unwrap().office, denver);
-        assert!(view.reason.contains("the resource is Core's now"), "{}", view.reason);
+        assert!(view.reason.contains("now waits for Core"), "{}", view.reason);
     }
     let listed: Vec<String> = world.conflicts(austin).into_iter().map(|it| it.uid).collect();
     assert_eq!(listed, ["granted", "unheard", "unheard"]);
@@ -360,7 +360,7 @@ fn requests_for_a_room_whose_owner_is_gone_wait_until_an_admin_takes_it_over() {
     let owner = asked.waits_for.unwrap();
     assert_eq!((asked.state, owner.office, owner.member), (Tentative, boston, false));
     let rename = ResourceEdit { name: Some("Hall".into()), ..ResourceEdit::default() };
-    assert!(refused(&mut world, austin, rename).contains("gives it to another one first"));
+    assert!(refused(&mut world, austin, rename).contains("must assign it to another office first"));
     edit(&mut world, denver, "Room 2", give(austin));
     world.settle();
     assert_eq!(states(&mut world, denver, "visit"), [Settled]);
@@ -487,9 +487,9 @@ fn what_can_not_be_booked_is_refused_with_what_to_do() {
         zone: None,
     };
     let mut ask = |request| world.ask(denver, request).unwrap_err().to_string();
-    assert!(ask(request("Room 9", 9, 10)).contains("no resource"));
+    assert!(ask(request("Room 9", 9, 10)).contains("resource \"Room 9\" not found"));
     assert!(ask(request("Room 1", 10, 10)).contains("end after it begins"));
-    assert!(ask(request("Room 1", 9, 10)).contains("no event"));
+    assert!(ask(request("Room 1", 9, 10)).contains("not found"));
     let again = NewResource { description: described("Room 1"), owner: None };
     let again = world.ask(denver, again).unwrap_err().to_string();
     assert!(again.contains("already"), "{again}");

@@ -386,7 +386,7 @@ fn who_begins_one_history_after_the_other_is_not_listened_to_for_long() {
     let taken = world.status(ids[0]).entries - before;
     assert!((60..=70).contains(&taken), "{taken} of 200 at once");
     let alarms = world.alarms(ids[0]);
-    assert!(alarms[0].contains("writes faster than others can be asked"), "{alarms:?}");
+    assert!(alarms[0].contains("exceeded the replication rate limit"), "{alarms:?}");
     // Others bring them all the same.
     let rest = side_by_side(&mallory, &world, 200, say);
     world.input(ids[0], Input::Received(ids[1], Message::Push(rest).encode()));

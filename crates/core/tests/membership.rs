@@ -30,11 +30,7 @@ fn an_entry_that_builds_upon_nothing_is_refused_and_spoils_no_newcomer() {
     let run = Run { log, first: 1, prev, links: vec![link], signature: author.sign(&hash.0) };
     world.input(founder, Input::Received(mallory, Message::Push(vec![run]).encode()));
     world.settle();
-    assert!(
-        world.alarms(founder)[0].contains("builds upon nothing"),
-        "{:?}",
-        world.alarms(founder)
-    );
+    assert!(world.alarms(founder)[0].contains("has no parents"), "{:?}", world.alarms(founder));
     let newcomer = world.join(founder, 60, "Denver");
     world.link(founder, newcomer);
     world.settle();

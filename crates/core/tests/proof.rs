@@ -181,7 +181,7 @@ fn whoever_is_no_member_finds_the_same_report_as_a_node() {
 fn there_is_nothing_to_prove_of_a_time_before_the_network() {
     let (mut world, founder, ..) = approved();
     let asked = world.ask(founder, EvidenceQuery { policy: None, as_of: AsOf::Time(0) });
-    assert!(asked.unwrap_err().to_string().contains("nothing was written by then"));
+    assert!(asked.unwrap_err().to_string().contains("did not exist at that time"));
     assert_eq!(report(&mut world, founder, query(None, AsOf::Time(0))).unwrap().policies, []);
 }
 
@@ -291,7 +291,7 @@ fn a_forged_report_is_told_from_what_follows() {
     let text = String::from_utf8(piece.clone()).unwrap();
     *piece = text.replacen("\"state\":\"approved\"", "\"state\":\"proposed\"", 1).into_bytes();
     let error = verify(&records).unwrap_err().to_string();
-    assert!(error.contains("does not follow") && error.contains("proposed"), "{error}");
+    assert!(error.contains("does not match") && error.contains("proposed"), "{error}");
 }
 
 #[test]

@@ -322,7 +322,7 @@ fn a_junior_admin_removes_a_senior_one_but_never_the_last() {
     let refused = world.ask(boston, Remove { office: chicago }).unwrap_err();
     assert!(refused.to_string().contains("only admins remove others"), "{refused}");
     let refused = world.ask(founder, Remove { office: founder }).unwrap_err();
-    assert!(refused.to_string().contains("an admin can't leave by itself"), "{refused}");
+    assert!(refused.to_string().contains("an admin cannot remove its own office"), "{refused}");
     let nobody = signer(99).office();
     assert!(matches!(
         world.ask(founder, Remove { office: nobody }),

@@ -22,14 +22,12 @@ impl Address {
         };
         let (_, rest) = url.split_once("://").ok_or_else(|| wrong("no URL"))?;
         if rest.contains(['?', '#']) {
-            return Err(wrong(
-                "nothing is read after ? or #, what else there is to say goes into the options",
-            ));
+            return Err(wrong("a query or fragment is not allowed; use options instead"));
         }
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let decoded = |text: &str| {
             let text = percent_decode_str(text).decode_utf8();
-            text.map(String::from).map_err(|_| wrong("a percent-encoded part is no UTF-8"))
+            text.map(String::from).map_err(|_| wrong("a percent-encoded part is not UTF-8"))
         };
         let (login, hosts) = match authority.rsplit_once('@') {
             Some((login, hosts)) => {

@@ -356,11 +356,11 @@ fn names_precondition(answer: &Answer, precondition: &str) -> bool {
 /// An error response, with an explanation if its precondition is a common one.
 fn refusal(answer: &Answer) -> DeliveryError {
     let known = [
-        ("supported-calendar-component", "this calendar takes no such component"),
-        ("valid-calendar-data", "the server takes what it was sent for no valid iCalendar"),
-        ("max-resource-size", "it is larger than the server takes"),
-        ("quota-not-exceeded", "there is no room left on the server"),
-        ("need-privileges", "the name that was given may not do this"),
+        ("supported-calendar-component", "this calendar does not support this component type"),
+        ("valid-calendar-data", "the server rejected the iCalendar data as invalid"),
+        ("max-resource-size", "it exceeds the server's size limit"),
+        ("quota-not-exceeded", "the server is out of storage"),
+        ("need-privileges", "this account does not have permission"),
     ];
     if let Some((_, words)) = known.iter().find(|it| names_precondition(answer, it.0)) {
         return answer.error_with(*words);

@@ -181,7 +181,7 @@ pub enum AddressError {
 pub enum OAuthError {
     #[error("no token from {endpoint}: {error}")]
     Endpoint { endpoint: Box<Uri>, error: Box<DeliveryError> },
-    #[error("the answer has no access_token")]
+    #[error("the response has no access_token")]
     MissingToken,
     #[error("private_key can't sign")]
     Signing,

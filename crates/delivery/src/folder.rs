@@ -42,11 +42,10 @@ impl Folder {
         let Options {} = serde_json::from_str(&target.options)
             .map_err(|error| TargetError::new("options", error.to_string()))?;
         if reach == Reach::Public {
-            let problem = "this node delivers to public addresses alone (fasti run \
-                           --public-targets-only), and to no folders";
+            let problem = "this node delivers only to public addresses (fasti run --public-targets-only), not to directories";
             return Err(TargetError::url(problem));
         }
-        let wrong = || TargetError::url(format!("expected a folder of this machine, as {EXAMPLE}"));
+        let wrong = || TargetError::url(format!("expected a local directory, such as {EXAMPLE}"));
         let (_, rest) = target.url.split_once("://").ok_or_else(wrong)?;
         let path = rest.strip_prefix("localhost").unwrap_or(rest);
         if !path.starts_with('/') || path.contains(['?', '#']) {

@@ -48,8 +48,10 @@ impl Obstacle {
         let mut noted = self.noted();
         if *noted != problem {
             match &problem {
-                Some(problem) => tracing::warn!(system, problem, "a system can't be read"),
-                None => tracing::info!(system, "the system is read again"),
+                Some(problem) => {
+                    tracing::warn!(system, problem, "cannot read changes from a system")
+                }
+                None => tracing::info!(system, "reading from the system has recovered"),
             }
             *noted = problem;
         }

@@ -153,12 +153,12 @@ impl Mail {
         let user = address.login.as_ref().map(|it| it.0.clone()).filter(|it| it.contains('@'));
         let from = options.from.clone().or(user).ok_or_else(|| {
             let problem =
-                "expected whom invitations come from, as \"Denver <calendar@denver.example.org>\"";
+                "expected the sender of invitations, such as \"Denver <calendar@denver.example.org>\"";
             TargetError::new("from", problem)
         })?;
         let from = from
             .parse()
-            .map_err(|_| TargetError::new("from", format!("{from:?} is no mail address")))?;
+            .map_err(|_| TargetError::new("from", format!("{from:?} is not an email address")))?;
         let to = mailboxes(options.to.as_deref(), "to")?;
         let notices = mailboxes(options.notices.as_deref(), "notices")?;
         let source = options.replies.as_deref();
@@ -222,7 +222,7 @@ impl Mail {
             server.command(Rset).await.map_err(DeliveryError::transport)?;
             drop(server.quit().await);
             match refused.is_empty() {
-                true => Ok(format!("{} takes mail from {}", self.host, self.from.email)),
+                true => Ok(format!("{} accepts mail from {}", self.host, self.from.email)),
                 false => Err(rejected(refused)),
             }
         })
@@ -318,7 +318,7 @@ impl Mail {
                 return Err(rejected(refused));
             }
             let problem = rejected(refused).to_string();
-            tracing::warn!(system, event, problem, "not everybody is invited");
+            tracing::warn!(system, event, problem, "some recipients were not invited");
         }
         if has_invited && !outlook::supports_rules(&attempt.delivery.event) {
             tracing::warn!(
@@ -433,12 +433,12 @@ fn mailboxes(all: Option<&str>, field: &str) -> Result<Vec<Mailbox>, TargetError
     let found: Vec<Mailbox> = match all.parse::<Mailboxes>() {
         Ok(found) => found.into_iter().collect(),
         Err(_) => {
-            let problem = format!("expected mail addresses with commas between them, not {all:?}");
+            let problem = format!("expected comma-separated email addresses, found {all:?}");
             return Err(TargetError::new(field, problem));
         }
     };
     if found.len() > RECIPIENTS_MAX {
-        let problem = format!("expected {RECIPIENTS_MAX} addresses at most: write to a list");
+        let problem = format!("expected at most {RECIPIENTS_MAX} addresses; use a mailing list");
         return Err(TargetError::new(field, problem));
     }
     Ok(found)

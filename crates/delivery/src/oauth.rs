@@ -87,11 +87,11 @@ impl Tokens {
                 return Err(wrong("expected token_uri, or tenant for Microsoft 365"));
             }
         };
-        let (uri, _) = http::parse(&uri).map_err(|_| wrong("token_uri is no URL"))?;
+        let (uri, _) = http::parse(&uri).map_err(|_| wrong("token_uri is not a URL"))?;
         let key = credentials.private_key.as_ref().map(|pem| {
             let der = PrivatePkcs8KeyDer::from_pem_slice(pem.as_bytes()).ok();
             let key = der.and_then(|it| RsaKeyPair::from_pkcs8(it.secret_pkcs8_der()).ok());
-            key.ok_or_else(|| wrong("private_key is no key of RSA in PEM (PKCS #8)"))
+            key.ok_or_else(|| wrong("private_key is not an RSA key in PEM format (PKCS #8)"))
         });
         let key = key.transpose()?;
         let Credentials { client_id, client_secret, refresh_token, client_email, .. } = credentials;

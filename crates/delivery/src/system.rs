@@ -122,8 +122,8 @@ impl System {
             }
             Some(Kind::Folder) => Folder::new(target, reach).map(Self::Folder),
             None => Err(TargetError::url(format!(
-                "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), \
-                 {} (Kafka), {}, {} or {} (a calendar), {} (one that is only read), {} (mailboxes) or {} (a folder)",
+                "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), {} \
+                 (Kafka), {}, {} or {} (a calendar), {} (a read-only feed), {} (email) or {} (a directory)",
                 example::RABBITMQ,
                 example::NATS,
                 example::KAFKA,
@@ -166,7 +166,10 @@ impl System {
         subscription: &Subscription,
     ) -> Vec<(String, Result<(), DeliveryError>)> {
         let answers = self.test(subscription).await;
-        let mut steps = vec![("it answers, and lets this node in".to_owned(), answers.map(drop))];
+        let mut steps = vec![(
+            "it is reachable and accepts this node's credentials".to_owned(),
+            answers.map(drop),
+        )];
         if let (Self::Calendar(it), Ok(())) = (self, &steps[0].1) {
             steps.extend(it.check().await);
         }

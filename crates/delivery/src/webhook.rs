@@ -115,7 +115,7 @@ impl Webhook {
             "type": "fasti_test",
             "time": jiff::Timestamp::from_second(now).unwrap_or_default().to_string(),
             "datacontenttype": "application/json",
-            "data": { "message": "A test: this system would be told of changes like this." },
+            "data": { "message": "This is a test delivery from Fasti." },
         });
         if self.options.format == Format::Plain {
             body = json!({ "type": body["type"], "payload": body["data"], "id": id });
@@ -216,13 +216,17 @@ fn named(headers: &BTreeMap<String, String>) -> Result<HeaderMap, TargetError> {
     let mut map = HeaderMap::new();
     for (name, value) in headers {
         let header: HeaderName =
-            name.parse().map_err(|_| wrong(format!("{name:?} is no header")))?;
+            name.parse().map_err(|_| wrong(format!("{name:?} is not a valid header name")))?;
         let ours = ["content-type", "content-length", "host", "transfer-encoding", "connection"];
         if ours.contains(&header.as_str()) || header.as_str().starts_with("webhook-") {
             return Err(wrong(format!("{name:?} is set by Fasti")));
         }
         let value = HeaderValue::from_str(value);
-        map.insert(header, value.map_err(|_| wrong(format!("the value of {name:?} is none")))?);
+        map.insert(
+            header,
+            value
+                .map_err(|_| wrong(format!("the value of {name:?} is not a valid header value")))?,
+        );
     }
     Ok(map)
 }

@@ -84,7 +84,7 @@ async fn names_of_events_lead_nowhere_else() {
     // Two links and six files, and what each says is about its own event.
     assert_eq!(names(&inside).len(), 8, "{:?}", names(&inside));
     let problem = folder.failure(delivery("linked", 1)).await;
-    assert!(problem.contains("was written by somebody else"), "{problem}");
+    assert!(problem.contains("was written by another program"), "{problem}");
     fs::remove_file(inside.join("linked.ics")).unwrap();
     folder.confirmed(delivery("linked", 1)).await;
     assert_eq!(fs::read_to_string(home.path().join("victim")).unwrap(), "untouched");
@@ -128,17 +128,17 @@ async fn what_is_wrong_is_said() {
 
     let file = missing.join("a.ics");
     let problem = subscriber(&file).failure(delivery("a", 1)).await;
-    assert!(problem.ends_with("is no folder: subscribe with one"), "{problem}");
+    assert!(problem.ends_with("is not a directory"), "{problem}");
 
     // Versions of two offices can't be compared.
     let mut other = delivery("a", 9);
     other.source.1 = OfficeId([3; 32]);
     let problem = later.failure(other).await;
-    assert!(problem.contains("give each office a folder of its own"), "{problem}");
+    assert!(problem.contains("give each office its own directory"), "{problem}");
 
     for wrong in ["file://host/path", "file://", "file://relative", "file:/srv", "file:///a?b"] {
         let problem = refused(Reach::Any, wrong, &json!({}));
-        assert!(problem.contains("expected a folder of this machine"), "{wrong}: {problem}");
+        assert!(problem.contains("expected a local directory"), "{wrong}: {problem}");
     }
     assert!(refused(Reach::Any, "file:///srv", &json!({ "mode": 1 })).starts_with("options"));
     // Whoever gives a URL of another kind is told all there are.

@@ -192,7 +192,7 @@ async fn nobody_listens() {
     let url = format!("kafka://127.0.0.1:{}/fasti", free_port());
     let mut alone = Subscriber::new(&url, &json!({ "timeout_s": 3 }));
     let problem = alone.failure(delivery("a", 1)).await;
-    assert!(problem.contains("can not be reached") && problem.contains("refused"), "{problem}");
+    assert!(problem.contains("cannot reach") && problem.contains("refused"), "{problem}");
 }
 
 #[test]

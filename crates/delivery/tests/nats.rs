@@ -94,8 +94,8 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
     // A subject that no stream takes: that is said, and once one does it works.
     let mut missing = Subscriber::new(&nats.url("later.{uid}"), &json!({}));
     let problem = missing.failure(delivery("c.*", 3)).await;
-    assert!(problem.contains("no stream takes later.c%2E%2A: add one"), "{problem}");
-    assert!(missing.test().await.unwrap_err().contains("no stream takes later.test"));
+    assert!(problem.contains("no stream accepts later.c%2E%2A: add one"), "{problem}");
+    assert!(missing.test().await.unwrap_err().contains("no stream accepts later.test"));
     nats.stream("later", "later.*").await;
     missing.confirmed(delivery("c.*", 3)).await;
     assert_eq!(nats.read("later").await.len(), 1);
@@ -170,7 +170,7 @@ async fn nobody_listens() {
     let url = format!("nats://127.0.0.1:{}/fasti.all", free_port());
     let mut alone = Subscriber::new(&url, &json!({}));
     let problem = alone.failure(delivery("a", 1)).await;
-    assert!(problem.contains("can not be reached") && problem.contains("refused"), "{problem}");
+    assert!(problem.contains("cannot reach") && problem.contains("refused"), "{problem}");
 }
 
 #[test]

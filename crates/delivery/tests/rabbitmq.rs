@@ -249,7 +249,7 @@ async fn nobody_listens() {
     let url = format!("amqp://127.0.0.1:{}", free_port());
     let mut alone = Subscriber::new(&url, &json!({ "exchange": "fasti" }));
     let problem = alone.failure(delivery("a", 1)).await;
-    assert!(problem.contains("can not be reached") && problem.contains("refused"), "{problem}");
+    assert!(problem.contains("cannot reach") && problem.contains("refused"), "{problem}");
     assert_eq!(alone.test().await.unwrap_err(), problem);
 }
 
@@ -259,11 +259,11 @@ fn what_is_wrong_is_said_when_it_is_asked_for() {
     let url = "amqp://rabbit.example.org";
     assert!(check(url, json!({})).starts_with("exchange: expected an exchange"));
     let options = json!({ "exchange": "x", "routing_key": "{id}" });
-    assert!(check(url, options).starts_with("routing_key: expected no other braces"));
+    assert!(check(url, options).starts_with("routing_key: the only placeholders"));
     assert!(check(url, json!({ "exchange": "x", "timeout_s": 0 })).starts_with("timeout_s"));
     assert!(check(url, json!({ "exchange": "x", "ca": "none" })).starts_with("ca"));
     assert!(check("amqp://a,b", json!({ "exchange": "x" })).contains("one host"));
-    assert!(check("amqp://a?exchange=x", json!({})).contains("goes into the options"));
+    assert!(check("amqp://a?exchange=x", json!({})).contains("use options instead"));
     let url = "amqps://u:hunter2@rabbit.example.org/office".to_owned();
     let target = Target { url, options: json!({ "exchange": "x" }).to_string() };
     let shown = format!("{} {}", target.shown(), fasti_delivery::shown(&target));

@@ -36,7 +36,9 @@ impl Behaviour {
             .with_cache_size(0);
         let mdns = config.mdns.then(|| {
             mdns::tokio::Behaviour::new(mdns::Config::default(), local)
-                .inspect_err(|error| tracing::warn!(%error, "no discovery on the local network"))
+                .inspect_err(
+                    |error| tracing::warn!(%error, "local network discovery is unavailable"),
+                )
                 .ok()
         });
         Self {

@@ -344,7 +344,7 @@ impl Driver {
             }
             LinkEvent::AllClosed { peer, refused, .. } => {
                 if refused && let Some(&office) = self.admission.members.get(&peer) {
-                    tracing::debug!(%peer, %office, "it doesn't let us in");
+                    tracing::debug!(%peer, %office, "the peer does not admit this office");
                     self.report(Event::Refused { peer: office });
                 }
                 self.redial.failed(&peer, now, random());
@@ -391,7 +391,7 @@ impl Driver {
             }
         };
         if tokio::time::timeout(Duration::from_secs(2), closed).await.is_err() {
-            tracing::debug!("some connections didn't close in time");
+            tracing::debug!("some connections did not close in time");
         }
     }
 }

@@ -57,7 +57,7 @@ pub enum SendError {
     #[error(transparent)]
     Gone(#[from] Gone),
     /// The peer would close the connection over it.
-    #[error("a frame of {len} bytes is above the limit of {max}; send it in smaller pieces")]
+    #[error("a frame of {len} bytes exceeds the limit of {max}; send it in smaller pieces")]
     TooLong {
         /// Its length in bytes: as it is, or compressed.
         len: usize,
@@ -106,7 +106,7 @@ impl Handle {
         let queued = match self.outboxes.find(&peer) {
             Some(outbox) if frame.len() <= self.limits.frame_bytes_max => outbox.push(frame),
             Some(outbox) => {
-                tracing::warn!(%peer, len = frame.len(), "push frame above the limit: dropped");
+                tracing::warn!(%peer, len = frame.len(), "dropped a push frame that exceeds the size limit");
                 outbox.mark_dropped();
                 Pushed::Dropped
             }

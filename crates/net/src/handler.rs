@@ -113,7 +113,7 @@ impl Handler {
 
     fn failed_to_open(&mut self, lane: Lane, attempt: u32, why: &str) {
         if attempt < OPEN_ATTEMPTS {
-            tracing::debug!(?lane, attempt, why, "opening the lane again");
+            tracing::debug!(?lane, attempt, why, "reopening the lane");
             self.out[lane.index()] = Out::Wanted { attempt: attempt + 1 };
         } else {
             self.fail(Report::Broken(format!("{lane:?} lane not acknowledged: {why}")));
@@ -278,7 +278,7 @@ impl ConnectionHandler for Handler {
             ConnectionEvent::DialUpgradeError(DialUpgradeError { info: lane, error }) => {
                 let why = match error {
                     StreamUpgradeError::Timeout => "timed out".to_owned(),
-                    StreamUpgradeError::NegotiationFailed => "not spoken by the peer".to_owned(),
+                    StreamUpgradeError::NegotiationFailed => "not supported by the peer".to_owned(),
                     StreamUpgradeError::Io(error) => error.to_string(),
                     StreamUpgradeError::Apply(never) => match never {},
                 };

@@ -59,10 +59,10 @@ pub enum JoinError {
     #[error("the ticket's key is damaged; copy the whole ticket again")]
     Ticket(#[from] BadKey),
     /// There is nothing to dial.
-    #[error("the ticket names no address; ask for a new one from an office that is running")]
+    #[error("the ticket has no address; ask a running office for a new one")]
     NoAddress,
     /// This machine can't open connections at all.
-    #[error("can't set up encryption")]
+    #[error("cannot set up encryption")]
     Transport(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// No address led to an answer.
     #[error("no office answered:{}", Reasons(.0))]
@@ -135,7 +135,7 @@ async fn join_with(
     let resolved = futures::future::join_all(addresses.iter().map(resolve::resolve)).await;
     for (address, resolved) in addresses.iter().zip(resolved) {
         if resolved.is_empty() {
-            attempt.failed.push((address.clone(), "the host's name is not known".to_owned()));
+            attempt.failed.push((address.clone(), "host name not found".to_owned()));
         }
         for address in resolved {
             attempt.dial(&address);
@@ -150,7 +150,7 @@ async fn join_with(
     }
     let late = attempt.dialling.into_iter().map(|(_, address)| address);
     let late = late.chain(attempt.reached.into_iter().map(|(_, address)| address));
-    attempt.failed.extend(late.map(|address| (address, "no answer in time".to_owned())));
+    attempt.failed.extend(late.map(|address| (address, "timed out".to_owned())));
     Err(JoinError::Failed(attempt.failed))
 }
 
@@ -174,7 +174,7 @@ struct Attempt {
 impl Attempt {
     fn dial(&mut self, address: &Multiaddr) {
         let Some(Protocol::P2p(peer)) = address.iter().last() else {
-            self.failed.push((address.clone(), "names no office (/p2p/...)".to_owned()));
+            self.failed.push((address.clone(), "has no peer ID (/p2p/...)".to_owned()));
             return;
         };
         let dial = DialOpts::peer_id(peer)
@@ -253,9 +253,7 @@ async fn ask(
 ) -> Result<Vec<u8>, String> {
     let refused = |error: io::Error| match error.kind() {
         io::ErrorKind::InvalidData => error.to_string(),
-        _ => format!(
-            "refused: the office doesn't know the ticket, or it is used or expired ({error})"
-        ),
+        _ => format!("refused: the ticket is unknown, already used or expired ({error})"),
     };
     for (version, request) in requests {
         let mut stream =
@@ -301,9 +299,9 @@ pub(crate) async fn answer(mut stream: Stream, version: Version, ticket: Key, sh
         stream.close().await
     };
     match tokio::time::timeout(shared.limits.join_time_max, exchange).await {
-        Ok(Ok(())) => tracing::debug!(%ticket, "answered a request to join"),
-        Ok(Err(error)) => tracing::info!(%ticket, %error, "a request to join broke off"),
-        Err(_) => tracing::info!(%ticket, "a request to join took too long"),
+        Ok(Ok(())) => tracing::debug!(%ticket, "answered a join request"),
+        Ok(Err(error)) => tracing::info!(%ticket, %error, "a join request was interrupted"),
+        Err(_) => tracing::info!(%ticket, "a join request timed out"),
     }
 }
 

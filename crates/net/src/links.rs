@@ -67,7 +67,7 @@ pub(crate) enum LinkEvent {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("neither a member nor the holder of a ticket, or cut, or paused after a bad frame")]
+#[error("not a member or ticket holder, or blocked, or paused after an invalid frame")]
 struct NotAdmitted;
 
 pub(crate) struct Links {
@@ -181,7 +181,7 @@ impl Links {
             }
         }
         for (peer, id) in switch {
-            tracing::debug!(%peer, "the peer keeps a second connection: it has lost the first");
+            tracing::debug!(%peer, "the peer opened a second connection after losing the first");
             self.take(peer, id);
         }
         for (peer, id) in useless {
@@ -236,7 +236,7 @@ impl Links {
         let before = it.chosen.as_ref().and_then(start_of);
         let restarted = before.is_some() && before != start_of(&id);
         if restarted && !closing && self.local < it.office {
-            tracing::debug!(%peer, "the peer was started anew");
+            tracing::debug!(%peer, "the peer restarted");
             self.take(peer, id);
         }
     }
@@ -249,7 +249,7 @@ impl Links {
             return;
         }
         if starts.before.as_deref() == Some(start) && !std::mem::replace(&mut starts.told, true) {
-            tracing::warn!(%office, "two nodes run with this office's key: one of them has to be stopped for good");
+            tracing::warn!(%office, "two nodes use this office's key; permanently stop one of them");
         }
         starts.before = starts.last.replace(start.to_owned());
     }

@@ -30,7 +30,7 @@ pub(crate) struct Pending {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("too many connections from there, or in all, have not said who they are")]
+#[error("too many unauthenticated connections, from this address or in total")]
 struct TooMany;
 
 impl Pending {

@@ -30,7 +30,7 @@ const DIALS: NonZeroU8 = NonZeroU8::new(addresses::ADDRESSES_MAX as u8).unwrap()
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The secret key is no Ed25519 key.
-    #[error("the office's key is damaged; restore the data folder from a backup")]
+    #[error("the office's key is damaged; restore the data directory from a backup")]
     Key(#[from] BadKey),
     /// Another process has the port.
     #[error(
@@ -52,7 +52,7 @@ pub enum StartError {
         source: io::Error,
     },
     /// Encryption could not be set up.
-    #[error("can't set up encryption")]
+    #[error("cannot set up encryption")]
     Transport(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
 

@@ -148,7 +148,7 @@ impl<S> IdleTimeout<S> {
         while self.check.poll_unpin(cx).is_ready() {
             let due = self.last + self.silence;
             if due <= Instant::now() {
-                let what = format!("nothing heard for {:?}", self.silence);
+                let what = format!("no data received for {:?}", self.silence);
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, what)));
             }
             self.check.as_mut().reset(due);

@@ -332,7 +332,7 @@ async fn a_join_that_fails_says_why_for_each_address() {
     let error = fasti_net::join([9; 32], &addresses, b"let me in".into()).await.unwrap_err();
     println!("{error}");
     let text = error.to_string();
-    assert!(text.contains("doesn't know the ticket"), "{text}");
+    assert!(text.contains("the ticket is unknown"), "{text}");
     assert!(text.contains("Connection refused"), "{text}");
     let none = fasti_net::join([9; 32], &[], Vec::new()).await.unwrap_err();
     assert!(matches!(none, fasti_net::JoinError::NoAddress));

@@ -45,7 +45,7 @@ async fn serve(config: Config, greet: Option<Greet>) -> anyhow::Result<()> {
     if let Some(greet) = greet {
         tokio::task::spawn_blocking(move || {
             if let Err(error) = greet(&dir) {
-                tracing::warn!(%error, "no link into the page can be printed");
+                tracing::warn!(%error, "cannot print a login link");
             }
         });
     }

@@ -108,7 +108,8 @@ pub(crate) fn keep_private(dir: &Path) -> Result<(), DirectoryError> {
             }
             let shown = path.display();
             tracing::warn!(
-                "{shown} could be used by others on this machine: that is mended now; if anyone may have read a key, replace it"
+                "{shown} was accessible to other users, and its permissions are now fixed; replace any key that they may have \
+                 read"
             );
             fs::set_permissions(&path, fs::Permissions::from_mode(mode))
                 .map_err(|source| DirectoryError::Permissions { path, mode, source })?;

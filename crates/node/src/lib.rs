@@ -57,7 +57,7 @@ fn run(args: Vec<OsString>) -> ExitCode {
     // What can't be parsed has to be told in the right shape, too.
     let json = args.iter().any(|arg| arg == "--json");
     let done = config::parse(args).map_err(anyhow::Error::from).and_then(call);
-    match done.and_then(|text| print::out(&text).context("the answer can't be printed")) {
+    match done.and_then(|text| print::out(&text).context("cannot print the output")) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => errors::tell(&error, json),
     }
@@ -116,7 +116,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
             } else {
                 let (name, dir) = (clean(name), dir.display());
                 format!(
-                    "{name} is a member of network {network} now\nstart its node: fasti run --dir {dir}\n"
+                    "{name} is now a member of network {network}\nstart its node: fasti run --dir {dir}\n"
                 )
             })
         }
@@ -143,6 +143,6 @@ fn default_dir() -> anyhow::Result<PathBuf> {
         return Ok(dir);
     }
     let folders = etcetera::base_strategy::choose_native_strategy()
-        .context("there is no home folder to keep the node's data in; say where with --dir")?;
+        .context("no home directory found for the node's data; choose a directory with --dir")?;
     Ok(folders.data_dir().join("fasti"))
 }

@@ -98,11 +98,7 @@ fn a_policy_is_published_and_shown() {
     }
 
     denver.refuses(&["policy", "publish", "policy_end", "--policy", "X"], 1, "end_date");
-    denver.refuses(
-        &["policy", "publish", "policy_update", "--policy", "X"],
-        1,
-        "there is no event",
-    );
+    denver.refuses(&["policy", "publish", "policy_update", "--policy", "X"], 1, "not found");
     denver.refuses(&["policy", "publish", "policy_begin", "--policy", "X"], 2, "policy_start");
 }
 
@@ -131,7 +127,7 @@ fn events_are_added_listed_edited_and_cancelled() {
     let call = denver.says_json(&["event", "show", "call/1"])["event"].clone();
     assert_eq!(call["locations"], json!({ "1": { "name": "Room 2" } }));
     assert_eq!(call.get("status"), None);
-    denver.refuses(&["event", "edit", "call/1", "a=1", "--if-match", &etag], 1, "read it again");
+    denver.refuses(&["event", "edit", "call/1", "a=1", "--if-match", &etag], 1, "fetch it again");
     denver.refuses(&["event", "edit", "call/1", "a=1", "a/b=2"], 2, "set twice");
 
     let cancelled = denver.says_json(&["event", "cancel", "call/1"]);
@@ -219,7 +215,7 @@ fn a_ticket_is_all_that_an_invitation_prints() {
 fn nobody_is_removed_without_being_asked_for_it() {
     let denver = Office::start();
     denver.refuses(&["member", "remove", "Boston"], 2, "add --yes");
-    assert!(denver.says(&["member", "remove", "Boston", "--yes"]).contains("no member any more"));
+    assert!(denver.says(&["member", "remove", "Boston", "--yes"]).contains("no longer a member"));
 }
 
 #[test]
@@ -239,7 +235,7 @@ fn programs_are_told_of_errors_in_json() {
         serde_json::from_str::<Value>(&err).unwrap()
     };
     let refused = told(&["event", "show", "none"], 1);
-    assert!(refused["error"].as_str().unwrap().contains("there is no event"), "{refused}");
+    assert!(refused["error"].as_str().unwrap().contains("not found"), "{refused}");
     assert_eq!(refused["type"], "urn:fasti:problem:unknown-event");
     assert_eq!((&refused["status"], &refused["causes"]), (&json!(404), &json!([])));
     let misspelt = told(&["event", "lsit"], 2);
@@ -278,7 +274,7 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
 #[test]
 fn a_conflict_is_shown_and_decided() {
     let denver = Office::start();
-    assert_eq!(denver.says(&["conflicts"]), "nothing needs a decision\n");
+    assert_eq!(denver.says(&["conflicts"]), "no conflicts to resolve\n");
     denver.says(&["policy", "publish", "policy_start", "--policy", "A", "--start", "2024-04-01"]);
     let mut boston = denver.node.boston();
     denver.says(&["event", "edit", "policy-A", "title=One"]);
@@ -286,7 +282,7 @@ fn a_conflict_is_shown_and_decided() {
     let id = denver.says_json(&["conflicts"])["conflicts"][0]["id"].as_str().unwrap().to_owned();
     let conflicts = denver.says(&["conflicts"]);
     assert!(conflicts.contains("\"One\"") && conflicts.contains("Boston"), "{conflicts}");
-    let decide = format!("decide: fasti conflicts resolve {id} --keep VALUE\n");
+    let decide = format!("resolve: fasti conflicts resolve {id} --keep VALUE\n");
     assert!(conflicts.contains(&decide), "{conflicts}");
     assert!(!conflicts.contains('\u{1b}'), "{conflicts}");
     denver.says(&["conflicts", "resolve", &id, "--keep", "Two"]);
@@ -340,9 +336,9 @@ fn a_backup_that_breaks_off_leaves_no_file_and_nothing_of_what_was_there() {
     for (pieces, words) in [
         (vec![half(), cut()], "disconnected"),
         // Ended in good order, as far as HTTP can tell.
-        (vec![half()], "cut short"),
+        (vec![half()], "truncated"),
         (vec![half(), zeros()], "damaged"),
-        (vec![otherwise()], "no backup of Fasti"),
+        (vec![otherwise()], "not a Fasti backup"),
         (vec![cut()], "the disk is gone"),
         (vec![], "stopping"),
     ] {

@@ -52,7 +52,7 @@ fn systemd_is_told_when_a_node_is_ready_and_how_urgent_its_lines_are() {
 
     let lines = fs::read_to_string(folder.path().join("journal")).unwrap();
     let with = |text: &str| lines.lines().find(|line| line.contains(text)).unwrap();
-    assert!(with("HTTP is in clear").starts_with("<4>"), "{lines}");
+    assert!(with("unencrypted HTTP").starts_with("<4>"), "{lines}");
     assert!(with("ready").starts_with("<6>"), "{lines}");
     assert!(lines.lines().all(|line| line.starts_with('<')), "{lines}");
 }

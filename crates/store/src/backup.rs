@@ -92,38 +92,33 @@ impl std::fmt::Debug for Contents {
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// Something else.
-    #[error("this is no backup of Fasti")]
+    #[error("this is not a Fasti backup")]
     Foreign,
     /// Of another format.
     #[error(
-        "the backup was made by another version of fasti, or its first bytes are damaged: restore it with the version \
-         that made it"
+        "the backup is from another version of fasti, or its header is damaged; restore it with the version that created it"
     )]
     Format,
     /// The end is missing.
-    #[error("the backup is cut short: use another one, or another copy of it")]
+    #[error("the backup is truncated; use another backup or copy")]
     Short,
     /// The bytes are not those that were written.
-    #[error(
-        "the backup is damaged {at} bytes after its beginning: use another one, or another copy of it"
-    )]
+    #[error("the backup is damaged at byte {at}; use another backup or copy")]
     Damaged {
         /// Where the block begins that is not as it was.
         at: u64,
     },
     /// The bytes are those that were written, and wrong.
-    #[error(
-        "the backup holds what doesn't fit together ({what}): use another one, and please report this"
-    )]
+    #[error("the backup is inconsistent ({what}); use another one, and please report this")]
     Unsound {
         /// What was found.
         what: String,
     },
     /// Where it comes from.
-    #[error("the backup can't be read")]
+    #[error("cannot read the backup")]
     Read(#[source] io::Error),
     /// Where it goes to.
-    #[error("the backup can't be written: is there enough room?")]
+    #[error("cannot write the backup; is there enough disk space?")]
     Write(#[source] io::Error),
     /// The store that it is taken of.
     #[error(transparent)]
@@ -151,7 +146,7 @@ pub enum RestoreError {
     #[error(transparent)]
     Create(#[from] CreateError),
     /// Writing to it.
-    #[error("the new store can't be filled")]
+    #[error("cannot write the restored database")]
     Commit(#[from] CommitError),
 }
 

@@ -70,7 +70,7 @@ pub(crate) fn pack(plain: &[u8]) -> Result<Vec<u8>, BlockError> {
 /// Gives what a block holds; never more than [`BLOCK_BYTES_MAX`].
 pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<u8>, BlockError> {
     zstd::bulk::decompress(packed, BLOCK_BYTES_MAX)
-        .map_err(|_| BlockError::Unsound("a block can't be unpacked"))
+        .map_err(|_| BlockError::Unsound("cannot decompress a block"))
 }
 
 pub(crate) struct BlockWriter<W> {
@@ -88,7 +88,7 @@ impl<W: Write> BlockWriter<W> {
 
     pub(crate) fn block(&mut self, bytes: &[u8]) -> Result<(), BlockError> {
         if bytes.is_empty() || bytes.len() > BLOCK_BYTES_MAX {
-            return Err(BlockError::Unsound("a block of a size that none has"));
+            return Err(BlockError::Unsound("a block has an invalid size"));
         }
         self.sha = next_sha(&self.sha, bytes);
         self.write(&[&(bytes.len() as u32).to_be_bytes()[..], &self.sha, bytes].concat())
@@ -150,7 +150,7 @@ impl<R: Read> BlockReader<R> {
     pub(crate) fn finish(mut self) -> Result<(Sha, u64), BlockError> {
         let read = self.read;
         match self.take::<1>() {
-            Ok(_) => Err(BlockError::Unsound("it goes on after its end")),
+            Ok(_) => Err(BlockError::Unsound("it has trailing data")),
             Err(BlockError::Short) => Ok((self.sha, read)),
             Err(error) => Err(error),
         }

@@ -26,33 +26,33 @@ const MAGIC: [u8; 12] = *b"fasti report";
 #[derive(Debug, thiserror::Error)]
 pub enum BundleError {
     /// Something else.
-    #[error("this is no bundle that `fasti report --format bundle` wrote")]
+    #[error("this is not a bundle from `fasti report --format bundle`")]
     Foreign,
     /// Of another format.
     #[error(
-        "it is of a format that this version of fasti doesn't know: check it with the version that made it"
+        "this version of fasti does not support its format; verify it with the version that exported it"
     )]
     Format,
     /// The end is missing.
-    #[error("it is cut short: ask for it again")]
+    #[error("it is truncated; request it again")]
     Short,
     /// The bytes are not those that were written.
-    #[error("it was damaged on its way, {at} bytes after its beginning: ask for it again")]
+    #[error("it is damaged at byte {at}; request it again")]
     Damaged {
         /// Where the block begins that is not as it was.
         at: u64,
     },
     /// The bytes are those that were written, and wrong.
-    #[error("nobody's fasti wrote this: {0}")]
+    #[error("malformed report bundle: {0}")]
     Unsound(&'static str),
     /// It says what is not so.
-    #[error("it proves nothing: {0}")]
+    #[error("verification failed: {0}")]
     Proof(#[from] ProofError),
     /// Where it comes from.
-    #[error("it can't be read")]
+    #[error("cannot read it")]
     Read(#[source] std::io::Error),
     /// Where it goes to.
-    #[error("it can't be written: is there enough room?")]
+    #[error("cannot write it; is there enough disk space?")]
     Write(#[source] std::io::Error),
     /// The disk that it is made from.
     #[error(transparent)]
@@ -135,7 +135,7 @@ pub fn check_bundle(source: impl Read) -> Result<Verified, BundleError> {
         let mut rest = &plain[..];
         while !rest.is_empty() {
             let (record, after) =
-                Record::take(rest).map_err(|_| BundleError::Unsound("a record can't be read"))?;
+                Record::take(rest).map_err(|_| BundleError::Unsound("a record is unreadable"))?;
             check.take(record)?;
             rest = after;
         }

@@ -10,13 +10,13 @@ use fasti_core::DiskError;
 #[derive(Debug, thiserror::Error)]
 pub enum CreateError {
     /// Nothing is overwritten.
-    #[error("{} already exists: this folder belongs to an office; choose another", path.display())]
+    #[error("{} already exists: this directory belongs to an office; choose another", path.display())]
     Exists {
         /// The file that is in the way.
         path: PathBuf,
     },
     /// The file system said no.
-    #[error("{} can't be created: check the folder's owner, its permissions and the free space", path.display())]
+    #[error("cannot create {}: check the directory's owner, permissions and free space", path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -24,7 +24,7 @@ pub enum CreateError {
         source: io::Error,
     },
     /// The first writes.
-    #[error("the new store can't be filled")]
+    #[error("cannot write the restored database")]
     Commit(#[from] CommitError),
     /// Made, but then not to be opened.
     #[error(transparent)]
@@ -35,21 +35,21 @@ pub enum CreateError {
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// No office lives in this folder.
-    #[error("there is no store at {}: run `fasti init` or `fasti join` first, or name another folder", path.display())]
+    #[error("no database at {}: run `fasti init` or `fasti join` first, or choose another directory", path.display())]
     Missing {
         /// The file that was expected.
         path: PathBuf,
     },
     /// A file of that name, made by something else.
-    #[error("{} is not a store of Fasti: name another folder, or move the file away", path.display())]
+    #[error("{} is not a Fasti database: choose another directory, or move the file away", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// The bytes are not those that were written.
     #[error(
-        "{} is damaged ({what}): restore the folder from a backup, or move it away and join again \
-         as a new office; the other offices hold whatever had reached them",
+        "{} is damaged ({what}): restore the data directory from a backup, or move it away and join again as a new office; other \
+         offices still have everything that was replicated",
         path.display()
     )]
     Damaged {
@@ -60,7 +60,7 @@ pub enum OpenError {
     },
     /// Written by a later version of this program. Nothing was changed.
     #[error(
-        "the store has format {found}, and this program understands format {known}: upgrade the program"
+        "the database has format {found}, and this program supports format {known}: upgrade the program"
     )]
     Newer {
         /// The file's format.
@@ -70,8 +70,8 @@ pub enum OpenError {
     },
     /// Written by an earlier version, which this one doesn't read.
     #[error(
-        "the store has format {found}, and this program understands format {known}: run the version that made it, \
-         or join again as a new office"
+        "the database has format {found}, and this program supports format {known}: run the version that created it, or join \
+         again as a new office"
     )]
     Older {
         /// The file's format; 0 for an older file format of redb itself.
@@ -80,13 +80,13 @@ pub enum OpenError {
         known: u32,
     },
     /// Another process, or another [`crate::Store`] in this one, has it open.
-    #[error("{} is in use: stop the other `fasti` that runs on this folder first", path.display())]
+    #[error("{} is in use: stop the other `fasti` process that uses this directory first", path.display())]
     InUse {
         /// The file.
         path: PathBuf,
     },
     /// Its owner is someone else.
-    #[error("{} may not be read and written by this user: check its owner and permissions", path.display())]
+    #[error("no permission to read and write {}: check its owner and permissions", path.display())]
     Denied {
         /// The file.
         path: PathBuf,
@@ -94,7 +94,7 @@ pub enum OpenError {
         source: io::Error,
     },
     /// Opening writes a little, as a repair does.
-    #[error("{} can't be opened, as the disk is full: make room", path.display())]
+    #[error("cannot open {} because the disk is full: free some space", path.display())]
     Full {
         /// The file.
         path: PathBuf,
@@ -102,7 +102,7 @@ pub enum OpenError {
         source: io::Error,
     },
     /// The disk failed.
-    #[error("{} can't be opened: check the disk", path.display())]
+    #[error("cannot open {}: check the disk", path.display())]
     Io {
         /// The file.
         path: PathBuf,
@@ -119,13 +119,13 @@ pub enum OpenError {
 #[derive(Debug, thiserror::Error)]
 pub enum CommitError {
     /// No room.
-    #[error("the disk is full: make room; everything stored before is still there")]
+    #[error("the disk is full: free some space; earlier data is intact")]
     Full(#[source] Box<redb::Error>),
     /// The disk failed.
-    #[error("the disk failed to store a change: check it; everything stored before is still there")]
+    #[error("the disk failed to store a change: check it; earlier data is intact")]
     Failed(#[source] Box<redb::Error>),
     /// An earlier commit failed. Nothing of this one was stored.
-    #[error("an earlier change could not be stored, and the store has not been reopened since")]
+    #[error("an earlier change could not be stored, and the database has not been reopened since")]
     NotReopened,
     /// What the change builds upon could not be read. Nothing was stored.
     #[error(transparent)]
@@ -137,18 +137,18 @@ pub enum CommitError {
 pub enum ReadError {
     /// Something that is lost or unreadable.
     #[error(
-        "the store is damaged ({what}): restore the folder from a backup, or move it away and join \
-         again as a new office"
+        "the database is damaged ({what}): restore the data directory from a backup, or move it away and join again as a new \
+         office"
     )]
     Damaged {
         /// What, and how.
         what: String,
     },
     /// The store was closed, or could not be reopened.
-    #[error("the store is closed")]
+    #[error("the database is closed")]
     Closed,
     /// The disk failed.
-    #[error("the store can't be read: check the disk")]
+    #[error("cannot read the database: check the disk")]
     Failed(#[source] Box<redb::Error>),
 }
 

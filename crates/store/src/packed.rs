@@ -49,7 +49,7 @@ fn unpack(packed: &[u8]) -> Result<Vec<u8>, ReadError> {
         }
         _ => None,
     };
-    row.ok_or_else(|| ReadError::Damaged { what: "a row can't be unpacked".into() })
+    row.ok_or_else(|| ReadError::Damaged { what: "cannot decompress a row".into() })
 }
 
 /// The key of a piece: they ascend, and come before those of the next row.

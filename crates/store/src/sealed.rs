@@ -14,7 +14,7 @@ pub(crate) fn seal(key: &[u8], row: &[u8]) -> Vec<u8> {
 pub(crate) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Result<&'a [u8], ReadError> {
     match sealed.split_last_chunk::<CHECKSUM>() {
         Some((row, sum)) if *sum == checksum(key, row) => Ok(row),
-        _ => Err(ReadError::Damaged { what: "a row is not what was written".into() }),
+        _ => Err(ReadError::Damaged { what: "a row has a wrong checksum".into() }),
     }
 }
 

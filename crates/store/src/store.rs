@@ -211,7 +211,7 @@ impl Store {
     pub fn check(&self) -> Result<(), ReadError> {
         let now = self.disk.latest()?;
         reopenable::guarded(|| now.check()).unwrap_or_else(|| {
-            Err(ReadError::Damaged { what: "its pages don't fit together".into() })
+            Err(ReadError::Damaged { what: "its pages are inconsistent".into() })
         })
     }
 

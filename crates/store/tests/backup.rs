@@ -182,7 +182,7 @@ fn blocks_of(backup: &[u8]) -> Vec<&[u8]> {
 #[test]
 fn what_is_no_backup_or_another_version_s_is_told_apart() {
     let told = |bytes: &[u8]| check(bytes).unwrap_err().to_string();
-    assert!(told(b"a shopping list, and a long one").contains("no backup"));
+    assert!(told(b"a shopping list, and a long one").contains("not a Fasti backup"));
     assert!(told(b"fasti backup\0\0\0\x03\0\0\0\x04").contains("another version"));
     assert!(told(b"fasti backup\0\0\0\x02\0\0\0\x03").contains("another version"));
     // What says that it is large takes no more memory than the largest block.
@@ -271,7 +271,7 @@ fn a_file_copied_during_writes_is_refused_or_whole() {
                 Err(error) => {
                     refused += 1;
                     let told = error.to_string();
-                    assert!(told.contains("restore the folder from a backup"), "{told}");
+                    assert!(told.contains("restore the data directory from a backup"), "{told}");
                 }
             }
         }

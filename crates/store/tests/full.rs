@@ -36,7 +36,7 @@ fn denver_runs_out_of_room_and_gets_some() {
         }
     };
     assert!(matches!(error, CommitError::Full(_)), "{error:?}");
-    assert!(error.to_string().contains("make room"), "{error}");
+    assert!(error.to_string().contains("free some space"), "{error}");
 
     // Until it is reopened, nothing gets in, even something small that would have room.
     let refused = store.commit(&event(stored, 1)).unwrap_err();

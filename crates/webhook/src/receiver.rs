@@ -27,12 +27,11 @@ pub enum Message {
 pub enum Refused {
     /// A header that every delivery has.
     #[error(
-        "the header {0} is missing: only signed deliveries are taken here; if this is one, let the proxy before this \
-         receiver pass that header on"
+        "the header {0} is missing: only signed deliveries are accepted; make sure that any proxy forwards this header"
     )]
     Missing(&'static str),
     /// A header that says something else than it should.
-    #[error("the header {name} says {found:?}: expected {expected}")]
+    #[error("invalid header {name}: found {found:?}, expected {expected}")]
     Header {
         /// Which.
         name: &'static str,
@@ -43,8 +42,8 @@ pub enum Refused {
     },
     /// It is too old, or of the future.
     #[error(
-        "the delivery was signed {seconds} s from the receiver's time, and {TOLERANCE_S} s are taken: set the clocks of \
-         both machines"
+        "the delivery's timestamp is {seconds} s from the receiver's clock, and the tolerance is {TOLERANCE_S} s: correct the \
+         clocks of both machines"
     )]
     Time {
         /// How far its time is from ours.
@@ -52,12 +51,11 @@ pub enum Refused {
     },
     /// No signature is by one of our secrets.
     #[error(
-        "no signature is right: give the receiver the secret of this subscription (`whsec_…`), and let it verify the \
-         body's bytes as they came"
+        "no valid signature: give the receiver this subscription's secret (`whsec_…`), and verify the unmodified body"
     )]
     Signature,
     /// It is signed, and no delivery.
-    #[error("the body is no delivery as this receiver knows them: {0}; upgrade the receiver")]
+    #[error("the body is not a supported delivery: {0}; upgrade the receiver")]
     Body(#[from] serde_json::Error),
 }
 
@@ -127,7 +125,7 @@ impl Receiver {
             return Err(wrong("webhook-id", id, "an id without dots"));
         }
         let time: i64 =
-            text.parse().map_err(|_| wrong("webhook-timestamp", text, "the seconds since 1970"))?;
+            text.parse().map_err(|_| wrong("webhook-timestamp", text, "a Unix time in seconds"))?;
         let is_signed = |it: &Secret| it.is_signed(id, time, body, signatures);
         if !self.secrets.iter().any(is_signed) {
             return Err(Refused::Signature);

@@ -27,7 +27,7 @@ impl fmt::Debug for Secret {
 /// Why a text is no secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a secret is `whsec_` and 24 to 64 bytes in base64, as it was shown when the subscription was made"
+    "a secret must be `whsec_` followed by 24 to 64 bytes in base64, as shown when the subscription was created"
 )]
 pub struct NoSecret;
 

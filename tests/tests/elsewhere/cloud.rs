@@ -71,8 +71,8 @@ fn the_check_passes_and_leaves_nothing(node: &Node, there: &StandIn) {
     let missing = format!("{}://missing", name.to_lowercase());
     node.call(&["system", "edit", &name, "--url", &missing]).unwrap();
     let checked = fasti().says(node.dir(), &["system", "check", &name]).unwrap();
-    assert!(checked.status == 1 && checked.out.contains("no such calendar"), "{checked:?}");
-    refuses(node.dir(), &["system", "add", "Other", &missing], "give --oauth FILE");
+    assert!(checked.status == 1 && checked.out.contains("calendar not found"), "{checked:?}");
+    refuses(node.dir(), &["system", "add", "Other", &missing], "pass --oauth FILE");
 }
 
 fn each_side_keeps_what_the_other_has_no_place_for(node: &Node, there: &StandIn) {
@@ -249,7 +249,11 @@ fn rules_mean_the_same_days_on_both_sides(node: &Node, there: &StandIn) {
         add("Twice", january, &json!({ "frequency": "monthly", "byMonthDay": [1, 15] }));
         becomes(
             node,
-            || node.call(&["system", "deliveries"]).unwrap().contains("no pattern"),
+            || {
+                node.call(&["system", "deliveries"])
+                    .unwrap()
+                    .contains("does not support its recurrence rule")
+            },
             true,
         );
     }

@@ -104,7 +104,7 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
   // At the provider as well.
   await page.context().clearCookies();
   await signOn('eve');
-  await expect(page.getByRole('alert')).toContainText('You are in no group that may use this node');
+  await expect(page.getByRole('alert')).toContainText('You are not in a group that has access to this node');
   await page.getByRole('link', { name: 'Back' }).click();
   await expect(page.getByRole('link', { name: 'Sign on' })).toBeVisible();
 });

@@ -89,7 +89,7 @@ impl Attempts {
         counted.last = now;
         if let Some(wait) = counted.wait(now) {
             // No name: people type passwords there.
-            tracing::warn!(%source, wait_s = wait.as_secs(), "wrong tokens or passwords, again and again");
+            tracing::warn!(%source, wait_s = wait.as_secs(), "repeated failed logins");
         }
         None
     }

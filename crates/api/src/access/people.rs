@@ -456,40 +456,42 @@ impl From<PeopleError> for Problem {
             PeopleError::Label => (
                 StatusCode::UNPROCESSABLE_ENTITY,
                 "invalid",
-                "label: expected what the password is for, in 1 to 64 bytes without control characters".into(),
+                "label: expected a description of 1 to 64 bytes without control characters".into(),
             ),
             PeopleError::Taken(name) => (
                 StatusCode::CONFLICT,
                 "name-taken",
-                format!("here {name:?} is somebody else, or was added by hand: whoever runs this node can remove them, and you sign on again (fasti user remove)"),
+                format!("the name {name:?} belongs to another user or was added by an operator; ask an operator to remove it \
+                 (fasti user remove), then sign in again"),
             ),
             PeopleError::UnknownPassword => (
                 StatusCode::NOT_FOUND,
                 "unknown-password",
-                "you have no such app password; see GET /v1/passwords".into(),
+                "app password not found; see GET /v1/passwords".into(),
             ),
             PeopleError::ManyPasswords => (
                 StatusCode::UNPROCESSABLE_ENTITY,
                 "full",
-                format!("you have {PASSWORDS_EACH_MAX} app passwords, and may have no more: take back one that you don't use"),
+                format!("you have reached the limit of {PASSWORDS_EACH_MAX} app passwords; revoke one that you do not use"),
             ),
             PeopleError::Exists => (
                 StatusCode::CONFLICT,
                 "exists",
-                "there is a user with this name; for a new password remove them first: fasti user remove NAME".into(),
+                "a user with this name already exists; to replace their password, remove them first: fasti user remove NAME".into(),
             ),
             PeopleError::Unknown => (
                 StatusCode::NOT_FOUND,
                 "unknown-user",
-                "there is no user with this name; see fasti user list".into(),
+                "user not found; see fasti user list".into(),
             ),
             PeopleError::Full => (
                 StatusCode::UNPROCESSABLE_ENTITY,
                 "full",
-                "there are as many users as a node keeps; remove some first: fasti user remove NAME".into(),
+                "this node has reached its user limit; remove a user first: fasti user remove NAME".into(),
             ),
             PeopleError::Storage(error) => {
-                (StatusCode::INSUFFICIENT_STORAGE, "storage", format!("the change could not be stored: {error}; look with fasti user list, and try again"))
+                (StatusCode::INSUFFICIENT_STORAGE, "storage", format!("the change could not be stored: {error}; check fasti user \
+                 list, and try again"))
             }
         };
         Self::new(status, name, detail)
@@ -520,7 +522,7 @@ fn read(bytes: &[u8]) -> io::Result<BTreeMap<String, User>> {
     let known = |(name, user)| {
         let user = serde_json::from_value(user).ok();
         if user.is_none() {
-            tracing::warn!(name, "has no app password any more: make another with fasti user add");
+            tracing::warn!(name, "has no app password left; create one with fasti user add");
         }
         Some((name, user?))
     };

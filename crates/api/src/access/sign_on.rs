@@ -68,12 +68,10 @@ impl SignOn {
         if role.is_none() && !self.roles.is_empty() {
             let gone = people.change(move |people| people.sign_off(&who)).await?;
             if let Some(name) = gone {
-                tracing::info!(
-                    name,
-                    "is in no group any more that may use this node, and was removed"
-                );
+                tracing::info!(name, "no longer belongs to an authorized group, and was removed");
             }
-            let detail = "you are in no group that may use this node: ask whoever runs it which one you need (fasti run --sign-on-role)";
+            let detail = "you are not in a group that has access to this node; ask its operator which group you need (fasti run \
+             --sign-on-role)";
             return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
         }
         match people.recognise(&who, role) {

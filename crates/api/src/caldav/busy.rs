@@ -31,7 +31,7 @@ pub(crate) async fn query(
     body: Element,
 ) -> Result<Response, Refusal> {
     let Some(range) = body.child(CALDAV, "time-range") else {
-        return Err(BadFilter::Malformed("a free-busy-query has a time-range".into()).into());
+        return Err(BadFilter::Malformed("free-busy-query requires a time-range".into()).into());
     };
     let range = time_range(range)?;
     asked
@@ -67,7 +67,7 @@ pub(crate) fn taken(
         let zone = zone.unwrap_or_else(|| of_calendar.clone());
         let found = series.occurrences(range.clone(), &zone, BUSY_MAX - busy.len());
         if found.is_partial {
-            let detail = "there is more in this range than one answer holds: ask for less";
+            let detail = "too many results; request a shorter range";
             let name = "d:number-of-matches-within-limits";
             return Err(Refusal::Answer(Box::new(error(StatusCode::FORBIDDEN, name, "", detail))));
         }

@@ -41,16 +41,16 @@ pub(crate) async fn propfind(
         None | Some(b"0") => false,
         Some(b"1") => true,
         Some(b"infinity") => {
-            let detail = "ask with Depth: 1, and then for what is below";
+            let detail = "Depth: infinity is not supported; use Depth: 1";
             let answer = error(StatusCode::FORBIDDEN, "d:propfind-finite-depth", "", detail);
             return Err(Refusal::Answer(Box::new(answer)));
         }
-        Some(_) => return Err(Refusal::malformed("Depth is 0, 1 or infinity")),
+        Some(_) => return Err(Refusal::malformed("Depth must be 0, 1 or infinity")),
     };
     // Who knows a calendar well asks for what is in it alone (RFC 8144, section 2.2).
     let without_root = with_members && prefers(headers, "depth-noroot");
     if body.as_ref().is_some_and(|it| !it.is(DAV, "propfind")) {
-        return Err(Refusal::malformed("the body of PROPFIND is a propfind"));
+        return Err(Refusal::malformed("PROPFIND requires a propfind element"));
     }
     let names_in = |part| {
         let part = body.as_ref().and_then(|it| it.child(DAV, part));
@@ -191,7 +191,7 @@ pub(crate) async fn proppatch(
     body: Option<Element>,
 ) -> Result<Response, Refusal> {
     let Some(body) = body.filter(|it| it.is(DAV, "propertyupdate")) else {
-        return Err(Refusal::malformed("the body of PROPPATCH is a propertyupdate"));
+        return Err(Refusal::malformed("PROPPATCH requires a propertyupdate element"));
     };
     let mut changes = Changes::default();
     for part in body.elements() {
@@ -253,7 +253,7 @@ pub(crate) async fn make_calendar(
         Err(Refusal::Answer(Box::new(error(status, name, "", detail))))
     };
     let Target::Calendar(id) = target else {
-        let detail = "calendars are made in /dav/calendars/";
+        let detail = "calendars must be created under /dav/calendars/";
         // RFC 4918, section 9.3: there is nothing that it could be in.
         if let Target::Object(id, _) = target
             && !asked.has(&Target::Calendar(id.clone())).await?
@@ -263,11 +263,11 @@ pub(crate) async fn make_calendar(
         return refuse(StatusCode::FORBIDDEN, "c:calendar-collection-location-ok", detail);
     };
     if !is_name(id) {
-        let detail = "a calendar's name in its address is at most 259 bytes long";
+        let detail = "a calendar's name in its URL must be at most 259 bytes long";
         return refuse(StatusCode::FORBIDDEN, "c:calendar-collection-location-ok", detail);
     }
     if asked.has(target).await? {
-        let detail = "there is a calendar with this address";
+        let detail = "a calendar already exists at this URL";
         return match is_mkcol {
             true => refuse(StatusCode::METHOD_NOT_ALLOWED, "d:resource-must-be-null", detail),
             false => refuse(StatusCode::FORBIDDEN, "d:resource-must-be-null", detail),
@@ -275,7 +275,7 @@ pub(crate) async fn make_calendar(
     }
     let expected = if is_mkcol { (DAV, "mkcol") } else { (CALDAV, "mkcalendar") };
     if body.as_ref().is_some_and(|it| !it.is(expected.0, expected.1)) {
-        let detail = "the body is none that makes a calendar";
+        let detail = "invalid request body for creating a calendar";
         return Err(Refusal::Answer(Box::new(
             (StatusCode::UNSUPPORTED_MEDIA_TYPE, detail).into_response(),
         )));
@@ -286,7 +286,7 @@ pub(crate) async fn make_calendar(
     let kind = props.iter().find(|it| it.is(DAV, "resourcetype"));
     if is_mkcol && kind.is_none_or(|it| it.child(CALDAV, "calendar").is_none()) {
         let detail =
-            "there are only calendars here: send MKCALENDAR, or a resourcetype with calendar";
+            "only calendars can be created; send MKCALENDAR, or a resourcetype with calendar";
         return refuse(StatusCode::FORBIDDEN, "d:valid-resourcetype", detail);
     }
     let mut changes = Changes::default();
@@ -338,7 +338,7 @@ pub(crate) async fn remove_calendar(
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     if stays {
-        return refuse("this calendar is always there");
+        return refuse("this calendar cannot be deleted");
     }
     while let Some(last) = events.last().map(|it| it.name.clone()) {
         for uid in events.into_iter().map(|it| it.uid) {

@@ -97,7 +97,7 @@ impl CompFilter {
     pub(crate) fn read(filter: &Element) -> Result<Self, BadFilter> {
         let malformed = |text: &str| BadFilter::Malformed(text.to_owned());
         if count(filter) > FILTERS_MAX {
-            return Err(malformed("a filter asks for 100 things at most"));
+            return Err(malformed("a filter can have at most 100 conditions"));
         }
         let mut inside = filter.elements().filter(|it| it.is(CALDAV, "comp-filter"));
         let whole = inside.next().ok_or_else(|| malformed("filter has no comp-filter"))?;
@@ -105,18 +105,18 @@ impl CompFilter {
         // RFC 4791, section 9.9: it has no meaning there.
         if whole.time.is_some() {
             return Err(malformed(
-                "a time-range stands in the comp-filter of a VEVENT, VTODO, VJOURNAL or VALARM",
+                "time-range must be inside the comp-filter of a VEVENT, VTODO, VJOURNAL or VALARM",
             ));
         }
         if whole.name != "VCALENDAR" || inside.next().is_some() {
-            return Err(malformed("filter begins with one comp-filter for VCALENDAR"));
+            return Err(malformed("filter must begin with one comp-filter for VCALENDAR"));
         }
         Ok(whole)
     }
 
     fn of(element: &Element, depth: usize) -> Result<Self, BadFilter> {
         if depth > DEPTH_MAX {
-            return Err(BadFilter::Malformed("comp-filters are nested too deep".into()));
+            return Err(BadFilter::Malformed("comp-filters are nested too deeply".into()));
         }
         let mut filter = Self { name: name_of(element)?, ..Self::default() };
         for it in element.elements().filter(|it| it.name.space == CALDAV) {
@@ -419,7 +419,7 @@ fn name_of(element: &Element) -> Result<String, BadFilter> {
 pub(crate) fn time_range(element: &Element) -> Result<TimeRange, BadFilter> {
     let malformed = || {
         BadFilter::Malformed(format!(
-            "{} has a start, an end, or both, in UTC such as 20240401T000000Z, the end after the start",
+            "{} requires a start, an end, or both, in UTC such as 20240401T000000Z, with the end after the start",
             element.name.local
         ))
     };

@@ -57,7 +57,7 @@ pub(crate) async fn get(
             Ok(([(header::CONTENT_TYPE, "text/calendar; charset=utf-8")], file).into_response())
         }
         _ => {
-            let text = "This is a CalDAV address: give it to a calendar app, with your name and app password.\n";
+            let text = "This is a CalDAV address. Enter it in a calendar app, with your user name and app password.\n";
             Ok(text.into_response())
         }
     }
@@ -156,7 +156,7 @@ pub(crate) async fn put(
             Place { calendar: calendar.clone(), name: name.clone() }
         }
         Target::Object(..) => {
-            let detail = "an event's name in its address is at most 259 bytes long";
+            let detail = "an event's name in its URL must be at most 259 bytes long";
             return Err(forbidden("c:calendar-collection-location-ok", detail));
         }
         _ => return Err(Refusal::not_allowed()),
@@ -240,7 +240,7 @@ pub(crate) async fn relocate(
         Some(Target::Object(calendar, name)) if is_name(&name) => Place { calendar, name },
         _ => {
             return Err(Refusal::malformed(
-                "Destination is the address of an event, in a calendar here",
+                "Destination must be an event URL in a calendar on this node",
             ));
         }
     };

@@ -26,11 +26,11 @@ impl From<BadFilter> for Refusal {
         let (name, detail) = match bad {
             BadFilter::Malformed(detail) => ("c:valid-filter", detail),
             BadFilter::UnsupportedCollation(collation) => {
-                let detail = format!("there is no collation {collation} here");
+                let detail = format!("unsupported collation {collation}");
                 ("c:supported-collation", detail)
             }
             BadFilter::UnsupportedData => {
-                ("c:supported-calendar-data", "events are given as text/calendar 2.0".to_owned())
+                ("c:supported-calendar-data", "only text/calendar 2.0 is supported".to_owned())
             }
         };
         Self::Answer(Box::new(error(StatusCode::FORBIDDEN, name, "", &detail)))
@@ -164,7 +164,7 @@ pub(crate) async fn query(
     let names = asked.names_in(&body)?;
     let filter = match body.child(CALDAV, "filter") {
         Some(filter) => CompFilter::read(filter)?,
-        None => return Err(BadFilter::Malformed("a calendar-query has a filter".into()).into()),
+        None => return Err(BadFilter::Malformed("calendar-query requires a filter".into()).into()),
     };
     let mut candidates = None;
     asked

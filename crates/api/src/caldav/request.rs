@@ -30,12 +30,12 @@ impl Refusal {
     }
 
     pub(crate) fn not_found() -> Self {
-        let detail = "there is nothing at this address";
+        let detail = "resource not found";
         Self::Problem(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail))
     }
 
     pub(crate) fn not_allowed() -> Self {
-        let detail = "this can't be done with what is at this address";
+        let detail = "this method is not allowed on this resource";
         Self::Problem(Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", detail))
     }
 }
@@ -126,7 +126,7 @@ pub(crate) fn names_of<'a>(
     let names: Vec<Name> =
         elements.map(|it| &it.name).filter(|it| seen.insert(*it)).cloned().collect();
     if names.len() > NAMES_MAX {
-        let detail = format!("ask for at most {NAMES_MAX} properties at once");
+        let detail = format!("request at most {NAMES_MAX} properties at a time");
         return Err(Refusal::malformed(&detail));
     }
     Ok(names)

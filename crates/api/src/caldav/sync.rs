@@ -33,12 +33,12 @@ pub(crate) async fn answer(
             .parse()
             .ok()
             .filter(|limit| *limit > 0)
-            .ok_or_else(|| Refusal::malformed("nresults is a number from 1 on"))?,
+            .ok_or_else(|| Refusal::malformed("nresults must be a positive number"))?,
     };
     match body.child(DAV, "sync-level").map(|it| it.text().trim().to_owned()).as_deref() {
         // A calendar has no collections in it.
         None | Some("1" | "infinite") => {}
-        Some(_) => return Err(Refusal::malformed("sync-level is 1 or infinite")),
+        Some(_) => return Err(Refusal::malformed("sync-level must be 1 or infinite")),
     }
     let names = asked.names_in(body)?;
     let of = calendar.clone();
@@ -46,8 +46,7 @@ pub(crate) async fn answer(
     let token = match told.trim() {
         "" => Token { after: Some(String::new()), ..now.clone() },
         text => Token::parse(text).filter(|it| it.is_good(&now)).ok_or_else(|| {
-            let detail =
-                "this token is not of this node as it is now: ask without one, and compare";
+            let detail = "invalid or expired sync token; repeat the request without one";
             let answer = error(StatusCode::FORBIDDEN, "d:valid-sync-token", "", detail);
             Refusal::Answer(Box::new(answer))
         })?,

@@ -110,13 +110,13 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
     let (mut open, mut root) = (Vec::<Element>::new(), None);
     let mut count = 0;
     loop {
-        let event = reader.read_event().map_err(|error| format!("the body is no XML: {error}"))?;
+        let event = reader.read_event().map_err(|error| format!("invalid XML: {error}"))?;
         let is_empty = matches!(event, Event::Empty(_));
         match event {
             Event::Start(start) | Event::Empty(start) => {
                 count += 1;
                 if open.len() >= DEPTH_MAX || count > ELEMENTS_MAX {
-                    return Err("the body is nested too deep, or has too many elements".into());
+                    return Err("the body is nested too deeply or has too many elements".into());
                 }
                 if root.is_some() {
                     return Err("the body has more than one root element".into());
@@ -124,7 +124,7 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
                 let (space, local) = reader.resolver().resolve_element(start.name());
                 if !is_name(local.as_ref()) {
                     return Err(format!(
-                        "the body is no XML: {:?} names no element",
+                        "invalid XML: {:?} is not an element name",
                         local.as_ref()
                     ));
                 }
@@ -133,16 +133,15 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
                     local: local.as_ref().to_owned(),
                 });
                 for attribute in start.attributes() {
-                    let attribute =
-                        attribute.map_err(|error| format!("the body is no XML: {error}"))?;
+                    let attribute = attribute.map_err(|error| format!("invalid XML: {error}"))?;
                     let value = quick_xml::escape::unescape(&attribute.value)
-                        .map_err(|error| format!("the body is no XML: {error}"))?
+                        .map_err(|error| format!("invalid XML: {error}"))?
                         .into_owned();
                     // Where it is written again, its names have the namespaces that they have here.
                     if attribute.key.as_namespace_binding().is_none() {
                         let name = attribute.key.local_name();
                         if !is_name(name.as_ref()) {
-                            return Err("the body is no XML: an attribute has no name".into());
+                            return Err("invalid XML: an attribute has no name".into());
                         }
                         element.attributes.insert(name.as_ref().to_owned(), value);
                     }
@@ -167,7 +166,7 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
                 put(&mut open, &text);
             }
             Event::DocType(_) => {
-                return Err("the body has a document type, which is refused".into());
+                return Err("document type declarations are not allowed".into());
             }
             Event::Eof => break,
             Event::Comment(_) | Event::Decl(_) | Event::PI(_) => {}
@@ -175,7 +174,7 @@ pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
     }
     match root {
         Some(root) if open.is_empty() => Ok(Some(root)),
-        _ => Err("the body is no XML: it ends in the middle".into()),
+        _ => Err("invalid XML: unexpected end of the body".into()),
     }
 }
 
@@ -212,7 +211,7 @@ fn namespace(resolved: &ResolveResult<'_>) -> Result<String, String> {
         ResolveResult::Bound(namespace) => Ok(namespace.as_ref().to_owned()),
         ResolveResult::Unbound => Ok(String::new()),
         ResolveResult::Unknown(prefix) => {
-            Err(format!("the body uses the prefix {prefix} without saying what it is"))
+            Err(format!("the namespace prefix {prefix} is not declared"))
         }
     }
 }

@@ -76,7 +76,7 @@ async fn recorded(app: AppState, request: Request, next: Next) -> Response {
         move || handle.services().audit.append(&record)
     });
     if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
-        tracing::error!(%error, "the audit log can't be written");
+        tracing::error!(%error, "cannot write the audit log");
     }
     response
 }

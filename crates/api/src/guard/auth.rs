@@ -156,7 +156,7 @@ impl Doorkeeper for Visitor {
         let found = |proof| self.app.people.find(&self.caller.name, proof);
         match self.proof.as_ref().is_none_or(|it| found(it).is_ok_and(|it| it.role >= self.role)) {
             true => Ok(()),
-            false => Err(refused("what was shown when this request began was taken back since")),
+            false => Err(refused("the credentials were revoked during this request")),
         }
     }
 }
@@ -179,7 +179,7 @@ pub(crate) async fn identify(
     }
     let basic = scheme.eq_ignore_ascii_case("basic").then(|| name_and_password(secret)).flatten();
     let Some((name, password)) = basic else {
-        return Err(refused("neither a token nor a name with a password can be read from it"));
+        return Err(refused("it contains neither a token nor a user name and password"));
     };
     let hash = Hash::of(&password);
     let person = check_password(app, &name, &hash, source)?;
@@ -200,8 +200,7 @@ async fn by_proxy(
         return Ok(None);
     };
     if !bool::from(shown.as_bytes().ct_eq(secret.as_bytes())) {
-        let other =
-            "the proxy's secret in Fasti-Proxy is not the one in the file of --sign-on-proxy";
+        let other = "the Fasti-Proxy header does not match the secret in the --sign-on-proxy file";
         return Err(wrong(app, source, || refused(other)));
     }
     let said = |name: &str| -> Result<String, Problem> {
@@ -211,7 +210,7 @@ async fn by_proxy(
             (Ok(line), None) => Ok(line.trim().to_owned()),
             // One of them would be the client's own.
             _ => Err(Problem::malformed(format!(
-                "{name}: expected one line in UTF-8; the proxy has to set it in place of what clients send"
+                "{name}: expected one line of UTF-8; the proxy must replace any value that the client sends"
             ))),
         }
     };
@@ -235,7 +234,7 @@ async fn by_proxy(
 }
 
 fn foreign() -> Problem {
-    let detail = "a session is good for this node's own page only: programs send the token or an app password";
+    let detail = "a session is valid only in this node's web UI; programs must send the token or an app password";
     Problem::new(StatusCode::FORBIDDEN, "foreign-origin", detail)
 }
 
@@ -256,7 +255,7 @@ fn by_cookie(app: &AppState, method: &Method, headers: &HeaderMap) -> Result<Kno
             }
             Err(_) => {
                 app.sessions.end(id);
-                return Err(refused("what began this session was taken back"));
+                return Err(refused("the credentials of this session were revoked"));
             }
         },
     };
@@ -267,7 +266,7 @@ pub(crate) fn check_token(app: &AppState, token: &str, source: Source) -> Result
     if token.as_bytes().ct_eq(app.token.as_bytes()).into() {
         return Ok(());
     }
-    Err(wrong(app, source, || refused("the token is not this node's")))
+    Err(wrong(app, source, || refused("invalid token")))
 }
 
 pub(crate) fn check_password(
@@ -278,10 +277,11 @@ pub(crate) fn check_password(
 ) -> Result<Person, Problem> {
     app.people.find(name, &Proof::Password(password.clone())).map_err(|why| match why {
         Unknown::Wrong => {
-            wrong(app, source, || refused("there is no user with this name and password"))
+            wrong(app, source, || refused("invalid user name or password"))
         }
         Unknown::Lapsed => {
-            let detail = "this app password has lapsed, as its person hasn't signed on for long: sign on to the web page, and it is good again";
+            let detail = "this app password has expired because its user has not signed in recently; sign in to the web UI to \
+             reactivate it";
             Problem::new(StatusCode::UNAUTHORIZED, "lapsed", detail)
         }
     })
@@ -292,7 +292,8 @@ pub(crate) fn wrong(app: &AppState, source: Source, problem: impl FnOnce() -> Pr
     let Some(wait) = app.attempts.wrong(source, Instant::now()) else { return problem() };
     let seconds = wait.as_secs_f64().ceil() as u64;
     let detail = format!(
-        "this token or password is wrong, as were too many from this address: try again in {seconds} s; the right one is taken at once"
+        "invalid token or password, and too many failed attempts from this address; try again in {seconds} s (valid credentials \
+         are accepted immediately)"
     );
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too-many-attempts", detail).retry_after(seconds)
 }
@@ -322,7 +323,8 @@ pub(crate) fn source(app: &AppState, request: &Request) -> Source {
 
 fn refused(why: &str) -> Problem {
     let detail = format!(
-        "{why}: send the header \"Authorization: Bearer TOKEN\" (the token is in node.json in the node's folder, fasti run --dir), or a name and an app password (fasti user add NAME) as Basic"
+        "{why}: send the header \"Authorization: Bearer TOKEN\" (the token is in node.json in the data directory), or use Basic \
+         authentication with a user name and an app password (fasti user add NAME)"
     );
     Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail)
 }

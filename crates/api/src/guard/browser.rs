@@ -107,7 +107,8 @@ fn misdirected(app: &AppState, headers: &HeaderMap) -> Option<Problem> {
             || is_told(app, host)
     });
     (!is_ours).then(|| {
-        let detail = "this node doesn't know the name in the Host header: ask for it by its address, or tell it the name with fasti run --http-name NAME";
+        let detail = "unknown name in the Host header; use the node's IP address, or allow the name with fasti run --http-name \
+         NAME";
         Problem::new(StatusCode::MISDIRECTED_REQUEST, "unknown-host", detail)
     })
 }
@@ -115,7 +116,8 @@ fn misdirected(app: &AppState, headers: &HeaderMap) -> Option<Problem> {
 /// Cross-site request forgery.
 fn forged(app: &AppState, method: &Method, headers: &HeaderMap) -> Option<Problem> {
     (!method.is_safe() && is_foreign(app, headers)).then(|| {
-        let detail = "a page of another origin may not change anything here; if it is this node's own page behind a proxy, tell the node that name with fasti run --http-name NAME";
+        let detail = "cross-origin writes are not allowed; if this is the node's web UI behind a proxy, allow its name with \
+         fasti run --http-name NAME";
         Problem::new(StatusCode::FORBIDDEN, "foreign-origin", detail)
     })
 }

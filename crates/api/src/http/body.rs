@@ -154,7 +154,7 @@ async fn throw_away(parts: &mut BodyDataStream) -> Result<(), axum::Error> {
 
 pub(crate) fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Problem> {
     serde_json::from_slice(json)
-        .map_err(|error| Problem::malformed(format!("the body is not the JSON expected: {error}")))
+        .map_err(|error| Problem::malformed(format!("invalid JSON body: {error}")))
 }
 
 /// Reads one thing, or an array of several, which may be as long as a batch.
@@ -162,7 +162,8 @@ pub(crate) async fn read_one_or_many(body: Body) -> Result<Value, Problem> {
     let bytes = read(body, BATCH_BYTES_MAX).await?;
     match parse_large(&bytes)? {
         Value::Array(items) if items.len() > BATCH_ITEMS_MAX => {
-            let detail = format!("a batch has at most {BATCH_ITEMS_MAX} items; split it up");
+            let detail =
+                format!("a batch can have at most {BATCH_ITEMS_MAX} items; send smaller batches");
             Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail))
         }
         Value::Array(items) => Ok(Value::Array(items)),
@@ -210,7 +211,7 @@ pub(crate) async fn read_optional_object(
     require_media_type(headers, &["application/json"])?;
     match parse(&bytes)? {
         Value::Object(object) => Ok(Some(object)),
-        _ => Err(Problem::malformed("the body is JSON, but no object".to_owned())),
+        _ => Err(Problem::malformed("the body must be a JSON object".to_owned())),
     }
 }
 
@@ -227,11 +228,11 @@ pub(crate) async fn read_object(
 pub(crate) fn object(value: Value) -> Result<Object, Problem> {
     match value {
         Value::Object(object) => Ok(object),
-        _ => Err(Problem::malformed("the body is JSON, but not an object: {...}")),
+        _ => Err(Problem::malformed("the body must be a JSON object: {...}")),
     }
 }
 
 pub(crate) fn too_large(max: usize) -> Problem {
-    let detail = format!("the body has more than {max} bytes; split it up");
+    let detail = format!("the body is larger than {max} bytes; send smaller requests");
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
 }

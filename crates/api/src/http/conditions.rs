@@ -90,7 +90,7 @@ pub(crate) fn of_write(headers: &HeaderMap) -> Result<Condition, Problem> {
         (Some(Tags::Listed { strong, .. }), None) => Ok(Condition::Matches(strong)),
         (None, Some(Tags::Any)) => Ok(Condition::Absent),
         (None, Some(Tags::Listed { .. })) => Err(Problem::malformed(
-            "for a write only \"If-None-Match: *\" is understood; use If-Match with an etag",
+            "writes support only \"If-None-Match: *\"; use If-Match with an ETag",
         )),
         (Some(_), Some(_)) => {
             Err(Problem::malformed("send either If-Match or If-None-Match, not both"))
@@ -150,7 +150,7 @@ fn listed(text: &str) -> Option<Tags> {
 
 fn not_tags(name: &HeaderName) -> Problem {
     Problem::malformed(format!(
-        "{name} is * or entity tags in double quotes, as ETag gave them: \"0123abcd\""
+        "{name} must be * or a list of ETags in double quotes, such as \"0123abcd\""
     ))
 }
 

@@ -17,7 +17,7 @@ impl<S: Send + Sync, T: DeserializeOwned + Send> FromRequestParts<S> for Id<T> {
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         match Path::from_request_parts(parts, state).await {
             Ok(Path(id)) => Ok(Self(id)),
-            Err(error) => Err(Problem::malformed(format!("the path can't be read: {error}"))),
+            Err(error) => Err(Problem::malformed(format!("invalid path: {error}"))),
         }
     }
 }

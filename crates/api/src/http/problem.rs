@@ -89,7 +89,7 @@ impl Problem {
 
     /// The core answered something else than it was asked: a bug, but not the caller's.
     pub(crate) fn unexpected() -> Self {
-        let detail = "the node answered what was not asked; please report this";
+        let detail = "internal error: unexpected response from the node; please report this";
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", detail)
     }
 
@@ -217,34 +217,36 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::UnknownPolicy(_) => "GET /v1/policies lists them",
         CommandError::UnknownConflict(_) => "GET /v1/conflicts lists them",
         CommandError::UnknownResource(_) => "GET /v1/resources lists them",
-        CommandError::AmbiguousResource(_) => "name one by its id; GET /v1/resources has them",
+        CommandError::AmbiguousResource(_) => "use its ID; see GET /v1/resources",
         CommandError::CatchingUp => {
             "retry later; if no office is reachable, an operator can run `fasti restore --skip-catch-up`"
         }
         CommandError::UnknownSystem(_) => "GET /v1/subscriptions lists them",
         CommandError::NotOwed { .. } => {
-            "GET /v1/deliveries lists what is; POST /v1/subscriptions/{name}/replay delivers it again"
+            "GET /v1/deliveries lists pending deliveries; POST /v1/subscriptions/{name}/replay sends an event again"
         }
         CommandError::UnknownMember(_) => "GET /v1/members lists them",
-        CommandError::Precondition { now: Some(_) } => "read it again, then repeat the edit",
+        CommandError::Precondition { now: Some(_) } => "fetch it again, then retry the edit",
         CommandError::Precondition { now: None } => "leave out If-Match to create it",
-        CommandError::TooLarge { .. } => "split it up",
+        CommandError::TooLarge { .. } => "send smaller requests",
         CommandError::FeatureInactive { .. } => "an admin can activate it with PUT /v1/level",
         CommandError::OfficesOutdated { .. } => "upgrade them first, or set force to true",
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {
-            "GET /v1/members says who is one"
+            "GET /v1/members lists the offices and their roles"
         }
         CommandError::Only { who: Who::People(_), .. } => {
-            "whoever runs this node can make you one, with PATCH /v1/users/{name}"
+            "an operator can change your role with PATCH /v1/users/{name}"
         }
         CommandError::Only { who: Who::Others, .. } => {
-            "ask another approver, here or at another office; GET /v1/members says which have some"
+            "ask another approver at this or another office; GET /v1/members lists the approving offices"
         }
         CommandError::Ticket(_) => "ask an admin for a new one",
         CommandError::NotYetMember(_) => "try again in a moment",
-        CommandError::Clock { .. } => "set it, best with NTP; the node needs no restart",
+        CommandError::Clock { .. } => {
+            "correct the clock, preferably with NTP; no restart is needed"
+        }
         CommandError::Storage(_) => {
-            "free some space or repair the disk, and look before you repeat: it may have been written all the same"
+            "free some space or repair the disk, then check before retrying: the write may have been stored"
         }
         CommandError::IdempotencyKeyReused => {
             "use a new key for each request, and the same key only to retry it"

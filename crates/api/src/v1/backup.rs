@@ -61,7 +61,7 @@ pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Bi
     let first = match pieces.recv().await {
         Some(Ok(first)) => first,
         Some(Err(error)) => {
-            let detail = format!("it could not be made: {error}");
+            let detail = format!("the backup failed: {error}");
             return Err(Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail));
         }
         None => return Err(unavailable("the node is stopping".into())),

@@ -120,7 +120,7 @@ fn owner(text: Option<String>) -> Result<Option<OfficeId>, Problem> {
     let Some(text) = text else { return Ok(None) };
     let mut id = [0; 32];
     hex::decode_to_slice(text, &mut id)
-        .map_err(|_| invalid("owner", "expected 64 hex digits; /v1/members has them"))?;
+        .map_err(|_| invalid("owner", "expected 64 hex digits; see /v1/members"))?;
     Ok(Some(OfficeId(id)))
 }
 
@@ -192,7 +192,7 @@ pub(crate) async fn resources(
         ResourcesQuery { from: Some(from), to: Some(to) } => {
             Some((moment("from", &from)?, moment("to", &to)?))
         }
-        _ => return Err(Problem::malformed("from and to go together")),
+        _ => return Err(Problem::malformed("from and to must be used together")),
     };
     let mut resources = Vec::new();
     for resource in app.handle.ask(Resources).await? {
@@ -255,7 +255,7 @@ pub(crate) async fn edit(
 /// A moment: seconds since 1970.
 fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     let at: Timestamp = text.parse().map_err(|_| {
-        Problem::malformed(format!("{name} is a moment such as 2024-04-01T09:00:00Z"))
+        Problem::malformed(format!("{name} must be a timestamp such as 2024-04-01T09:00:00Z"))
     })?;
     Ok(at.as_second())
 }
@@ -281,7 +281,7 @@ pub(crate) async fn list(
 ) -> Result<Json<BookingPage>, Problem> {
     let limit = asked.limit.unwrap_or(BOOKINGS);
     if !(1..=BOOKINGS).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {BOOKINGS}")));
+        return Err(Problem::malformed(format!("limit must be from 1 to {BOOKINGS}")));
     }
     let moment = |name: &str, text: Option<String>| text.map(|it| moment(name, &it)).transpose();
     let query = BookingsQuery {

@@ -132,7 +132,9 @@ pub(crate) async fn edit(
     patch: CalendarPatch,
 ) -> Result<Json<Calendar>, Problem> {
     if !is_name(&id) {
-        return Err(invalid("a calendar's id is 1 to 259 bytes without control characters".into()));
+        return Err(invalid(
+            "a calendar ID must be 1 to 259 bytes without control characters".into(),
+        ));
     }
     let patch = body::object(json!(patch))?;
     app.handle.ask(EditCalendar { calendar: id.clone(), patch: Some(patch) }).await?;
@@ -168,13 +170,13 @@ pub(crate) async fn hide(
 ) -> Result<Json<CalendarVisibility>, Problem> {
     if caller.name.is_empty() {
         let detail =
-            "whoever has the node's token has no apps that a calendar could be hidden from";
+            "only a user can hide a calendar; authenticate with a user name and app password";
         return Err(Problem::new(StatusCode::FORBIDDEN, "people-only", detail));
     }
     let known = id.clone();
     let known = app.handle.read(move |it| Ok::<_, Problem>(it.calendar(&known)?.is_some()));
     if !known.await? {
-        let detail = format!("there is no calendar {id:?}");
+        let detail = format!("calendar {id:?} not found");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-calendar", detail));
     }
     let answer = CalendarVisibility { id: id.clone(), hidden };

@@ -253,6 +253,6 @@ fn place(text: &str) -> Result<(SubscriptionId, String), Problem> {
     let id = parts.and_then(|it| u64::from_str_radix(it.0, 16).ok());
     match (id, parts) {
         (Some(id), Some((_, uid))) => Ok((SubscriptionId(id), uid.to_owned())),
-        _ => Err(invalid("after", "expected what \"next\" said")),
+        _ => Err(invalid("after", "expected the value of \"next\" from the previous page")),
     }
 }

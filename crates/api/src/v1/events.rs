@@ -89,11 +89,11 @@ pub(crate) async fn list(
         return expanded(&app, asked).await;
     }
     if asked.zone.is_some() {
-        return Err(Problem::malformed("zone goes with expand=true"));
+        return Err(Problem::malformed("zone requires expand=true"));
     }
     let limit = asked.limit.unwrap_or(PAGE);
     if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
+        return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
     }
     let events = EventsQuery {
         after: asked.after,
@@ -115,13 +115,13 @@ pub(crate) async fn list(
 /// What takes place in a range: each event once, and its occurrences.
 async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Problem> {
     let (Some(from), Some(to), None) = (asked.from, asked.to, asked.after) else {
-        let detail = "expanding recurrences takes from and to, and no after";
+        let detail = "expand=true requires from and to, and does not support after";
         return Err(Problem::malformed(detail));
     };
     let limit = asked.limit.unwrap_or(PAGE_MAX);
     let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
     if !(1..=OCCURRENCES_MAX).contains(&query.limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {OCCURRENCES_MAX}")));
+        return Err(Problem::malformed(format!("limit must be from 1 to {OCCURRENCES_MAX}")));
     }
     let version = asked.version.unwrap_or_default();
     let read = move |reader: Reader<'_>| {
@@ -169,7 +169,7 @@ pub(crate) async fn search(
     Query(SearchQuery { words, version }): Query<SearchQuery>,
 ) -> Result<Json<SearchResults>, Problem> {
     if words.len() > WORDS_MAX {
-        return Err(Problem::malformed(format!("words has at most {WORDS_MAX} bytes")));
+        return Err(Problem::malformed(format!("words must be at most {WORDS_MAX} bytes")));
     }
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
     let read = move |it: Reader<'_>| {
@@ -217,7 +217,7 @@ fn creation(event: Value) -> Result<Put, Problem> {
         Some(_) => {
             return Err(CommandError::Invalid {
                 path: "uid".into(),
-                problem: "expected a string; leave it out to get one".into(),
+                problem: "expected a string; omit it to generate one".into(),
             }
             .into());
         }
@@ -228,7 +228,7 @@ fn creation(event: Value) -> Result<Put, Problem> {
 fn not_created(error: CommandError) -> Problem {
     match error {
         CommandError::Precondition { .. } => {
-            let detail = "there is an event with this uid; change it with PUT or PATCH, or leave the uid out to get a new one";
+            let detail = "an event with this uid already exists; change it with PUT or PATCH, or omit the uid to generate one";
             Problem::new(StatusCode::CONFLICT, "exists", detail)
         }
         error => error.into(),
@@ -291,7 +291,7 @@ pub(crate) async fn history(
 ) -> Result<Json<EventHistory>, Problem> {
     let limit = query.limit.unwrap_or(PAGE);
     if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
+        return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
     }
     let (edits, more) = app.handle.ask(History { uid, limit }).await?;
     Ok(Json(EventHistory { edits, more }))
@@ -396,7 +396,7 @@ fn moment(name: &str, text: &str, is_end: bool) -> Result<String, Problem> {
     match moment {
         Some(moment) => Ok(moment.strftime("%Y-%m-%dT%H:%M:%S").to_string()),
         None => Err(Problem::malformed(format!(
-            "{name} is a day or a local date-time, such as 2024-04-01 or 2024-04-01T09:00:00"
+            "{name} must be a date or a local date-time, such as 2024-04-01 or 2024-04-01T09:00:00"
         ))),
     }
 }

@@ -36,6 +36,7 @@ pub(crate) async fn set(
     if node.cut(faults.cut) && (!faults.panic || node.panic_once()) {
         return Ok(NoContent);
     }
-    let detail = "this node makes no faults: they are for demonstrations, and need FASTI_FAULTS=1 in the environment of `fasti run`";
+    let detail =
+        "fault injection is disabled; set FASTI_FAULTS=1 in the environment of `fasti run`";
     Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail))
 }

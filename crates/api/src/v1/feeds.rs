@@ -88,8 +88,10 @@ pub(crate) async fn add(
     let known = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
     if !known.contains_key(&calendar) {
         let known: Vec<String> = known.keys().map(|id| format!("{id:?}")).collect();
-        let detail =
-            format!("calendar: there is no calendar {calendar:?}; there are {}", known.join(", "));
+        let detail = format!(
+            "calendar: calendar {calendar:?} not found; the calendars are {}",
+            known.join(", ")
+        );
         return Err(invalid(detail));
     }
     let added = create(&app, calendar, None).await?;
@@ -119,7 +121,9 @@ pub(super) async fn create(
             if feed.user.is_some() {
                 feeds.retain(|_, old| old.user != feed.user);
             } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
-                return Err(invalid(format!("a node has at most {FEEDS_MAX} feeds: remove some")));
+                return Err(invalid(format!(
+                    "a node can have at most {FEEDS_MAX} feeds; remove one first"
+                )));
             }
             feeds.insert(key, feed);
             Ok(())
@@ -144,7 +148,7 @@ pub(crate) async fn remove(
         feeds.change(&handle, |feeds| match feeds.remove(&id) {
             Some(feed) => Ok(RemovedFeed { id, calendar: feed.calendar }),
             None => {
-                let detail = "there is no feed with this id; see fasti feed list";
+                let detail = "feed not found; see fasti feed list";
                 Err(Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail))
             }
         })
@@ -190,7 +194,7 @@ pub(crate) async fn read(
     let Some(feed) = app.feeds.find(&calendar, &secret).filter(has_user) else {
         // Guesses wait as those of tokens do; and nobody learns which calendars there are.
         return Err(auth::wrong(&app, source, || {
-            let detail = "there is no feed at this address; fasti feed add CALENDAR makes one, with its token";
+            let detail = "feed not found; create one with fasti feed add CALENDAR";
             Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
         }));
     };

@@ -88,7 +88,8 @@ impl<S: Sync> FromRequest<S> for Credentials {
         body::require_media_type(request.headers(), &[JSON])?;
         let bytes = body::read(request.into_body(), body::EVENT_BYTES_MAX).await?;
         serde_json::from_slice(&bytes).map_err(|_| {
-            let detail = "expected {\"name\", \"password\"} of a person, {\"token\"} of node.json, or {\"code\"} of a link";
+            let detail = "expected a user's {\"name\", \"password\"}, the {\"token\"} from node.json, or the {\"code\"} from a \
+             login link";
             Problem::malformed(detail)
         })
     }
@@ -199,8 +200,7 @@ async fn log_in(
         Credentials::Code { code } => {
             if !app.sessions.follow(&code, Instant::now()) {
                 return Err(auth::wrong(app, source, || {
-                    let detail =
-                        "this link was used already, or is too old: make another with fasti login";
+                    let detail = "this link has expired or was already used; create another with fasti login";
                     Problem::new(StatusCode::UNAUTHORIZED, "link-not-valid", detail)
                 }));
             }
@@ -209,7 +209,7 @@ async fn log_in(
     };
     let cookie = begin_session(app, headers, whose, caller.role)?;
     let session = Json(session(app, &caller, by).await?);
-    let done = audit::did("logged in to the page");
+    let done = audit::did("logged in to the web UI");
     Ok((SetCookie(cookie), done, Extension(caller), Created(session)))
 }
 
@@ -268,7 +268,7 @@ pub(crate) async fn link(
 ) -> Result<Created<Json<LoginLink>>, Problem> {
     if !caller.name.is_empty() {
         let detail =
-            "links are for whoever has the node's token: log in with your own name and password";
+            "login links require the node's token; log in with your user name and password";
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
     }
     let code = app.sessions.link(Instant::now()).map_err(|_| Problem::unexpected())?;

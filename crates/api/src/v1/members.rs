@@ -96,7 +96,7 @@ pub(crate) async fn succeed(
     })?;
     let succeed = Succeed { office: asked.office, proof: Signature::from_bytes(&proof) };
     app.handle.ask(succeed).await?;
-    let done = audit::did(format!("gave this office a new key, {:?}", asked.office));
+    let done = audit::did(format!("rotated this office's key to {:?}", asked.office));
     Ok((done, NoContent))
 }
 

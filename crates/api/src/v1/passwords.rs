@@ -30,7 +30,8 @@ impl<S: Sync> FromRequestParts<S> for Owner {
         match parts.extensions.get::<By>().ok_or_else(Problem::unexpected)? {
             By::SignOn | By::Proxy => Ok(Self(caller.name.clone())),
             By::Token | By::Password => {
-                let detail = "app passwords are made by people who signed on to the web page; for others whoever runs this node makes one: fasti user add NAME";
+                let detail = "only users who signed in with SSO can create app passwords; for other users, an operator runs \
+                 fasti user add NAME";
                 Err(Problem::new(StatusCode::FORBIDDEN, "sign-on-only", detail))
             }
         }
@@ -96,7 +97,7 @@ pub(crate) async fn add(
     Owner(name): Owner,
     JsonBody(AddPasswordBody { label }): JsonBody<AddPasswordBody>,
 ) -> Result<(Extension<Did>, Created<Json<AddedPassword>>), Problem> {
-    let done = audit::did(format!("made an app password for {label:?}"));
+    let done = audit::did(format!("created an app password for {label:?}"));
     let added = app.people.change(move |people| {
         let password = people.add_password(&name, label)?;
         Ok(AddedPassword { name, password })
@@ -118,7 +119,7 @@ pub(crate) async fn remove(
     Owner(name): Owner,
     Id(id): Id,
 ) -> Result<(Extension<Did>, Json<RemovedPassword>), Problem> {
-    let done = audit::did(format!("took back app password {id}"));
+    let done = audit::did(format!("revoked app password {id}"));
     let removed = RemovedPassword { id: id.clone() };
     app.people.change(move |people| people.remove_password(&name, &id)).await?;
     Ok((done, Json(removed)))

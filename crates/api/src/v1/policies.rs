@@ -83,12 +83,16 @@ pub(crate) async fn list(
             return Err(Problem::malformed("limit and after cannot be combined with from and to"));
         }
         (Some(from), Some(to)) => return in_range(&app, &from, &to, zone).await,
-        _ => return Err(Problem::malformed("from and to go together, and zone with them")),
+        _ => {
+            return Err(Problem::malformed(
+                "from and to must be used together, and zone requires both",
+            ));
+        }
     }
     let mut query = Policies { after: after.unwrap_or_default(), proposed, approved };
     let Some(limit) = limit else { return all(app, query).await };
     if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
+        return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
     }
     let mut policies = Vec::new();
     loop {
@@ -206,7 +210,7 @@ impl<S: Sync> FromRequest<S> for ApprovePolicyBody {
         let (parts, body) = request.into_parts();
         let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
         body::typed(object.into()).map_err(|_| {
-            let detail = "\"supersedes\" is a list of policies, such as [\"YSP-2023\"]";
+            let detail = "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"]";
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
         })
     }
@@ -264,8 +268,8 @@ pub(crate) async fn four_eyes(
     JsonBody(asked): JsonBody<FourEyes>,
 ) -> Result<(Extension<Did>, NoContent), Problem> {
     app.handle.ask(asked).await?;
-    let what = if asked.on { "every policy takes" } else { "no policy takes" };
-    let done = audit::did(format!("said that {what} four eyes"));
+    let what = if asked.on { "every policy requires" } else { "no policy requires" };
+    let done = audit::did(format!("changed the four-eyes rule: {what} a second approver"));
     Ok((done, NoContent))
 }
 

@@ -37,8 +37,8 @@ pub(crate) async fn ready(State(app): State<AppState>) -> Result<PlainText, Prob
     let text = match status {
         Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
-                "ready\n{entries} entries are here, and {awaited} are on their way; {unverified} events are shown as another \
-             office has them, and not verified yet\n"
+                "ready\n{entries} entries stored, {awaited} still to fetch; {unverified} events are unverified previews from \
+                 another office\n"
             )
         }
         _ => "ready\n".into(),
@@ -65,26 +65,26 @@ fn of_network(status: &StatusView) -> Vec<Metric> {
         Metric::gauge("fasti_events", "Events in the calendar.", status.events as f64),
         Metric::gauge(
             "fasti_conflicts",
-            "What a person of this office can decide.",
+            "Conflicts that a user at this office can resolve.",
             status.to_decide as f64,
         ),
-        Metric::gauge("fasti_forks", "Logs with two histories.", status.forks as f64),
+        Metric::gauge("fasti_forks", "Forked logs.", status.forks as f64),
         Metric::gauge(
             "fasti_deferred_entries",
-            "Entries that a later version of the program wrote: upgrade this one.",
+            "Entries that need a newer version of Fasti.",
             status.deferred as f64,
         ),
     ];
     metrics.extend(status.clock.map(|it| {
-        let help = "How far this machine's clock is ahead of the median of linked offices.";
+        let help = "Offset of this machine's clock from the median of connected offices.";
         Metric::gauge("fasti_clock_ahead_seconds", help, it.ahead as f64 / 1000.0)
     }));
-    let behind = "Entries held here that a member has not acknowledged.";
+    let behind = "Local entries that a member has not acknowledged.";
     metrics.extend(status.members.iter().filter(|it| !it.this).map(|it| Metric {
         labels: vec![("office", it.name.clone())],
         ..Metric::gauge("fasti_member_behind_entries", behind, it.behind as f64)
     }));
-    let connected = "Whether a member is linked with this node, or with one that is.";
+    let connected = "Whether a member is reachable, directly or through a peer.";
     metrics.extend(status.members.iter().filter(|it| !it.this).map(|it| Metric {
         labels: vec![("office", it.name.clone())],
         ..Metric::gauge("fasti_member_connected", connected, f64::from(u8::from(it.connected)))
@@ -117,38 +117,33 @@ fn numbers(
     let readable = f64::from(u8::from(targets.read_problem(it.id).is_none()));
     let (gauge, counter) = (MetricKind::Gauge, MetricKind::Counter);
     [
-        ("fasti_deliveries_pending", "Deliveries that a system is owed.", gauge, it.pending as f64),
+        ("fasti_deliveries_pending", "Pending deliveries to a system.", gauge, it.pending as f64),
         (
             "fasti_deliveries_dead",
-            "Deliveries that were given up: see fasti system replay.",
+            "Dead-lettered deliveries; see fasti system replay.",
             gauge,
             it.dead as f64,
         ),
         (
             "fasti_deliveries_oldest_seconds",
-            "For how long a system has not confirmed the oldest one that it is owed.",
+            "Age of a system's oldest pending delivery.",
             gauge,
             oldest,
         ),
-        (
-            "fasti_system_active",
-            "0 where a system fails at everything, is paused, or gone.",
-            gauge,
-            active,
-        ),
+        ("fasti_system_active", "0 if a system is failing, paused or gone.", gauge, active),
         (
             "fasti_system_readable",
-            "0 where what was changed at a system can't be read, of those that are read as well.",
+            "0 if reading changes from a synced system fails.",
             gauge,
             readable,
         ),
         (
             "fasti_deliveries_confirmed_total",
-            "Attempts that were confirmed.",
+            "Confirmed delivery attempts.",
             counter,
             it.confirmed as f64,
         ),
-        ("fasti_deliveries_failed_total", "Attempts that failed.", counter, it.failed as f64),
+        ("fasti_deliveries_failed_total", "Failed delivery attempts.", counter, it.failed as f64),
     ]
 }
 

@@ -99,7 +99,7 @@ async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
     }
     let value = body::read_one_or_many(body).await?;
     if media_type == BATCH && !value.is_array() {
-        return Err(Problem::malformed("a batch is a JSON array: [{...}, ...]"));
+        return Err(Problem::malformed("a batch must be a JSON array: [{...}, ...]"));
     }
     Ok(value)
 }

@@ -43,7 +43,7 @@ pub(crate) struct PersonRecords {
 
 fn day(text: Option<String>) -> Result<Option<Date>, Problem> {
     let day = text.map(|text| text.parse()).transpose();
-    day.map_err(|_| Problem::malformed("from and to are days such as 2024-04-01"))
+    day.map_err(|_| Problem::malformed("from and to must be dates such as 2024-04-01"))
 }
 
 /// Milliseconds since 1970 at which a day begins.
@@ -53,7 +53,7 @@ fn begin(day: Date) -> i64 {
 
 pub(super) fn check_person(person: &str) -> Result<(), CommandError> {
     if person.trim().len() < 2 {
-        let problem = "expected a name or a mail address".into();
+        let problem = "expected a name or an email address".into();
         return Err(CommandError::Invalid { path: "person".into(), problem });
     }
     Ok(())
@@ -86,6 +86,6 @@ pub(crate) async fn read(
     let (records, more) = found.await?;
     let offices = other_offices(&app).await?;
     // Not of whom: what is erased of them must not stand there.
-    let done = audit::did("exported what is held of a person");
+    let done = audit::did("exported a person's data");
     Ok((done, Json(PersonRecords { records, more, other_offices: offices })))
 }

@@ -92,7 +92,7 @@ pub(crate) async fn report(
     if let Some(Format::Bundle) = asked.format {
         let evidence = app.handle.ask(EvidenceQuery { policy, as_of }).await?;
         let bundle = backup::pieces(app.handle.services().reports.bundle(evidence)).await?;
-        let done = audit::did("exported a report that proves itself");
+        let done = audit::did("exported a report bundle");
         return Ok((Some(done), ReportResponse::Bundle(bundle)));
     }
     if let Some(Format::Receipts) = asked.format {
@@ -125,7 +125,7 @@ async fn whole(app: &AppState, mut query: ReportQuery) -> Result<ReportView, Pro
             // What is held besides may have changed what those entries count for.
             Reported::Evidence(evidence) => {
                 return app.handle.report(evidence).await.map_err(|error| {
-                    let detail = format!("the report could not be made: {error}");
+                    let detail = format!("cannot create the report: {error}");
                     Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
                 });
             }
@@ -177,8 +177,8 @@ pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
     match text.split(',').map(entry).collect::<Option<Vec<_>>>() {
         Some(entries) if entries.len() <= ENTRIES_MAX => Ok(AsOf::Entries(entries)),
         _ => Err(Problem::malformed(
-            "as_of is a day (2024-04-01), a moment (2024-04-01T09:00:00Z), or entries: their hashes, with commas \
-             between them, such as \"heads\" of another report",
+            "as_of must be a date (2024-04-01), a timestamp (2024-04-01T09:00:00Z), or comma-separated entry hashes, such as the \
+             \"heads\" of another report",
         )),
     }
 }

@@ -83,11 +83,11 @@ async fn arrived(
     let Query(said) = query?;
     if let Some(error) = said.error {
         let why = said.error_description.unwrap_or(error);
-        let detail = format!("the identity provider says: {why}");
+        let detail = format!("the identity provider returned an error: {why}");
         return Err(Problem::new(StatusCode::FORBIDDEN, "not-signed-on", detail));
     }
     let lost = || {
-        let detail = "this sign-on was begun in another browser, is too old, or was ended already: begin anew";
+        let detail = "this sign-in has expired, was already completed, or was started in another browser; try again";
         Problem::new(StatusCode::BAD_REQUEST, "sign-on-lost", detail)
     };
     let departure = departure(app, headers).ok_or_else(lost)?;
@@ -102,20 +102,21 @@ async fn arrived(
     let session = begin_session(app, headers, whose, person.role)?;
     let (home, cleared) = (HeaderValue::from_static("/"), cookie(app, headers, "", 0)?);
     let redirect = SeeOther((Location(home), SetCookie(session), SetCookie(cleared), ()));
-    Ok((audit::did("signed on to the page"), Extension(Arc::new(person)), redirect))
+    Ok((audit::did("signed in to the web UI with SSO"), Extension(Arc::new(person)), redirect))
 }
 
 fn provider(app: &AppState) -> Result<&dyn Provider, Problem> {
     let nobody = || {
-        let detail = "this node has no identity provider: log in with a name and an app password";
+        let detail =
+            "SSO is not configured on this node; log in with a user name and an app password";
         Problem::new(StatusCode::NOT_FOUND, "no-provider", detail)
     };
     app.sign_on.provider.as_deref().ok_or_else(nobody)
 }
 
 fn unreachable(why: String) -> Problem {
-    tracing::warn!(why, "nobody can sign on");
-    let detail = format!("the identity provider can't say who you are: {why}");
+    tracing::warn!(why, "SSO is unavailable");
+    let detail = format!("the identity provider could not verify your identity: {why}");
     Problem::new(StatusCode::BAD_GATEWAY, "provider-failed", detail)
 }
 

@@ -205,7 +205,8 @@ fn last_event_id(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     match value.to_str().map(str::parse) {
         Ok(Ok(number)) => Ok(Some(number)),
         _ => Err(Problem::malformed(
-            "Last-Event-ID is the id of the last message that arrived, a number; leave it out to begin with what happens now, or begin with ?from=0",
+            "Last-Event-ID must be the numeric ID of the last message received; omit it to start now, or use ?from=0 to start at \
+             the beginning",
         )),
     }
 }

@@ -347,7 +347,10 @@ fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     let day = text.parse::<Date>().ok().filter(|_| text.len() == 10);
     let at = day.and_then(|it| TimeZone::UTC.to_timestamp(it.to_datetime(Time::midnight())).ok());
     at.map(|it| it.as_millisecond()).ok_or_else(|| {
-        invalid(name, "expected a day such as 2024-04-01, or a moment such as 2024-04-01T09:00:00Z")
+        invalid(
+            name,
+            "expected a date such as 2024-04-01, or a timestamp such as 2024-04-01T09:00:00Z",
+        )
     })
 }
 
@@ -531,7 +534,7 @@ pub(crate) async fn replay(
         (None, None) => {
             Replayed::Dead { from: time("from", from, i64::MIN)?, to: time("to", to, i64::MAX)? }
         }
-        (Some(_), Some(_)) => return Err(invalid("since", "leave it out to replay one event")),
+        (Some(_), Some(_)) => return Err(invalid("since", "omit it to replay one event")),
     };
     let count = app.handle.ask(Replay { system, what }).await?;
     Ok(Accepted(Json(ReplayResult { replayed: count })))

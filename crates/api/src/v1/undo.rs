@@ -40,7 +40,7 @@ pub(crate) struct UndoResult {
 fn moment(path: &str, text: &str) -> Result<i64, CommandError> {
     text.parse().map(Timestamp::as_millisecond).map_err(|_| CommandError::Invalid {
         path: path.into(),
-        problem: "expected a moment such as 2024-04-01T09:00:00Z".into(),
+        problem: "expected a timestamp such as 2024-04-01T09:00:00Z".into(),
     })
 }
 

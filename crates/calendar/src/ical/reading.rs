@@ -36,7 +36,7 @@ pub(super) fn event(
     };
     for component_of in overrides {
         let Some(id) = recurrence_id(component_of, &clock, zones) else {
-            bad.push(problem(component_of, "RECURRENCE-ID is no date".into()));
+            bad.push(problem(component_of, "RECURRENCE-ID is not a valid date".into()));
             continue;
         };
         // Thunderbird leaves an override in the file when its occurrence is deleted later.
@@ -204,7 +204,8 @@ fn times(
     bad: &mut Vec<String>,
 ) -> Result<Clock, String> {
     let is_task = kind == Kind::Task;
-    let no_date = |line: &Line| format!("{} is no date: {:?}", line.name, shortened(&line.value));
+    let no_date =
+        |line: &Line| format!("{} is not a valid date: {:?}", line.name, shortened(&line.value));
     let mut when_of = |name: &str| {
         let line = component.line(name)?;
         let when = values::when(&line.value);
@@ -281,7 +282,9 @@ fn recurrence(
                     }
                     rules.push(rule);
                 }
-                None => bad.push(format!("{name} is no rule: {:?}", shortened(&line.value))),
+                None => {
+                    bad.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)))
+                }
             }
         }
         if !rules.is_empty() {
@@ -298,7 +301,7 @@ fn recurrence(
                     None => (part, None),
                 };
                 let Some(when) = values::when(start) else {
-                    bad.push(format!("{name} is no date: {:?}", shortened(part)));
+                    bad.push(format!("{name} is not a valid date: {:?}", shortened(part)));
                     continue;
                 };
                 let mut at = on_clock(line, when, clock, zones);

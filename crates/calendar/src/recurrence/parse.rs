@@ -46,7 +46,11 @@ pub(super) fn rule(value: &Value, path: &str) -> Result<Rule, RuleError> {
         until: reader.until()?,
     };
     if rule.count.is_some() && rule.until.is_some() {
-        return Err(error(&reader.at("until"), "no until beside a count", &object["until"]));
+        return Err(error(
+            &reader.at("until"),
+            "either until or count, not both",
+            &object["until"],
+        ));
     }
     Ok(rule)
 }
@@ -66,7 +70,7 @@ impl Reader<'_> {
             None => Ok(()),
             Some(Value::String(text)) if text == only => Ok(()),
             Some(other) => {
-                Err(error(&self.at(name), &format!("\"{only}\", the only one known"), other))
+                Err(error(&self.at(name), &format!("\"{only}\", the only supported value"), other))
             }
         }
     }
@@ -84,7 +88,7 @@ impl Reader<'_> {
         let Some(value) = self.member(name) else { return Ok(None) };
         match value.as_u64() {
             Some(number) if number > 0 => Ok(Some(number)),
-            _ => Err(error(&self.at(name), "a whole number from 1", value)),
+            _ => Err(error(&self.at(name), "a positive integer", value)),
         }
     }
 

@@ -54,7 +54,7 @@ macro_rules! requests {
                 fn from_reply(reply: Reply) -> Result<$answered, CommandError> {
                     match reply? {
                         Answer::$answer(answer) => Ok(answer),
-                        _ => Err(CommandError::Unavailable("it answered what was not asked".into())),
+                        _ => Err(CommandError::Unavailable("internal error: unexpected response".into())),
                     }
                 }
             }

@@ -17,24 +17,22 @@ pub struct CalendarObject {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ObjectError {
     /// It is not a single iCalendar object.
-    #[error("expected one VCALENDAR, in iCalendar")]
+    #[error("expected one iCalendar VCALENDAR")]
     NotACalendar,
     /// A line or a value is invalid.
     #[error(transparent)]
     Invalid(ical::Problem),
     /// It has a component that Fasti does not store.
-    #[error("only events, tasks and journals (VEVENT, VTODO, VJOURNAL) are kept here")]
+    #[error("only events, tasks and journals (VEVENT, VTODO, VJOURNAL) are supported")]
     UnsupportedComponent,
     /// It is a scheduling message.
-    #[error("an event in a calendar has no METHOD: that is for messages")]
+    #[error("a stored event must not have a METHOD, which is for scheduling messages")]
     HasMethod,
     /// It has components of different types.
-    #[error("an event and a task are two things: each has an address of its own")]
+    #[error("an event and a task must be stored at separate URLs")]
     MixedComponents,
     /// It has no UID, or several.
-    #[error(
-        "expected one event or task, with its UID, and with what changes some of its occurrences"
-    )]
+    #[error("expected one event or task with a UID, optionally with changed occurrences")]
     NotOneUid,
 }
 

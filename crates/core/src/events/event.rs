@@ -255,7 +255,7 @@ fn checked_path(prefix: &str, key: &str, depth: usize) -> Result<String, Command
         return Err(invalid(
             prefix,
             format!(
-                "property names are 1 to {PATH_BYTES_MAX} bytes with their parents', without control characters"
+                "property paths must be 1 to {PATH_BYTES_MAX} bytes without control characters"
             ),
         ));
     }
@@ -474,7 +474,7 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
     if changed("@type") && event.get("@type").is_none_or(|it| it != kind.name()) {
         return Err(invalid(
             "@type",
-            "expected \"Event\", \"Task\" or \"fasti:Journal\" (groups are not kept)",
+            "expected \"Event\", \"Task\" or \"fasti:Journal\" (groups are not supported)",
         ));
     }
     if changed("start") {

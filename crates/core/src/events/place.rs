@@ -94,7 +94,8 @@ impl Place {
         for name in [&self.calendar, &self.name] {
             if !is_name(name) {
                 let problem = format!(
-                    "{name:?} can't name a calendar or an event in one: names are 1 to {NAME_BYTES_MAX} bytes without control characters"
+                    "invalid calendar or event name {name:?}: names must be 1 to {NAME_BYTES_MAX} bytes without control \
+                     characters"
                 );
                 return Err(CommandError::Invalid { path: "name".into(), problem });
             }

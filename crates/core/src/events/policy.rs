@@ -70,7 +70,7 @@ impl PolicyEvent {
         let is_cloud_event = envelope.contains_key("specversion");
         if is_cloud_event {
             if envelope.get("specversion") != Some(&json!("1.0")) {
-                return Err(invalid("specversion", "only CloudEvents 1.0 are understood"));
+                return Err(invalid("specversion", "only CloudEvents 1.0 is supported"));
             }
             for required in ["id", "source"] {
                 let text = envelope.get(required).and_then(Value::as_str);
@@ -149,13 +149,13 @@ impl PolicyEvent {
         if kind == PolicyKind::Start && start.is_none() {
             return Err(invalid(
                 "start_date",
-                "missing: a policy_start needs the day, such as \"2024-04-01\"",
+                "missing: policy_start requires a date, such as \"2024-04-01\"",
             ));
         }
         if kind == PolicyKind::End && end.is_none() && !open_ended {
             return Err(invalid(
                 "end_date",
-                "missing: a policy_end needs the day, such as \"2024-12-31\"",
+                "missing: policy_end requires a date, such as \"2024-12-31\"",
             ));
         }
         if let (Some(start), Some(end)) = (start, end)
@@ -280,5 +280,5 @@ fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandE
 }
 
 fn not_a_date(field: &str) -> CommandError {
-    invalid(field, "expected a day that exists, as YYYY-MM-DD")
+    invalid(field, "expected a valid date as YYYY-MM-DD")
 }

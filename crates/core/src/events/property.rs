@@ -69,10 +69,10 @@ pub(crate) fn check(name: &str) -> Result<(), CommandError> {
     }
     let problem = match closest(name) {
         _ if name == "end" => "events have no end; give a duration such as \"PT1H30M\"".into(),
-        Some(meant) => format!("events have no such property; did you mean {meant:?}?"),
+        Some(meant) => format!("unknown event property; did you mean {meant:?}?"),
         None if name.contains([':', '.']) => return Ok(()),
         None => format!(
-            "events have no such property (RFC 8984); one of your own has a prefix, such as \"example.org:{name}\""
+            "unknown event property (RFC 8984); custom properties need a prefix, such as \"example.org:{name}\""
         ),
     };
     Err(CommandError::Invalid { path: name.into(), problem })

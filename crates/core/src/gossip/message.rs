@@ -124,9 +124,7 @@ pub enum Message {
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     /// Another version of the wire format.
-    #[error(
-        "the peer speaks version {found} of the wire format and we speak {WIRE}: upgrade the older program"
-    )]
+    #[error("the peer uses wire format {found} and this node uses {WIRE}; upgrade the older node")]
     Version {
         /// Theirs.
         found: u8,
@@ -135,10 +133,10 @@ pub enum FrameError {
     #[error("not a message: {0}")]
     Malformed(#[from] postcard::Error),
     /// Something after the message.
-    #[error("{0} bytes too many after the message")]
+    #[error("{0} trailing bytes after the message")]
     TooLong(usize),
     /// More entries than a bundle may have.
-    #[error("a bundle of {size} bytes, of at most {FRAME_OF_ENTRIES_MAX}")]
+    #[error("a bundle of {size} bytes exceeds the limit of {FRAME_OF_ENTRIES_MAX}")]
     TooLarge {
         /// Its size in bytes.
         size: usize,

@@ -58,8 +58,8 @@ impl Gossip {
             peer.pause = peer.pause.max(until);
         }
         let what = format!(
-            "{} writes faster than others can be asked to store: of what it wrote the rest comes bit by bit; if it is not \
-             importing a calendar, an admin should look into it",
+            "{} exceeded the replication rate limit, so its remaining entries will arrive gradually; an admin should investigate \
+             unless it is importing a calendar",
             replica.label(&from)
         );
         self.complain(from, &what);
@@ -168,7 +168,7 @@ impl Gossip {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.refusals += 1;
         if peer.refusals.is_power_of_two() {
-            self.alarms.push(format!("{what} ({} such things so far)", peer.refusals));
+            self.alarms.push(format!("{what} ({} so far)", peer.refusals));
         }
     }
 

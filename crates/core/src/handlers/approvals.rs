@@ -45,12 +45,12 @@ pub(crate) fn approve(
     for other in supersedes {
         let other = policies::find(tx.log(), tx.calendars(), other)?.uid;
         if other == policy.uid {
-            return Err(invalid("supersedes", "a policy can't take the place of itself"));
+            return Err(invalid("supersedes", "a policy cannot supersede itself"));
         }
         superseded.insert(other);
     }
     if superseded.len() > SUPERSEDED_MAX {
-        let problem = format!("an approval supersedes at most {SUPERSEDED_MAX} policies");
+        let problem = format!("an approval can supersede at most {SUPERSEDED_MAX} policies");
         return Err(invalid("supersedes", problem));
     }
     sign(tx, policy, superseded)
@@ -106,7 +106,7 @@ pub(crate) fn set_four_eyes(
     tx: &mut Transaction<'_>,
     setting: FourEyes,
 ) -> Result<(), CommandError> {
-    check_admin(tx.log(), "say whether policies take four eyes")?;
+    check_admin(tx.log(), "change the four-eyes rule")?;
     if tx.calendars().approvals().take_four_eyes(tx.log().graph()) != setting.on {
         tx.append(setting)?;
     }

@@ -71,7 +71,8 @@ pub(crate) fn cancel(
     claims::release(tx, uid, &resources)?;
     if resources.iter().any(|resource| tx.calendars().bookings().is_booked(resource, uid)) {
         return Err(CommandError::NotAllowed(
-            "only the office that booked gives that up, or the owner of the resource".into(),
+            "only the office that booked it or the resource's owner can release this booking"
+                .into(),
         ));
     }
     if only.is_some() {
@@ -101,7 +102,7 @@ pub(super) fn resolve_displaced(
     let zone = tx.event(&uid)?.event.schedule().zone().unwrap_or_else(Zone::utc);
     let start: Timestamp = choice
         .parse()
-        .map_err(|_| invalid("keep", "expected a moment such as 2024-04-01T09:00:00Z"))?;
+        .map_err(|_| invalid("keep", "expected a timestamp such as 2024-04-01T09:00:00Z"))?;
     let mut patch =
         Object::from_iter([("start".to_owned(), json!(local_time(zone.to_local(start))))]);
     let occurrence = &register.slot(key).occurrence;

@@ -240,7 +240,7 @@ fn resolve_fork(
 ) -> Result<(), CommandError> {
     if choice == "remove" {
         if forked.author == tx.log().office() {
-            let problem = "an admin can't remove itself: ask another one";
+            let problem = "an admin cannot remove its own office; ask another admin";
             return Err(CommandError::NotAllowed(problem.into()));
         }
         return tx.append(Remove { office: forked.author }).map(drop);

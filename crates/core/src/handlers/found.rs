@@ -85,8 +85,9 @@ pub fn check_name(name: &str) -> Result<(), CommandError> {
     if is_name(name) {
         Ok(())
     } else {
-        let problem =
-            format!("an office's name is 1 to {NAME_BYTES_MAX} bytes without control characters");
+        let problem = format!(
+            "an office name must be 1 to {NAME_BYTES_MAX} bytes without control characters"
+        );
         Err(CommandError::Invalid { path: "name".into(), problem })
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn claims_to_release(
     if new.is_truncated() && !old.is_truncated() {
         return Err(invalid(
             "participants",
-            format!("an event invites at most {INVITED_MAX} resources"),
+            format!("an event can invite at most {INVITED_MAX} resources"),
         ));
     }
     let still_invited = new.ids();

@@ -17,7 +17,7 @@ pub(crate) fn invite(tx: &mut Transaction<'_>, invite: Invite) -> Result<Network
     if !is_sound(&invite) {
         return Err(invalid(
             "roles",
-            "roles are some of admin, approver, office, auditor; each once",
+            "roles must be admin, approver, office or auditor, without duplicates",
         ));
     }
     tx.append(invite)?;
@@ -57,8 +57,8 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
     }
     if is_admin && office == own {
         return Err(CommandError::NotAllowed(
-            "an admin can't leave by itself, as nobody might be left who invites and removes; ask \
-             another admin, or invite one"
+            "an admin cannot remove its own office, because the network could be left without an admin; ask another admin, or \
+             invite one"
                 .into(),
         ));
     }
@@ -70,7 +70,7 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
         keys.extend(others.filter(|key| *key != own && roster.member(key).is_some()));
     }
     if !is_admin && !keys.iter().all(is_own_key) {
-        return Err(only(Who::Admins, "remove an office that has another key beside this one"));
+        return Err(only(Who::Admins, "remove an office that has more than one key"));
     }
     keys.into_iter().try_for_each(|office| tx.append(Remove { office }).map(drop))
 }
@@ -80,13 +80,16 @@ pub(crate) fn rotate_key(tx: &mut Transaction<'_>, succeed: Succeed) -> Result<(
     let tips: Vec<_> = context.graph.tips().collect();
     if roster.has_successor(context.graph, &own, &tips) {
         return Err(CommandError::Ticket(
-            "this office has a new key already, which its node uses when it is started again",
+            "this office already has a new key; restart its node to use it",
         ));
     }
     if roster.known(&succeed.office).is_some()
         || !succeed.is_proved(context.network, &own, context.verifier)
     {
-        return Err(invalid("office", "the new key is known already, or did not sign"));
+        return Err(invalid(
+            "office",
+            "the new key is already in use, or its signature is invalid",
+        ));
     }
     // An office can have two keys at a time, so the one before the current one goes first.
     for office in roster.old_keys(&own) {

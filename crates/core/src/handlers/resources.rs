@@ -21,7 +21,7 @@ pub(crate) fn add(tx: &mut Transaction<'_>, new: NewResource) -> Result<Resource
     check_unused(tx, &description.name)?;
     let id = ResourceId(tx.append(Reservation::Define(Define { description, owner }))?.0);
     if tx.calendars().bookings().register(&id).is_none() {
-        let problem = "this office has defined as many resources as it may";
+        let problem = "this office has reached its resource limit";
         return Err(CommandError::NotAllowed(problem.into()));
     }
     Ok(id)
@@ -51,12 +51,12 @@ pub(crate) fn edit(
     }
     let (office, owner) = (log.origin(), register.owner());
     if let Some(new_owner) = &edit.owner {
-        tx.actor().require(PersonRole::Operator, "decide whose a resource is")?;
+        tx.actor().require(PersonRole::Operator, "change a resource's owner")?;
         check_owner(log, new_owner)?;
         if owner != office && !log.has_role(Role::Admin) {
             let name = log.name_of(&owner);
             let action =
-                format!("take over what is another office's; {name}, whose it is, hands it on");
+                format!("take over another office's resource; its owner, {name}, can transfer it");
             return Err(only(Who::Admins, &action));
         }
     }
@@ -80,10 +80,10 @@ pub(crate) fn edit(
 fn not_the_owner(log: &Replica, owner: &OfficeId) -> CommandError {
     let name = log.name_of(owner);
     CommandError::NotAllowed(if log.roster().has_member(owner) {
-        format!("only {name}, whose it is, changes it")
+        format!("only its owner, {name}, can change it")
     } else {
         format!(
-            "it is {name}'s, and {name} is no member any more: an admin's office gives it to another one first"
+            "its owner, {name}, is no longer a member; an admin must assign it to another office first"
         )
     })
 }
@@ -91,7 +91,7 @@ fn not_the_owner(log: &Replica, owner: &OfficeId) -> CommandError {
 fn check_owner(log: &Replica, office: &OfficeId) -> Result<(), CommandError> {
     match log.roster().member(office) {
         Some(member) if member.roles == [Role::Auditor] => {
-            Err(invalid("owner", "an auditor writes nothing, and so can't grant bookings"))
+            Err(invalid("owner", "an auditor is read-only and cannot grant bookings"))
         }
         Some(_) => Ok(()),
         None => Err(CommandError::UnknownMember(office.to_string())),
@@ -100,7 +100,7 @@ fn check_owner(log: &Replica, office: &OfficeId) -> Result<(), CommandError> {
 
 fn check_unused(tx: &Transaction<'_>, name: &str) -> Result<(), CommandError> {
     if tx.calendars().bookings().registers().any(|register| register.description().name == name) {
-        return Err(invalid("name", format!("there is a resource {name:?} already")));
+        return Err(invalid("name", format!("resource {name:?} already exists")));
     }
     Ok(())
 }
@@ -110,9 +110,10 @@ fn check_description(description: &Description) -> Result<(), CommandError> {
         return Ok(());
     }
     if !is_name(&description.name) {
-        return Err(invalid("name", "a name is 1 to 200 bytes without control characters"));
+        return Err(invalid("name", "a name must be 1 to 200 bytes without control characters"));
     }
-    let problem =
-        format!("a capacity is 1 to {CAPACITY_MAX}, and a buffer at most {BUFFER_MAX} seconds");
+    let problem = format!(
+        "the capacity must be 1 to {CAPACITY_MAX}, and a buffer at most {BUFFER_MAX} seconds"
+    );
     Err(invalid("capacity", problem))
 }

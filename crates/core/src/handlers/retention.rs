@@ -19,7 +19,7 @@ pub(super) fn statement(
     calendars: &CalendarState,
     edit: KeepEdit,
 ) -> Result<Keep, CommandError> {
-    check_admin(log, "say how long calendars are kept")?;
+    check_admin(log, "set retention periods")?;
     let Rule { months, holds } = calendars.retention().rule(log.graph(), &edit.what);
     // Concurrent holds become one.
     let hold = Some(holds.join("; ")).filter(|reasons| !reasons.is_empty());

@@ -234,7 +234,9 @@ impl Expired {
                 1 => "an event has".to_owned(),
                 count => format!("{count} events have"),
             };
-            tx.alarm(format!("{events} been kept long enough, and will be gone from every office"));
+            tx.alarm(format!(
+                "{events} passed the retention period, and will be erased at every office"
+            ));
         }
         Ok(())
     }

@@ -41,11 +41,11 @@ pub(crate) fn restore(
     target.existing(condition)?;
     if calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
-            "event {uid:?} is private: nobody keeps what it was"
+            "event {uid:?} is private and has no history"
         )));
     }
     let earlier = match as_of {
-        AsOf::Now => return Err(invalid("as_of", "expected a moment, or entries")),
+        AsOf::Now => return Err(invalid("as_of", "expected a timestamp or entry hashes")),
         AsOf::Time(until) => {
             history::fields_at(log, calendars, uid, |at| graph.node(at).time <= *until)
         }
@@ -55,7 +55,7 @@ pub(crate) fn restore(
         }
     };
     let Some(earlier) = earlier.filter(event::is_created) else {
-        return Err(invalid("as_of", format!("there was no event {uid:?} yet")));
+        return Err(invalid("as_of", format!("event {uid:?} did not exist at that time")));
     };
     let is_inside = |path: &str, field: &str| {
         path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -74,7 +74,7 @@ pub(crate) fn undo(
     request: &Undo,
 ) -> Result<(Vec<UndoneView>, bool), CommandError> {
     if tx.actor().name().is_some_and(|name| name != request.person) {
-        tx.actor().require(PersonRole::Operator, "undo what others did")?;
+        tx.actor().require(PersonRole::Operator, "undo other users' changes")?;
     }
     let selection = Selection { request, keys: tx.log().roster().keys(&tx.log().origin()) };
     let uids = selection.events(tx.log());

@@ -114,7 +114,10 @@ pub(super) fn resolve(
         Change::Patch(mut patch) => {
             target.existing(condition)?;
             if patch.get("uid").is_some_and(|other| other != uid) {
-                return Err(invalid("uid", "an event keeps its uid; put a new one instead"));
+                return Err(invalid(
+                    "uid",
+                    "an event's uid cannot change; create a new event instead",
+                ));
             }
             remove_derived(&mut patch);
             let apply = |before: &Flat| {

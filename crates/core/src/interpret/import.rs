@@ -186,8 +186,7 @@ fn keep_private_details(
     }
     let differs = |path: &&str| wanted.contains_key(*path) && target.fields().contains_key(*path);
     if let Some(path) = ["title", "description"].into_iter().find(differs) {
-        let problem =
-            "this private event has another one here: write the same there, or delete it there";
+        let problem = "this private event has different details here; make the same change in the synced calendar, or delete it there";
         return Err(invalid(path, problem));
     }
     wanted.retain(|path, _| !target.fields().contains_key(path));

@@ -149,11 +149,11 @@ fn check_may_be_private(
     let problem = if policy::is_policy(uid, fields)
         || policies::id_of(log, calendars, uid).is_some()
     {
-        "a policy is for the whole network: it can't be private"
+        "a policy cannot be private"
     } else if uid.strip_prefix(CALENDAR_UIDS).is_some_and(is_shared_calendar) {
-        "all offices know this calendar: make a new one that is private from the beginning, and move there what is yours"
+        "this calendar is already shared with all offices; create a new private calendar and move your events there"
     } else if privacy == Privacy::Secret && calendars.bookings().of_event(uid).next().is_some() {
-        "it has booked something, which other offices see: make it private, and they see no more than that"
+        "its bookings are visible to other offices; make it private instead, which hides everything else"
     } else {
         return Ok(());
     };

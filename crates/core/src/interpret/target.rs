@@ -151,7 +151,7 @@ pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
         return Ok(());
     }
     let problem = format!(
-        "{uid:?} can't name an event: uids are 1 to {} bytes without control characters, or spaces at the ends",
+        "invalid uid {uid:?}: it must be 1 to {} bytes without control characters or surrounding spaces",
         event::UID_BYTES_MAX
     );
     Err(invalid("uid", problem))

@@ -278,7 +278,7 @@ impl Run {
                     return Err("an entry's body is too large");
                 }
                 if !is_person(&body.person) {
-                    return Err("an entry's person has no name for people");
+                    return Err("an entry has an invalid user name");
                 }
             }
             if link.parents.len() > PARENTS_MAX {

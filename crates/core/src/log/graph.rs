@@ -180,7 +180,7 @@ impl Graph {
         let held: u64 = branches.iter().map(|it| u64::from(it.count)).sum();
         is_sound &= held == u64::from(length) && heads.iter().chain(&tips).all(|it| *it < length);
         if !is_sound {
-            return Err("what is said of the log doesn't fit together".into());
+            return Err("the log's metadata is inconsistent".into());
         }
         if length == 0 {
             return Ok(());
@@ -225,7 +225,7 @@ impl Graph {
             it.len() == length && it.nodes().iter().all(is_known)
         };
         let block = block.filter(is_whole);
-        block.map(Arc::new).ok_or_else(|| format!("the entries from {first} on can't be read"))
+        block.map(Arc::new).ok_or_else(|| format!("cannot read the entries starting at {first}"))
     }
 
     fn block(&self, number: u32) -> Arc<Block> {
@@ -246,7 +246,7 @@ impl Graph {
 
     pub(crate) fn node(&self, index: Index) -> At {
         let block = self.block(index / BLOCK);
-        let Some(node) = block.at(index) else { unreachable!("there is no entry {index}") };
+        let Some(node) = block.at(index) else { unreachable!("entry {index} is missing") };
         node
     }
 

@@ -63,10 +63,10 @@ impl Announcer {
         }
         let Some(ClockView { ahead, offices, stops, .. }) = skew else { return };
         alarms.push(if stops {
-            format!("{}: set it, best with NTP", CommandError::Clock { ahead, offices })
+            format!("{}: correct it, preferably with NTP", CommandError::Clock { ahead, offices })
         } else {
             format!(
-                "this machine's clock is {} that of an office that it is linked with: one of the two is wrong",
+                "this machine's clock is {} that of a connected office: one of the two is wrong",
                 apart(ahead)
             )
         });

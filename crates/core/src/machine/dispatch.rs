@@ -296,7 +296,7 @@ impl Dispatcher<'_> {
             return Err(CommandError::NotYetMember(sponsor));
         }
         if !self.log.may_write() {
-            let problem = "this office is an auditor: it reads, and writes nothing";
+            let problem = "this office is an auditor and is read-only";
             return Err(CommandError::NotAllowed(problem.into()));
         }
         match self.gossip.clocks.view() {

@@ -118,8 +118,8 @@ impl Topology {
         for office in surplus.difference(&self.surplus) {
             let name = log.label(office);
             alarms.push(format!(
-                "{name} is one of several new keys of one office, and is not connected with: copies of \
-                 its folder rotated the key, or it is in other hands; an admin should remove what is too many"
+                "not connecting to {name}, one of several new keys of one office: copies of its data directory rotated the key, \
+                 or the key was stolen; an admin should remove the extra keys"
             ));
         }
         self.surplus = surplus;

@@ -130,10 +130,7 @@ impl Upkeep {
                 "follow events",
             ),
             (self.is_destroying.then(Instant::default), "destroy erased events"),
-            (
-                self.sweep.next_due(calendars).filter(|_| is_active),
-                "let go what was kept long enough",
-            ),
+            (self.sweep.next_due(calendars).filter(|_| is_active), "erase expired events"),
         ];
         deadlines.into_iter().filter_map(|(due, reason)| Some((due?, reason))).min()
     }
@@ -158,7 +155,7 @@ impl Upkeep {
     fn rebook(&mut self, tx: &mut Transaction<'_>, now: Instant) {
         for uid in std::iter::from_fn(|| self.following.next(now)).take(FOLLOW_BATCH) {
             if let Err(error) = claims::follow(tx, &uid) {
-                tx.alarm(format!("the bookings of event {uid:?} don't follow it: {error}"));
+                tx.alarm(format!("cannot update the bookings of event {uid:?}: {error}"));
             }
         }
     }

@@ -617,13 +617,13 @@ pub(crate) enum TicketFault {
 impl TicketFault {
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            Self::Unknown => "no admin of this network has made it",
+            Self::Unknown => "it was not issued by an admin of this network",
             Self::Expired => "it has expired",
             Self::Used => "it has been used",
-            Self::Revoked => "the admin who made it was removed since",
-            Self::Member => "its holder is a member already",
+            Self::Revoked => "the admin who issued it has been removed",
+            Self::Member => "this office is already a member",
             Self::Removed => {
-                "its holder was removed from the network: to come back, join with a new folder, and so a new key"
+                "this office was removed from the network; join again with a new data directory, which has a new key"
             }
             Self::NotProved => "its key did not sign the request",
         }

@@ -31,7 +31,7 @@ pub struct Ticket {
 pub enum TicketError {
     /// It doesn't begin like one.
     #[error(
-        "this is no ticket: tickets begin with {PREFIX:?}; copy the whole line that `fasti member invite` printed"
+        "not a ticket: tickets begin with {PREFIX:?}; copy the whole line that `fasti member invite` printed"
     )]
     Prefix,
     /// Something is missing or changed.

@@ -60,7 +60,7 @@ impl Outbox {
         self.check_is_free(&new.name)?;
         if self.lines.len() >= SUBSCRIPTIONS_MAX {
             let problem =
-                format!("this node has {SUBSCRIPTIONS_MAX} subscriptions, which is the most");
+                format!("this node has reached the limit of {SUBSCRIPTIONS_MAX} subscriptions");
             return Err(CommandError::NotAllowed(problem));
         }
         let mut id = SubscriptionId(self.rng.next() >> 16);
@@ -97,7 +97,7 @@ impl Outbox {
         match self.find(name) {
             Ok(_) => Err(CommandError::Invalid {
                 path: "name".into(),
-                problem: format!("there is a system {name:?} already"),
+                problem: format!("subscription {name:?} already exists"),
             }),
             Err(_) => Ok(()),
         }

@@ -47,7 +47,7 @@ impl NewRun {
         let stored = hashes.iter().take_while(|hash| context.graph.index(hash).is_some()).count();
         let Some(last) = hashes.last().filter(|_| stored < hashes.len()) else { return Ok(None) };
         if verify && !context.verifier.verify(&run.log.author, &last.0, &run.signature) {
-            return Err(Refused::Bad("a signature is wrong"));
+            return Err(Refused::Bad("invalid signature"));
         }
         let entries = run.clone().into_entries(hashes).skip(stored).collect();
         Ok(Some(Self { author: run.log.author, entries, signature: run.signature }))
@@ -84,11 +84,11 @@ pub(super) fn check_run(network: NetworkId, run: &Run, verify: bool) -> Result<(
     // Every member's entry descends from the founding entry.
     let is_root = run.first == 1 && run.links.first().is_some_and(|link| link.parents.is_empty());
     if is_root && run.hashes().first() != Some(&EntryHash(network.0)) {
-        return Err(Refused::Bad("an entry that builds upon nothing"));
+        return Err(Refused::Bad("an entry has no parents"));
     }
     let lacks_body = |link: &Link| link.body.is_err() && !is_erasable(link.kind);
     if verify && run.links.iter().any(lacks_body) {
-        return Err(Refused::Bad("an entry without a body that nobody can erase"));
+        return Err(Refused::Bad("a non-erasable entry has no body"));
     }
     Ok(())
 }
@@ -111,14 +111,14 @@ pub(super) fn check_chains(context: &Context<'_>, runs: &[NewRun]) -> Result<(),
     let mut positions = BTreeMap::new();
     for (hash, entry) in entries(runs) {
         if positions.insert(*hash, (entry.log, entry.seq)).is_some() {
-            return Err(Refused::Bad("an entry twice"));
+            return Err(Refused::Bad("duplicate entry"));
         }
     }
     for (hash, entry) in runs.iter().filter_map(|run| run.entries.first()) {
         if entry.seq == 1 {
             let is_founding = hash.0 == network.0;
             if entry.prev != first_prev((!is_founding).then_some(network)) {
-                return Err(Refused::Bad("a log of another network"));
+                return Err(Refused::Bad("a log belongs to another network"));
             }
             continue;
         }
@@ -129,7 +129,7 @@ pub(super) fn check_chains(context: &Context<'_>, runs: &[NewRun]) -> Result<(),
         match stored.or_else(|| positions.get(&entry.prev).copied()) {
             None => return Err(Refused::Missing(vec![entry.prev])),
             Some(previous) if previous == (entry.log, entry.seq - 1) => {}
-            Some(_) => return Err(Refused::Bad("an entry that follows none of its log")),
+            Some(_) => return Err(Refused::Bad("an entry has no predecessor in its log")),
         }
     }
     Ok(())
@@ -194,7 +194,7 @@ pub(super) fn causal_order(graph: &Graph, runs: &[NewRun]) -> Result<Vec<usize>,
         }
     }
     if order.len() < new.len() {
-        return Err(Refused::Bad("entries that lie under each other"));
+        return Err(Refused::Bad("entries form a cycle"));
     }
     Ok(order)
 }

@@ -161,17 +161,14 @@ fn seal(bundle: Vec<Run>, beyond: &BTreeSet<EntryHash>) -> Record {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
     /// The records are not in their order.
-    #[error("its parts are not in their order: {0}")]
+    #[error("its parts are out of order: {0}")]
     Order(&'static str),
     /// More than is taken.
-    #[error(
-        "it holds more than fits into the memory that is meant for it; ask for an earlier moment"
-    )]
+    #[error("it exceeds the memory limit; request an earlier time")]
     TooLarge,
     /// The office's signature over the question.
     #[error(
-        "its signature is not by the office that it says made it ({office}): somebody else made it, or changed what \
-         was asked, when, or as of which entries"
+        "its signature does not match the exporting office ({office}): it is forged, or its query, time or entries were changed"
     )]
     NotSigned {
         /// Who is said to have made it.
@@ -179,8 +176,8 @@ pub enum ProofError {
     },
     /// Over a run.
     #[error(
-        "entry {entry} (number {seq} of office {office}) is not signed with that office's key, or one of the entries \
-         before it was changed or left out"
+        "entry {entry} (number {seq} of office {office}) is not signed with that office's key, or an earlier entry was changed \
+         or removed"
     )]
     EntryNotSigned {
         /// The run's last.
@@ -191,7 +188,7 @@ pub enum ProofError {
         seq: u64,
     },
     /// The bundle's entries don't fit together.
-    #[error("entries of office {office} from number {seq} on are not sound: {problem}")]
+    #[error("the entries of office {office} from number {seq} are invalid: {problem}")]
     Unsound {
         /// An author.
         office: OfficeId,
@@ -201,32 +198,32 @@ pub enum ProofError {
         problem: String,
     },
     /// Something that others build upon.
-    #[error("entry {0} is missing, though others in it build upon that one")]
+    #[error("entry {0} is missing, but other entries depend on it")]
     Missing(EntryHash),
     /// Something that the report is as of.
-    #[error("entry {0} is missing, though the report says that it lies under that one")]
+    #[error("entry {0} is missing, but the report is as of that entry")]
     HeadMissing(EntryHash),
     /// Something on top of it.
-    #[error("it holds entry {0}, which is not among what the report says that it is as of")]
+    #[error("it contains entry {0}, which is outside the report's scope")]
     Beyond(EntryHash),
     /// The founding entry.
     #[error("the founding entry of network {0} is missing")]
     NoFounding(NetworkId),
     /// Something about the policy that is asked for.
-    #[error("entry {0} is about the policy, and it was left out what it says")]
+    #[error("entry {0} concerns the policy, but its body was omitted")]
     LeftOut(EntryHash),
     /// An acknowledgement.
-    #[error("what office {0} is said to have acknowledged is not signed with that office's key")]
+    #[error("an acknowledgment of office {0} is not signed with that office's key")]
     NoticeNotSigned(OfficeId),
     /// The acknowledgements don't match what the office signed.
-    #[error("an acknowledgement was left out or put in since it was made")]
+    #[error("an acknowledgment was added or removed after the export")]
     Notices,
     /// The core's answer.
-    #[error("no report can be made of its entries: {0}")]
+    #[error("cannot build a report from its entries: {0}")]
     NoReport(CommandError),
     /// The report isn't the one.
     #[error(
-        "the report does not follow from the entries: from byte {at} on it says {said:?}, and {follows:?} follows{hint}"
+        "the report does not match the entries: at byte {at} it has {said:?} instead of {follows:?}{hint}"
     )]
     Differs {
         /// Where.
@@ -318,9 +315,9 @@ impl Check {
                 self.state = State::Gathering(Box::new(gathering));
                 Ok(())
             }
-            (State::Beginning, _) => Err(ProofError::Order("it doesn't begin with what was asked")),
+            (State::Beginning, _) => Err(ProofError::Order("it does not begin with a query")),
             (State::Gathering(_) | State::Comparing(_), Record::Question(..)) => {
-                Err(ProofError::Order("it asks twice"))
+                Err(ProofError::Order("it has two queries"))
             }
             (State::Gathering(it), Record::Entries(sealed)) if it.notices.is_empty() => {
                 it.entries(sealed, &*self.verifier)
@@ -328,8 +325,8 @@ impl Check {
             (State::Gathering(it), Record::Notice(notice)) => it.notice(notice, &*self.verifier),
             (State::Gathering(_), Record::Report(piece)) => self.judge()?.compare(&piece),
             (State::Comparing(it), Record::Report(piece)) => it.compare(&piece),
-            (_, Record::Entries(_)) => Err(ProofError::Order("an entry comes too late")),
-            (_, Record::Notice(_)) => Err(ProofError::Order("an acknowledgement comes too late")),
+            (_, Record::Entries(_)) => Err(ProofError::Order("an entry is out of order")),
+            (_, Record::Notice(_)) => Err(ProofError::Order("an acknowledgment is out of order")),
         }
     }
 
@@ -346,7 +343,7 @@ impl Check {
         }
         match &mut self.state {
             State::Comparing(verified) => Ok(verified),
-            _ => Err(ProofError::Order("it has nothing in it")),
+            _ => Err(ProofError::Order("it is empty")),
         }
     }
 
@@ -362,7 +359,7 @@ impl Check {
         }
         match self.state {
             State::Comparing(verified) => Ok(*verified),
-            _ => Err(ProofError::Order("it has nothing in it")),
+            _ => Err(ProofError::Order("it is empty")),
         }
     }
 }
@@ -419,7 +416,7 @@ impl Gathering {
             other => ProofError::Unsound { office, seq, problem: format!("{other:?}") },
         })?;
         if self.log.graph().len() as usize != all {
-            let problem = "some of them were there before".into();
+            let problem = "some are duplicates".into();
             return Err(ProofError::Unsound { office, seq, problem });
         }
         self.finish_step()
@@ -448,7 +445,7 @@ impl Gathering {
             false => (last.office, last.counter) >= (notice.office, notice.counter),
         };
         if self.notices.last().is_some_and(is_misplaced) {
-            return Err(ProofError::Order("acknowledgements are not sorted by office"));
+            return Err(ProofError::Order("acknowledgments are not sorted by office"));
         }
         if notice.topic != Topic::Acknowledgement || !notice.is_genuine(verifier) {
             return Err(ProofError::NoticeNotSigned(notice.office));
@@ -555,7 +552,7 @@ impl Verified {
         let hint = match self.question.program_version() {
             made if made == this => String::new(),
             made => format!(
-                " (it was made by version {made}, and this is {this}: check it with that one)"
+                " (it was exported by version {made}, and this is {this}; verify it with that version)"
             ),
         };
         ProofError::Differs {

@@ -103,8 +103,9 @@ impl Times {
         slots.sort();
         slots.dedup();
         if slots.len() > CLAIMS_MAX {
-            let problem =
-                format!("at most {CLAIMS_MAX} times are booked at once; book the rest later");
+            let problem = format!(
+                "at most {CLAIMS_MAX} occurrences can be booked at a time; book the rest later"
+            );
             return Err(invalid("slots", problem));
         }
         if let Some(Slot { start, end, .. }) = slots.iter().find(|slot| !slot.is_sound()) {
@@ -120,13 +121,13 @@ impl Times {
     pub(crate) fn of(event: &Event, now: i64) -> Result<Self, CommandError> {
         let series = event
             .series()
-            .map_err(|error| invalid("event", format!("it has no time to be booked: {error}")))?;
+            .map_err(|error| invalid("event", format!("it has no bookable time: {error}")))?;
         if let Some(name) = unknown_zone(series) {
             return Err(invalid("timeZone", Diagnostic::UnknownZone(name).to_string()));
         }
         let zone = event.schedule().booking_zone().unwrap_or("UTC");
         let zone = Zone::iana(zone).ok_or_else(|| {
-            invalid("zone", format!("{zone:?} is no IANA time zone, such as America/Denver"))
+            invalid("zone", format!("{zone:?} is not an IANA time zone such as America/Denver"))
         })?;
         let (is_series, now) = (series.is_recurring(), now.div_euclid(1000));
         let (range, from) = if is_series {
@@ -149,8 +150,7 @@ impl Times {
         slots.sort();
         slots.dedup();
         if slots.is_empty() {
-            let problem = "it takes no time, or more than 367 days, or none that is still to come: give it \
-                           a duration";
+            let problem = "it has no duration, lasts more than 367 days, or has no future occurrence: give it a duration";
             return Err(invalid("event", problem));
         }
         Ok(Self { slots, from })

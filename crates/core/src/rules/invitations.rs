@@ -113,16 +113,16 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
             next_free: None,
         };
         let Some(register) = register else {
-            responses.push(declined("nothing has this address"));
+            responses.push(declined("no resource has this address"));
             continue;
         };
         if event.is_canceled() {
-            responses.push(declined("the event is cancelled"));
+            responses.push(declined("the event is canceled"));
         } else if register.live(uid, |_| true).next().is_none() {
             responses.push(declined(match register.books(uid).next() {
                 Some(_) => "given up",
                 None if calendars.private().is_secret(uid) => {
-                    "a confidential event books nothing: make it private"
+                    "a confidential event cannot book a resource; make it private instead"
                 }
                 None if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() => {
                     "the event's time zone is unknown: choose another one"
@@ -204,7 +204,7 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
         return waiting("still booked for another time");
     }
     if claimed.iter().any(|one| is(one, BookingState::Tentative)) {
-        return waiting("waits for its office");
+        return waiting("waiting for the resource's office");
     }
     let lost: Vec<&Claimed> =
         claimed.iter().filter(|one| !is(one, BookingState::Settled)).collect();

@@ -54,7 +54,7 @@ pub(crate) fn check_approver(
 pub(crate) fn check_public(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
     if calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
-            "event {uid:?} is private, and what is proposed or approved is told to all offices: make it public first"
+            "event {uid:?} is private, and proposals and approvals are shared with all offices; make it public first"
         )));
     }
     Ok(())
@@ -80,7 +80,7 @@ pub(crate) fn check_four_eyes(
     let is_involved =
         policy.proposals.iter().chain(&history::edits(log, calendars, uid)).any(is_by_user);
     if is_involved && calendars.approvals().take_four_eyes(graph) {
-        return Err(only(Who::Others, "approve what you wrote or proposed"));
+        return Err(only(Who::Others, "approve a change that you wrote or proposed"));
     }
     Ok(())
 }
@@ -114,7 +114,7 @@ pub(crate) fn check_withdrawal(
     let none = Policy::default();
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
     if !policy.proposals.iter().any(|at| policy.said[at].by == log.office()) {
-        check_approver(log, actor, "withdraw what others proposed or approved")?;
+        check_approver(log, actor, "withdraw another user's proposal or an approval")?;
     }
     let is_approved = policy.approvals().next().is_some();
     let is_superseded =
@@ -194,14 +194,14 @@ pub(crate) fn check_decision(
                 return Ok(());
             }
             Err(CommandError::NotAllowed(format!(
-                "only {}, which booked, or {}, which owns the resource, decides that",
+                "only {}, which booked it, or {}, which owns the resource, can decide",
                 log.name_of(office),
                 log.name_of(&owner)
             )))
         }
         (Conflict::Fork { .. }, _) => {
-            actor.require(PersonRole::Operator, "decide about offices")?;
-            check_admin(log, "decide about an office that signed several histories")
+            actor.require(PersonRole::Operator, "manage offices")?;
+            check_admin(log, "resolve a forked office's conflict")
         }
     }
 }
@@ -224,12 +224,12 @@ pub(crate) fn check_erasure(
         if let Some(predecessor) = policies::superseded_by(calendars, uid) {
             let [old, new] = [predecessor, uid].map(|uid| policies::label(log, calendars, uid));
             return Err(CommandError::NotAllowed(format!(
-                "policy {new} took the place of {old}, which would stand again: withdraw {old} first"
+                "policy {new} superseded {old}, which would take effect again; withdraw {old} first"
             )));
         }
         if calendars.private().is_secret(uid) {
             return Err(CommandError::NotAllowed(format!(
-                "event {uid:?} is this office's alone: whoever deletes it in a calendar app has destroyed it"
+                "event {uid:?} exists only at this office; delete it in a calendar app to destroy it"
             )));
         }
     }

@@ -23,7 +23,7 @@ pub(crate) fn find(
     match (calendars.event(log, &policy::uid(id)), calendars.event(log, id)) {
         // The second event may have been created to pass for the policy.
         (Some(policy), Some(_)) => Err(CommandError::NotAllowed(format!(
-            "{id:?} names a policy and an event: say {:?} for the policy",
+            "{id:?} matches both a policy and an event; use {:?} for the policy",
             policy.uid
         ))),
         (policy, event) => {

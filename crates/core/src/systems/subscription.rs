@@ -316,7 +316,7 @@ pub(crate) fn check(name: &str, filter: &Filter) -> Result<(), CommandError> {
         && !name.chars().any(char::is_control);
     if !is_name {
         let problem = format!(
-            "a system's name is 1 to {NAME_BYTES_MAX} bytes without control characters, and no spaces around them"
+            "a subscription name must be 1 to {NAME_BYTES_MAX} bytes without control characters or surrounding spaces"
         );
         return Err(CommandError::Invalid { path: "name".into(), problem });
     }

@@ -332,20 +332,19 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
 
 fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
-        Some(State::Waits) => "the time was booked before; it gets it if it becomes free".into(),
+        Some(State::Waits) => {
+            "the time was already booked; this booking gets it if it becomes free".into()
+        }
         Some(State::Out(Why::TooMany)) => {
-            format!("its office has {OPEN_MAX} bookings of this resource, which is the most")
+            format!("its office has reached the limit of {OPEN_MAX} bookings of this resource")
         }
         Some(State::Out(Why::Crowded)) => {
-            "too many wait for this time already; book another one".into()
+            "the waiting list for this time is full; book another time".into()
         }
         Some(State::Held | State::Released) => String::new(),
         None => {
             let owner = log.name_of(&register.owner());
-            format!(
-                "it was settled by an office that didn't know that the resource is {owner}'s now; it waits for \
-                 {owner}"
-            )
+            format!("it was granted by a previous owner, and now waits for {owner}")
         }
     }
 }
@@ -391,7 +390,7 @@ pub(crate) fn displaced(
     choices.push(ChoiceView {
         keep: json!("cancel"),
         does: format!(
-            "{resource} is given up for this time; the event stays (for {name}, and the owner of {resource})"
+            "{resource} is released for this time; the event stays (for {name}, and the owner of {resource})"
         ),
         may: true,
     });

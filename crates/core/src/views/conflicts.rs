@@ -174,18 +174,24 @@ fn fork(log: &Replica, forked: &LogId, seq: u64) -> ConflictView {
     let mut histories = log.graph().histories_at(forked, seq);
     histories.sort_by_key(|at| log.graph().node(*at).hash);
     let value = json!({ "incarnation": format!("{:016x}", forked.incarnation.0), "seq": seq });
-    let start = |at| conflict_value(log, at, value.clone(), "begins one of the histories");
+    let start = |at| conflict_value(log, at, value.clone(), "starts one of the histories");
     ConflictView {
         id: String::new(),
         kind: ConflictKind::Fork,
         problem: format!(
-            "{name} signed several histories: its disk was copied or restored, or its key is in other hands"
+            "{name} signed several histories: its data directory was copied or restored, or its key was stolen"
         ),
         uid: String::new(),
         values: histories.into_iter().map(start).collect(),
         choices: vec![
-            choice("both", format!("{name} stays a member, with all that it wrote (for admins)")),
-            choice("remove", format!("{name} is removed from the network for good (for admins)")),
+            choice(
+                "both",
+                format!("{name} remains a member, and all its entries are kept (for admins)"),
+            ),
+            choice(
+                "remove",
+                format!("{name} is permanently removed from the network (for admins)"),
+            ),
         ],
         title: name,
         path: String::new(),

@@ -14,7 +14,7 @@ pub(crate) enum Broker {}
 impl Broker {
     pub(crate) fn new(target: &Target, _: Reach) -> Result<Self, TargetError> {
         Err(TargetError::url(format!(
-            "this build of fasti can't deliver to {}: take a package, or build it with --features full",
+            "this build of fasti cannot deliver to {}; install a package, or build it with --features full",
             match target.scheme() {
                 "amqp" | "amqps" => "RabbitMQ",
                 "nats" | "tls" => "NATS",

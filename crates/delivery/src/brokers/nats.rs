@@ -99,7 +99,7 @@ impl Nats {
             let subject = self.subject.sample();
             let server = self.server().await?;
             match server.streams.stream_by_subject(&*subject).await {
-                Ok(stream) => Ok(format!("stream {stream} takes {subject}")),
+                Ok(stream) => Ok(format!("stream {stream} accepts {subject}")),
                 Err(error) if error.kind() == GetStreamByNameErrorKind::NotFound => {
                     Err(BrokerError::NoStream { subject }.into())
                 }

@@ -130,11 +130,11 @@ impl RabbitMq {
             let exchange = self.exchange.as_str();
             let key = self.routing_key.fixed();
             let (asked, said) = match (exchange, key) {
-                ("", None) => return Ok("connected; queues are not known beforehand".into()),
+                ("", None) => return Ok("connected; queues cannot be checked in advance".into()),
                 ("", Some(queue)) => {
                     let queue = ShortString::try_new(queue).map_err(DeliveryError::request)?;
                     let options = QueueDeclareOptions { passive: true, ..Default::default() };
-                    let said = format!("queue {queue} is there");
+                    let said = format!("queue {queue} exists");
                     let asked = channel.queue_declare(queue, options, FieldTable::default()).await;
                     (asked.map(drop), said)
                 }
@@ -143,7 +143,7 @@ impl RabbitMq {
                     let (name, table) = (self.exchange.clone(), FieldTable::default());
                     // Asked so, the broker doesn't look at the kind.
                     let asked = channel.exchange_declare(name, ExchangeKind::Topic, options, table);
-                    (asked.await, format!("exchange {exchange} is there"))
+                    (asked.await, format!("exchange {exchange} exists"))
                 }
             };
             asked.map_err(|error| self.classify(&error))?;
@@ -262,5 +262,5 @@ async fn dial(
             Err(error) => problem = error,
         }
     }
-    Err(std::io::Error::new(problem.kind(), format!("{host}:{port} can not be reached: {problem}")))
+    Err(std::io::Error::new(problem.kind(), format!("cannot reach {host}:{port}: {problem}")))
 }

@@ -40,7 +40,7 @@ impl Api {
         if options.oauth.is_none() {
             return Err(TargetError::new(
                 "oauth",
-                "it takes tokens: give --oauth FILE, as docs/systems.md says",
+                "it requires OAuth: pass --oauth FILE (see docs/calendar-sync.md)",
             ));
         }
         let origin = format!("{}/", options.api.as_deref().unwrap_or(origin).trim_end_matches('/'));

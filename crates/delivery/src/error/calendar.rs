@@ -16,19 +16,21 @@ pub enum CalendarError {
     NotFound(String),
     #[error("{0} is no calendar")]
     NotACalendar(String),
-    #[error("there is no such calendar, or it is not shared with this account")]
+    #[error("calendar not found, or not shared with this account")]
     NotShared,
-    #[error("this account may only read the calendar: share it with \"Make changes to events\"")]
+    #[error(
+        "this account has read-only access to the calendar; share it with \"Make changes to events\""
+    )]
     ReadOnly,
-    #[error("this account has no calendar: make one there first")]
+    #[error("this account has no calendar; create one first")]
     NoCalendars,
     #[error("say which calendar, with --option name=NAME: there are {0:?}")]
     Ambiguous(Vec<String>),
     #[error("{path} names no {property}: give the calendar's whole URL")]
     MissingProperty { path: String, property: String },
-    #[error("{status} at {path}: give the calendar's whole URL")]
+    #[error("{status} at {path}: use the calendar's full URL")]
     Discovery { status: StatusCode, path: String },
-    #[error("it sends on from one address to the next: give the calendar's whole URL")]
+    #[error("too many redirects: use the calendar's full URL")]
     TooManyRedirects,
     #[error("the calendars are at {0}: name that host, if you trust it")]
     OtherHost(String),
@@ -36,22 +38,22 @@ pub enum CalendarError {
     ForeignLink { origin: String },
     #[error("it has more than {max} events")]
     TooManyEvents { max: usize },
-    #[error("the server's list has no end")]
+    #[error("the server's listing does not end")]
     EndlessList,
     #[error("the server's list repeats its pages")]
     RepeatedPage,
     #[error("only a synced calendar has a preview")]
     NoPreview,
-    #[error("the answer is no whole calendar with an etag")]
+    #[error("the response is not a complete calendar with an ETag")]
     IncompleteResource,
-    #[error("the answer is no whole object of JSON")]
+    #[error("the response is not a complete JSON object")]
     IncompleteJson,
-    #[error("it is not there after it was written")]
+    #[error("the event is missing after it was written")]
     MissingAfterWrite,
     #[error("the series has no occurrence of {0} there")]
     MissingOccurrence(DateTime),
     #[error(
-        "a deleted occurrence of a meeting with guests can't be brought back there: make it an event of its own"
+        "a deleted occurrence of a meeting with guests cannot be restored in this calendar; create a separate event"
     )]
     DeletedOccurrence,
 }
@@ -66,7 +68,7 @@ pub enum FeedError {
     TooLarge { max: usize },
     #[error("{0}; set the option encoding, such as encoding=windows-1251")]
     Encoding(fasti_calendar::encoding::EncodingError),
-    #[error("the answer is no whole calendar")]
+    #[error("the response is not a complete calendar")]
     Truncated,
     #[error("it has more than {max} events")]
     TooManyEvents { max: usize },
@@ -89,19 +91,17 @@ pub enum EventError {
     Count(usize),
     #[error("it has no time")]
     NoTime,
-    #[error("it has no start, or no end")]
+    #[error("it has no start or no end")]
     NoStartOrEnd,
-    #[error("one of its occurrences doesn't say which one it is")]
+    #[error("one of its occurrences has no recurrence ID")]
     NoOccurrenceId,
-    #[error("it repeats in a way that is not understood")]
+    #[error("its recurrence pattern is not supported")]
     UnknownPattern,
     #[error("it repeats in a way that is not understood: {0:.60}")]
     UnknownRecurrenceLine(String),
-    #[error(
-        "it has a rule for exceptions, which this calendar has no words for: make two series of it"
-    )]
+    #[error("this calendar does not support exception rules; split it into two series")]
     ExceptionRule,
-    #[error("Outlook has no pattern for how it repeats: make simpler series of it")]
+    #[error("Outlook does not support its recurrence rule; split it into simpler series")]
     NoOutlookPattern,
     #[error(
         "it repeats in the unknown time zone {0:?}: choose a standard zone there, or set the zone option to one with the same rules"
@@ -141,15 +141,15 @@ pub enum ImportError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CheckError {
-    #[error("it was not kept")]
+    #[error("it was not stored")]
     NotStored,
     #[error("wrote {wrote:?}, read {read:?}")]
     Altered { wrote: Vec<String>, read: Vec<String> },
-    #[error("it is in another state than the answer to the write said")]
+    #[error("its ETag differs from the one that the write returned")]
     EtagMismatch,
-    #[error("it was taken: what people write there may be lost")]
+    #[error("the write was accepted, so concurrent edits there may be lost")]
     StaleWriteAccepted,
-    #[error("the list of changes doesn't tell of it within {} s", .0.as_secs())]
+    #[error("the change was not listed within {} s", .0.as_secs())]
     NotListed(Duration),
     #[error("{error}; delete {title:?} there by hand")]
     NotDeleted { title: String, error: Box<DeliveryError> },

@@ -14,11 +14,11 @@ pub enum BrokerError {
     RoutingKeyTooLong(String),
     #[error("there is no queue {0}: declare it, or subscribe with another routing_key")]
     NoQueue(String),
-    #[error("no queue takes it: bind one to the exchange {exchange} for the routing key {key}")]
+    #[error("no queue received it; bind one to the exchange {exchange} for the routing key {key}")]
     Unroutable { exchange: String, key: String },
-    #[error("the broker refuses it: a queue may be full, or have lost its leader")]
+    #[error("the broker rejected it; a queue may be full or have lost its leader")]
     Nack,
-    #[error("the broker doesn't confirm")]
+    #[error("the broker did not confirm it")]
     NoConfirms,
     #[error("{reply}: check the password of {user}, and what the broker permits it")]
     AmqpAccessRefused { reply: String, user: String },
@@ -29,14 +29,14 @@ pub enum BrokerError {
     #[error("{reply}")]
     Amqp { code: u16, reply: String },
     #[error(
-        "no stream takes {subject}: add one (nats stream add --subjects …), or enable JetStream"
+        "no stream accepts {subject}; add one (nats stream add --subjects …), or enable JetStream"
     )]
     NoStream { subject: String },
     #[error("the event is larger than the server's max_payload")]
     PayloadTooLarge,
     #[error("the connection broke before the stream confirmed it")]
     Disconnected,
-    #[error("the server refuses the user or the password")]
+    #[error("the server rejected the user name or password")]
     NatsLogin,
     #[error("there is no topic {0}: create it (kafka-topics.sh --create --topic {0} …)")]
     NoTopic(String),
@@ -74,12 +74,12 @@ pub enum MailError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FolderError {
-    #[error("there is no folder {}: create it, or mount it", .0.display())]
+    #[error("directory {} not found; create or mount it", .0.display())]
     Missing(PathBuf),
-    #[error("{} is no folder: subscribe with one", .0.display())]
+    #[error("{} is not a directory", .0.display())]
     NotADirectory(PathBuf),
     #[error(
-        "{} was written by somebody else: give each office a folder of its own, or remove the file",
+        "{} was written by another program or office; give each office its own directory, or remove the file",
         .0.display()
     )]
     ForeignFile(PathBuf),

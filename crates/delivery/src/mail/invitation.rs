@@ -186,9 +186,8 @@ impl Invitation<'_> {
         let places = event.get("locations").and_then(Value::as_object);
         let places = places.into_iter().flat_map(Object::values);
         let places = places.filter_map(|place| place.get("name")?.as_str().map(str::to_owned));
-        let lost = (self.plan.delivery.state == DeliveryState::Displaced).then(|| {
-            "Its room was given to somebody else: another one is being looked for.".to_owned()
-        });
+        let lost = (self.plan.delivery.state == DeliveryState::Displaced)
+            .then(|| "Its room is no longer available.".to_owned());
         let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
         let parts = [member("title").map(str::to_owned), when(event, self.plan.now, lists_dates)]
             .into_iter()

@@ -63,7 +63,7 @@ impl Source {
             Some(("maildir", path)) if path.starts_with('/') => match reach {
                 Reach::Any => Ok(Self::Folder(path.into())),
                 Reach::Public => {
-                    Err(wrong("this node reads no folders (--public-targets-only)".into()))
+                    Err(wrong("this node does not read directories (--public-targets-only)".into()))
                 }
             },
             _ => Err(expected()),
@@ -314,7 +314,7 @@ impl Replies {
             Ok(false) => Ok(Fate::Later),
             Err(Refusal::Permanent(error)) => {
                 let (system, reason) = (&self.subscription.name, error.to_string());
-                tracing::warn!(system, event = uid, reason, "an answer can't be taken over");
+                tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply");
                 Ok(Fate::Done)
             }
             Err(Refusal::Temporary(reason)) => Err(reason),

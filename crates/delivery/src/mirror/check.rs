@@ -50,7 +50,7 @@ impl Mirror {
         let mut steps = Steps::new();
         check.edit(first, &mut steps).await;
         if let Some((href, _)) = check.there.clone() {
-            note(&mut steps, "it is deleted, and the list says so", check.delete(&href).await);
+            note(&mut steps, "it is deleted and listed as deleted", check.delete(&href).await);
         }
         steps
     }
@@ -71,7 +71,7 @@ impl Check<'_> {
         self.event["recurrenceOverrides"][at(first, 1, 3)] = json!({ "start": at(first, 1, 4) });
         note(steps, "one occurrence is moved", self.write().await)?;
         self.event["recurrenceOverrides"][at(first, 2, 3)] = json!({ "excluded": true });
-        note(steps, "another one is left out", self.write().await)?;
+        note(steps, "another occurrence is excluded", self.write().await)?;
         let (href, _) = self.there.clone()?;
         let outcome = match self.remote.write_stale(&href) {
             Some(request) => request.await,
@@ -85,7 +85,7 @@ impl Check<'_> {
             Err(failure) => Err(failure),
             Ok(()) => Err(CheckError::StaleWriteAccepted.into()),
         };
-        note(steps, "a write on top of an older state is refused", refused)
+        note(steps, "a write with an outdated ETag is refused", refused)
     }
 
     async fn write(&mut self) -> Result<(), DeliveryError> {

@@ -270,7 +270,7 @@ impl Importer {
             0 => String::new(),
             more => format!(" (and {more} more)"),
         };
-        Some(format!("{href} can't be taken over: {reason}{more}"))
+        Some(format!("cannot import {href}: {reason}{more}"))
     }
 
     /// What is known to be there, from what was agreed.

@@ -288,12 +288,12 @@ async fn what_can_not_be_read_keeps_nothing_else_from_being_read() {
     let twice = server.text("a.ics");
     server.put("twice.ics", &twice);
     node.reads();
-    node.has_problem("broken.ics can't be taken over").await;
+    node.has_problem("broken.ics: ").await;
     node.has_problem("(and 1 more)").await;
     server.edit("a.ics", "SUMMARY:Version 1", "SUMMARY:Theirs");
     assert_eq!(title(&node.read().await), Some("Theirs"));
     server.delete("broken.ics");
-    node.has_problem("twice.ics can't be taken over").await;
+    node.has_problem("twice.ics: ").await;
     node.has_problem("a.ics has the same UID").await;
 }
 
@@ -418,7 +418,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
     let (edited, gone) = (node.read().await, node.read().await);
     assert_eq!((title(&edited), gone.event), (Some("Theirs"), None));
     server.delete("large.ics");
-    node.has_problem("private.ics can't be taken over: 403").await;
+    node.has_problem("private.ics: 403").await;
     server.behave();
     node.has_problem("private.ics can't be taken over: expected one event").await;
 }

@@ -489,7 +489,7 @@ impl ReportArgs {
             return Ok(());
         }
         let text = format!(
-            "--policy, --as-of and --format make a new report: leave them out of `fasti report {call}`\n"
+            "--policy, --as-of and --format create a new report and cannot be used with `fasti report {call}`\n"
         );
         Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, text))
     }

@@ -99,14 +99,14 @@ fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), Strin
     let known = run.get_arguments().find(|it| it.get_long() == Some(key));
     let Some(option) = known.filter(|it| takes_a_line(it)) else {
         return Err(match meant(key) {
-            Some(meant) => format!("there is no {key:?}; is {meant:?} meant?"),
-            None => format!("there is no {key:?}; `fasti run --help` has all options"),
+            Some(meant) => format!("unknown setting {key:?}; did you mean {meant:?}?"),
+            None => format!("unknown setting {key:?}; see `fasti run --help`"),
         });
     };
     let id = option.get_id().to_string();
     if let ArgAction::SetTrue = option.get_action() {
         let DeValue::Boolean(is_so) = value else {
-            return Err(format!("{key} takes true or false"));
+            return Err(format!("{key} must be true or false"));
         };
         return Ok((id, is_so.then(|| format!("--{key}")).into_iter().collect()));
     }
@@ -117,8 +117,8 @@ fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), Strin
             .iter()
             .map(|item| item.get_ref().as_str().map(String::from))
             .collect::<Option<_>>()
-            .ok_or_else(|| format!("{key} takes texts, such as [\"…\", \"…\"]"))?,
-        _ => return Err(format!("{key} takes a text, such as {key} = \"…\"")),
+            .ok_or_else(|| format!("{key} must be a list of strings, such as [\"…\", \"…\"]"))?,
+        _ => return Err(format!("{key} must be a string, such as {key} = \"…\"")),
     };
     let args: Vec<String> = texts.iter().map(|text| format!("--{key}={text}")).collect();
     check(&args)?;
@@ -259,13 +259,16 @@ mod tests {
     #[test]
     fn what_is_wrong_is_said_with_its_line_and_what_is_right() {
         for (text, expected) in [
-            ("\nhtp = ''", "line 2: there is no \"htp\"; is \"http\" meant?"),
-            ("http_name = ['a']", "line 1: there is no \"http_name\"; is \"http-name\" meant?"),
-            ("colour = 'red'", "there is no \"colour\"; `fasti run --help` has all options"),
-            ("[run]\nhttp = ''", "there is no \"run\""),
-            ("config = 'x'", "there is no \"config\""),
-            ("no-mdns = 'yes'", "no-mdns takes true or false"),
-            ("http = true", "http takes a text, such as http = \"…\""),
+            ("\nhtp = ''", "line 2: unknown setting \"htp\"; did you mean \"http\"?"),
+            (
+                "http_name = ['a']",
+                "line 1: unknown setting \"http_name\"; did you mean \"http-name\"?",
+            ),
+            ("colour = 'red'", "unknown setting \"colour\"; see `fasti run --help`"),
+            ("[run]\nhttp = ''", "unknown setting \"run\""),
+            ("config = 'x'", "unknown setting \"config\""),
+            ("no-mdns = 'yes'", "no-mdns must be true or false"),
+            ("http = true", "http must be a string, such as http = \"…\""),
             ("http = 8377", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("http = '8377'", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("listen = ['0.0.0.0:8378']", "expected a multiaddress such as /ip4/0.0.0.0/tcp/8378"),

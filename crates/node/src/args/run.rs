@@ -196,7 +196,7 @@ fn group(text: &str) -> Result<(String, PersonRole), String> {
     let wrong = "expected GROUP=ROLE, such as finance=approver";
     let (group, role) = text.rsplit_once('=').ok_or(wrong)?;
     let role = serde_json::from_value(role.into());
-    let role = role.map_err(|_| "the role is reader, editor, approver or operator")?;
+    let role = role.map_err(|_| "the role must be reader, editor, approver or operator")?;
     Ok((group.to_owned(), role))
 }
 
@@ -229,7 +229,8 @@ fn peer_address(text: &str) -> Result<PeerAddress, String> {
 }
 
 fn filter(text: &str) -> Result<Targets, String> {
-    text.parse().map_err(|error| format!("{error}; expected such as info or fasti_net=debug,info"))
+    text.parse()
+        .map_err(|error| format!("{error}; expected a filter such as info or fasti_net=debug,info"))
 }
 
 /// A host with or without a port, as it stands in URLs.
@@ -238,5 +239,5 @@ fn host_name(text: &str) -> Result<String, String> {
     if !text.is_empty() && text.chars().all(fits) {
         return Ok(text.into());
     }
-    Err("expected a host such as calendar.example.org, or with its port, in ASCII (xn--…)".into())
+    Err("expected a host name such as calendar.example.org, optionally with a port, in ASCII (xn--…)".into())
 }

@@ -97,14 +97,14 @@ impl fmt::Display for Term {
 pub fn some_time(text: &str) -> Result<Duration, String> {
     let duration: Duration = text.parse()?;
     match duration.seconds() {
-        0 => Err("expected more than nothing, such as 30m or 7d".into()),
+        0 => Err("expected a positive duration, such as 30m or 7d".into()),
         _ => Ok(duration),
     }
 }
 
 /// A time of today, or as [`Local`].
 pub(super) fn lately(text: &str) -> Result<Local, String> {
-    text.parse().map_err(|error: String| format!("{error}; or a time of today, such as 10:00"))
+    text.parse().map_err(|error: String| format!("{error}; or a time today, such as 10:00"))
 }
 
 /// A time on an event's own clock, such as a recurrence ID.

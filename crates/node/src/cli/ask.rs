@@ -12,13 +12,14 @@ use crate::cli::print::clean;
 /// They don't, or nobody is there to be asked: programs have to say `--yes`.
 pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        let text = "this can't be undone, and nobody is at a terminal to be asked; to do it all the same, add --yes\n";
+        let text =
+            "this cannot be undone, and there is no terminal to confirm it; add --yes to proceed\n";
         return Err(clap::Error::raw(clap::error::ErrorKind::MissingRequiredArgument, text).into());
     }
     anstream::eprint!("{} [y/N] ", clean(question));
     io::stderr().flush()?;
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer).context("the answer can't be read")?;
+    io::stdin().read_line(&mut answer).context("cannot read the answer")?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => bail!("nothing was done"),
@@ -28,6 +29,6 @@ pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
 /// A line of the standard input: for a secret that must not stand among the arguments, which everyone on the machine can see.
 pub(crate) fn line() -> anyhow::Result<String> {
     let mut line = String::new();
-    io::stdin().read_line(&mut line).context("the ticket can't be read from standard input")?;
+    io::stdin().read_line(&mut line).context("cannot read the ticket from standard input")?;
     Ok(line)
 }

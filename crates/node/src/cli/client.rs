@@ -51,21 +51,23 @@ impl Refused {
 /// The call that helps. Where none does, the node's own hint is told.
 fn hint(problem: &str) -> Option<&'static str> {
     Some(match problem {
-        "unknown-event" => "`fasti event list` shows those that are",
-        "unknown-policy" => "`fasti policy list` shows those that are",
-        "unknown-conflict" => "`fasti conflicts` shows those that are open",
-        "unknown-resource" => "`fasti resource list` shows those that are",
-        "ambiguous-resource" => "name one by its id: `fasti resource list --json` has them",
-        "unknown-system" => "`fasti system list` shows those that are",
+        "unknown-event" => "see `fasti event list`",
+        "unknown-policy" => "see `fasti policy list`",
+        "unknown-conflict" => "see `fasti conflicts`",
+        "unknown-resource" => "see `fasti resource list`",
+        "ambiguous-resource" => "use its ID; see `fasti resource list --json`",
+        "unknown-system" => "see `fasti system list`",
         "not-owed" => {
-            "`fasti system deliveries` shows what is, and `fasti system replay` delivers it again"
+            "`fasti system deliveries` lists pending deliveries, and `fasti system replay` sends an event again"
         }
-        "unknown-member" | "admin-only" | "approver-only" => "`fasti member list` shows who is one",
+        "unknown-member" | "admin-only" | "approver-only" => {
+            "see `fasti member list` for offices and their roles"
+        }
         "feature-inactive" => "an admin can run `fasti member activate-level`",
         "offices-outdated" => "upgrade them first, or add --force to proceed without them",
         "four-eyes" => {
-            "another approver does, such as one of this office's people (`fasti user add NAME --role approver`); \
-             `fasti policy four-eyes off` lets everybody approve their own"
+            "ask another approver, such as a user at this office (`fasti user add NAME --role approver`); `fasti policy \
+             four-eyes off` allows self-approval"
         }
         _ => return None,
     })
@@ -75,7 +77,7 @@ fn hint(problem: &str) -> Option<&'static str> {
 /// node says that this program doesn't know.
 pub(crate) fn read<T: DeserializeOwned>(answer: &Value) -> anyhow::Result<T> {
     T::deserialize(answer).context(
-        "the node's answer can't be read: it runs another version of fasti than this one; restart it",
+        "cannot read the node's response, because it runs another version of fasti; restart it",
     )
 }
 
@@ -158,7 +160,7 @@ impl Client {
                 Ok(response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?)
             }
             Ok(response) => match self.answer(response) {
-                Ok(_) => Err(anyhow!("the node at {} answers something else", self.node.http)),
+                Ok(_) => Err(anyhow!("unexpected response from the node at {}", self.node.http)),
                 Err(error) => Err(error),
             },
             Err(error) => Err(self.silence(error)),
@@ -179,7 +181,7 @@ impl Client {
                 Ok(Some(response.into_body().into_reader()))
             }
             Ok(response) => match self.answer(response) {
-                Ok(_) => Err(anyhow!("the node at {} answers something else", self.node.http)),
+                Ok(_) => Err(anyhow!("unexpected response from the node at {}", self.node.http)),
                 Err(error) => Err(error),
             },
             Err(error) if nobody_is_there(&error) => Ok(None),
@@ -204,7 +206,7 @@ impl Client {
         }
         let NodeFile { http, pid, .. } = &self.node;
         anyhow::Error::new(error)
-            .context(format!("the node at {http} (process {pid}) doesn't answer"))
+            .context(format!("the node at {http} (process {pid}) does not respond"))
     }
 
     /// Asks; the answer comes with the etag that it has, if any. Etags are without quotes here, but
@@ -250,7 +252,7 @@ impl Client {
                 Err(Refused::new(status.as_u16(), &problem).into())
             }
             _ => Err(anyhow!(
-                "what answers at {} ({status}) is no Fasti node; start yours: fasti run --dir {}",
+                "the server at {} ({status}) is not a Fasti node; start yours: fasti run --dir {}",
                 self.node.http,
                 self.dir.display()
             )),

@@ -39,7 +39,7 @@ fn object(error: &anyhow::Error) -> Value {
 /// What a person would read, without the usage that follows it.
 fn without_decoration(usage: &clap::Error) -> String {
     if usage.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
-        return "something is missing after that; --help says what".into();
+        return "a value is missing; see --help".into();
     }
     let text = usage.to_string();
     let end =

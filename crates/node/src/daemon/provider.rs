@@ -97,7 +97,7 @@ pub(super) fn provider(
     let is_here = ["localhost", "127.0.0.1", "[::1]"].contains(&host);
     anyhow::ensure!(
         issuer.url().scheme() == "https" || is_here,
-        "{} has to begin with https://, as anybody on the way could say to be anyone",
+        "{} must begin with https://, or an attacker on the network could impersonate any user",
         issuer.as_str()
     );
     let web = Web(Http::with_proxy(Reach::Any, proxy, None, TIMEOUT)?);
@@ -183,13 +183,13 @@ impl OpenId {
         let asking = known.exchange_code(AuthorizationCode::new(code))?;
         let asking = asking.set_pkce_verifier(PkceCodeVerifier::new(left.verifier));
         let tokens = asking.request_async(&self.web).await?;
-        let token = tokens.id_token().ok_or_else(|| anyhow::anyhow!("it gave no ID token"))?;
+        let token = tokens.id_token().ok_or_else(|| anyhow::anyhow!("it returned no ID token"))?;
         let verifier = known.id_token_verifier();
         let claims = token.claims(&verifier, &Nonce::new(left.nonce))?;
         if let Some(expected) = claims.access_token_hash() {
             let (way, key) = (token.signing_alg()?, token.signing_key(&verifier)?);
             let found = AccessTokenHash::from_token(tokens.access_token(), way, key)?;
-            anyhow::ensure!(found == *expected, "its tokens don't belong together");
+            anyhow::ensure!(found == *expected, "its ID token and access token do not match");
         }
         let subject = claims.subject().clone();
         let (mut others, mut name) = (claims.additional_claims().clone(), None);

@@ -22,8 +22,8 @@ pub(super) fn sign_on(args: &SignOnArgs, outbound: &Proxy) -> anyhow::Result<Sig
 
 fn secret(file: &Path) -> anyhow::Result<String> {
     let text = fs::read_to_string(file)
-        .with_context(|| format!("the secret in {} can't be read", file.display()))?;
-    anyhow::ensure!(!text.trim().is_empty(), "there is no secret in {}", file.display());
+        .with_context(|| format!("cannot read the secret in {}", file.display()))?;
+    anyhow::ensure!(!text.trim().is_empty(), "{} contains no secret", file.display());
     Ok(text.trim().to_owned())
 }
 
@@ -39,7 +39,7 @@ fn provider(args: &SignOnArgs, proxy: &Proxy) -> anyhow::Result<Option<Arc<dyn P
 fn provider(args: &SignOnArgs, _: &Proxy) -> anyhow::Result<Option<Arc<dyn Provider>>> {
     anyhow::ensure!(
         args.issuer.is_none(),
-        "this build of fasti can't ask an identity provider: take a package, or build it with --features full"
+        "this build of fasti does not support SSO; install a package, or build it with --features full"
     );
     Ok(None)
 }

@@ -19,7 +19,7 @@ use tracing_subscriber::registry::LookupSpan;
 pub(crate) fn tell(state: &str) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(error) = send(&socket, state) {
-        tracing::warn!(%error, state, "systemd can't be told");
+        tracing::warn!(%error, state, "cannot notify systemd");
     }
 }
 

@@ -136,7 +136,7 @@ pub enum JoinError {
     #[error("the ticket has expired; ask an admin for a new one")]
     Expired,
     /// No member in the ticket responded. Retry when one of them is running.
-    #[error("the office that invited can't be reached; is its node running?")]
+    #[error("cannot reach the inviting office; is its node running?")]
     Unreachable(#[from] fasti_net::JoinError),
     /// A member refused the request.
     #[error("refused: {reason}")]
@@ -145,7 +145,7 @@ pub enum JoinError {
         reason: String,
     },
     /// The member's response cannot be decoded.
-    #[error("the answer can't be read: the other office runs another version of fasti")]
+    #[error("cannot read the response: the other office runs another version of fasti")]
     InvalidResponse(#[source] postcard::Error),
     /// The data directory cannot be used.
     #[error(transparent)]

@@ -110,7 +110,7 @@ pub(crate) fn read(dir: &Path) -> anyhow::Result<impl Iterator<Item = anyhow::Re
         };
         lines.into_iter().zip(1..).map(move |(line, number)| {
             let record = line.and_then(|line| Ok(serde_json::from_str(&line)?));
-            record.with_context(|| format!("{shown}, line {number} can't be read"))
+            record.with_context(|| format!("cannot read {shown}, line {number}"))
         })
     }))
 }

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 pub enum DirectoryError {
     /// The directory holds no node.
     #[error(
-        "{} holds no node yet: begin with `fasti init --office NAME` or `fasti join TICKET`, or say where it is with --dir",
+        "{} contains no node: run `fasti init --office NAME` or `fasti join TICKET`, or choose another directory with --dir",
         .0.display()
     )]
     NotInitialized(PathBuf),
     /// The directory already holds a node.
     #[error(
-        "{} already belongs to an office: `fasti run` starts its node; for another office choose another folder with --dir",
+        "{} already belongs to an office: start its node with `fasti run`, or choose another directory with --dir",
         .0.display()
     )]
     AlreadyInitialized(PathBuf),
@@ -26,7 +26,7 @@ pub enum DirectoryError {
     )]
     InterruptedRestore(PathBuf),
     /// The directory cannot be created.
-    #[error("the folder {} can't be made", .0.display())]
+    #[error("cannot create the directory {}", .0.display())]
     Create(PathBuf, #[source] io::Error),
     /// Other users have access to a file, and its permissions cannot be changed.
     #[error("others may use {path}, and that can't be changed: chmod {mode:o} {path}", path = path.display())]
@@ -40,7 +40,8 @@ pub enum DirectoryError {
     },
     /// The office key at this path cannot be read.
     #[error(
-        "the office's key {} can't be read: restore it from a backup; without it this folder can't be used, and the office must join again from a new one",
+        "cannot read the office's key {}: restore it from a backup; without the key, the office must join again with a new data \
+         directory",
         .0.display()
     )]
     ReadKey(PathBuf, #[source] io::Error),
@@ -48,15 +49,15 @@ pub enum DirectoryError {
     #[error("{} is not an office's key (64 hex digits): restore it from a backup", .0.display())]
     InvalidKey(PathBuf),
     /// The office key cannot be created in this directory.
-    #[error("the office's key can't be written to {}", .0.display())]
+    #[error("cannot write the office's key to {}", .0.display())]
     WriteKey(PathBuf, #[source] io::Error),
     /// The HTTP token in this directory cannot be read.
-    #[error("http.token in {} can't be read", .0.display())]
+    #[error("cannot read http.token in {}", .0.display())]
     ReadToken(PathBuf, #[source] io::Error),
     /// The HTTP token in this directory has fewer than 32 characters.
-    #[error("http.token in {} is too short to be safe: remove it for a new one", .0.display())]
+    #[error("http.token in {} is too short to be safe: delete it to generate a new one", .0.display())]
     WeakToken(PathBuf),
     /// The HTTP token cannot be created in this directory.
-    #[error("http.token can't be written to {}", .0.display())]
+    #[error("cannot write http.token to {}", .0.display())]
     WriteToken(PathBuf, #[source] io::Error),
 }

@@ -78,7 +78,7 @@ impl<In: Transport> Connector<In> for PinnedConnector {
         }
         let host = details.uri.host().unwrap_or_default().trim_matches(['[', ']']);
         let name = ServerName::try_from(host)
-            .map_err(|_| ureq::Error::Tls("the node's address is no host"))?
+            .map_err(|_| ureq::Error::Tls("the node's address is not a valid host"))?
             .to_owned();
         let connection =
             ClientConnection::new(Arc::clone(&self.config), name).map_err(std::io::Error::other)?;
@@ -96,7 +96,7 @@ fn handshake_error(error: std::io::Error) -> ureq::Error {
     let cause = error.get_ref().and_then(|inner| inner.downcast_ref());
     match cause {
         Some(rustls::Error::InvalidCertificate(_)) => ureq::Error::Tls(
-            "it shows another certificate than node.json names: is another program at its port? stop that one, or start the node again",
+            "its certificate differs from the one in node.json; stop any other program on that port, or restart the node",
         ),
         _ => error.into(),
     }

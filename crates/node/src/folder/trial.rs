@@ -26,7 +26,7 @@ pub(crate) fn open(
 ) -> anyhow::Result<(Arc<Store>, Digest)> {
     backup.rewind()?;
     let (store, restored) = Store::try_restore(folder, BufReader::new(backup))
-        .with_context(|| format!("it can't be restored in {} to check it", folder.display()))?;
+        .with_context(|| format!("cannot run a trial restore in {}", folder.display()))?;
     let Some(key) = contents.key.filter(|_| restored == *contents) else {
         bail!("the backup changed while it was read: try again");
     };
@@ -52,14 +52,14 @@ pub(crate) fn frontier(
 fn read_entries(disk: &dyn Disk, expected: u64) -> anyhow::Result<()> {
     let count = log::count(disk)?;
     if u64::from(count) != expected {
-        bail!("it holds {count} entries, and says that there are {expected}");
+        bail!("it contains {count} entries, expected {expected}");
     }
     let mut entries = Entries::new(disk);
     for index in 0..count {
         let row = entries.row(index)?;
         if row.entry.hash() != row.hash {
             bail!(
-                "entry {} in it is not as it was written: use an earlier backup, and check the node's disk",
+                "entry {} is damaged; use an earlier backup, and check the node's disk",
                 row.hash
             );
         }
@@ -108,6 +108,6 @@ mod tests {
         let other = founded(2).1.iter_mut().find(body).unwrap().clone();
         *rows.iter_mut().find(body).unwrap() = other;
         let error = try_out(network, &rows).unwrap_err();
-        assert!(error.to_string().contains("is not as it was written"), "{error:#}");
+        assert!(error.to_string().contains("is damaged"), "{error:#}");
     }
 }

@@ -67,7 +67,8 @@ impl Certificate {
         tracing::warn!(
             fingerprint = made.fingerprint_for_people(),
             ?names,
-            "made a certificate for HTTPS: clients on other machines have to be told to trust it; {OWN_CERTIFICATE} in the node's folder is what they need"
+            "created a self-signed HTTPS certificate; clients on other machines must trust {OWN_CERTIFICATE} from the data \
+             directory"
         );
         Ok(made)
     }
@@ -100,7 +101,7 @@ impl Certificate {
                 *self.current.write().unwrap_or_else(PoisonError::into_inner) = current;
                 tracing::info!(
                     fingerprint = self.fingerprint_for_people(),
-                    "the certificate for HTTPS was replaced"
+                    "reloaded the HTTPS certificate"
                 );
                 true
             }
@@ -110,7 +111,7 @@ impl Certificate {
                     let error = format!("{:#}", anyhow::Error::from(error));
                     tracing::warn!(
                         error,
-                        "the certificate for HTTPS has changed, but can't be used; the old one still is"
+                        "the new HTTPS certificate is invalid; still using the old one"
                     );
                 }
                 false
@@ -232,7 +233,7 @@ fn warn_if_public(key: &Path) {
         if fs::metadata(key).is_ok_and(|metadata| metadata.mode() & 0o007 != 0) {
             let key = key.display();
             tracing::warn!(
-                "everyone on this machine can read or change the key {key}: chmod o= {key}"
+                "all users on this machine can read or change the key {key}: chmod o= {key}"
             );
         }
     }

@@ -83,7 +83,7 @@ impl ChunkServer {
             };
             if let Err(error) = present(&*disk, from, send) {
                 // It waits for the log then.
-                tracing::warn!(peer = %to, %error, "a newcomer could not be told what takes place");
+                tracing::warn!(peer = %to, %error, "cannot send a preview to a joining node");
             }
         });
     }

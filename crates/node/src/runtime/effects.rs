@@ -80,7 +80,7 @@ impl EffectRunner {
             unrecorded: 0,
         };
         if let Err(error) = self.services.audit.write(&record) {
-            tracing::error!(%error, "the audit log can't be written");
+            tracing::error!(%error, "cannot write the audit log");
         }
     }
 }

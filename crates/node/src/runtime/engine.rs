@@ -150,9 +150,8 @@ impl Engine {
             self.io.services.faults.panic_if_requested();
             self.step()
         };
-        catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
-            Err("the program failed, which it must not; please report this".to_owned())
-        })
+        catch_unwind(AssertUnwindSafe(work))
+            .unwrap_or_else(|_| Err("internal error; please report this".to_owned()))
     }
 
     async fn next(&mut self, due: tokio::time::Instant) -> Wakeup {
@@ -236,9 +235,9 @@ impl Engine {
         let names: Vec<_> = refusing.iter().map(|it| self.core.called(it)).collect();
         (!names.is_empty()).then(|| {
             format!(
-                "no member admits this office any more, and what is written here would reach nobody: its key is refused by \
-                 {}. The office was removed, or its key was replaced after this folder was copied or backed up. Restore a \
-                 backup that was taken since, or have an admin invite the office again",
+                "no member admits this office any more, so writes here would not replicate: its key is refused by {}. The office \
+                 was removed, or its key was rotated after this data directory was copied or backed up. Restore a newer \
+                 backup, or have an admin invite the office again",
                 names.join(", ")
             )
         })
@@ -342,7 +341,7 @@ impl Engine {
     /// A step failed, in most cases as the store refused it: the core is ahead of the disk, so it is opened again from what is
     /// there. Until that works, whoever asks is told why it doesn't. False if it is time to stop.
     fn start_again(&mut self, error: &str) -> bool {
-        tracing::error!(error, "a step failed; nothing that was answered is lost, trying again");
+        tracing::error!(error, "a step failed; no acknowledged write is lost; retrying");
         self.io.services.monitor.record_failure(error);
         for (_, caller) in std::mem::take(&mut self.callers) {
             let _ = caller.send(Err(CommandError::Storage(error.to_owned())));
@@ -368,7 +367,7 @@ impl Engine {
                     Err(error) => {
                         tracing::error!(
                             error = format!("{error:#}"),
-                            "the store can't be opened again yet"
+                            "cannot reopen the database yet"
                         );
                         retry = tokio::time::Instant::now() + REOPEN_PAUSE;
                     }
@@ -376,7 +375,7 @@ impl Engine {
             }
         }
         self.io.services.monitor.record_recovery();
-        tracing::warn!("the node works again");
+        tracing::warn!("the node has recovered");
         self.quiet_until = Some(tokio::time::Instant::now() + REOPEN_PAUSE);
         true
     }

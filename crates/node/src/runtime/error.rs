@@ -30,10 +30,10 @@ pub enum StartError {
     #[error(transparent)]
     Log(#[from] fasti_core::OpenError),
     /// The stored addresses of the first peers cannot be decoded.
-    #[error("the first members' addresses in the store are damaged")]
+    #[error("the stored bootstrap addresses are damaged")]
     DamagedPeers(#[source] postcard::Error),
     /// The key and the database in this directory belong to different offices.
-    #[error("the key in {} is another office's than the store's: restore both from the same backup", .0.display())]
+    #[error("the key in {} belongs to a different office than the database; restore both from the same backup", .0.display())]
     KeyMismatch(PathBuf),
     /// The backup interval is too short.
     #[error("the backup interval must be at least 1s, but is {0:?}")]
@@ -50,7 +50,7 @@ pub enum StartError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// `node.json` cannot be written to this directory.
-    #[error("node.json can't be written to {}", .0.display())]
+    #[error("cannot write node.json to {}", .0.display())]
     NodeFile(PathBuf, #[source] io::Error),
     /// The operating system did not provide a thread, a file descriptor or random bytes.
     #[error("cannot get system resources for the node")]
@@ -122,10 +122,10 @@ pub enum TlsError {
         key: PathBuf,
     },
     /// The key of the self-signed certificate cannot be loaded.
-    #[error("{} is not to be read or damaged: remove it for a new one", .0.display())]
+    #[error("{} is unreadable or damaged; delete it to generate a new one", .0.display())]
     SelfSignedKey(PathBuf, #[source] io::Error),
     /// A host name is not valid in a certificate.
-    #[error("a certificate can't have such a name: use ASCII (xn--…) in --http-name")]
+    #[error("invalid name for a certificate; use ASCII (xn--…) in --http-name")]
     InvalidName(#[source] rcgen::Error),
     /// The self-signed certificate cannot be generated.
     #[error("cannot generate a certificate")]

@@ -45,7 +45,7 @@ impl HttpServer {
             Ok((listener, path)) => (Some(listener), Some(path)),
             Err(error) => {
                 // The directory's path may be too long for a socket.
-                tracing::info!(%error, "calls on this machine go through the HTTP port, as the folder takes no socket");
+                tracing::info!(%error, "cannot create a socket in the data directory; the command line will use the HTTP port");
                 (None, None)
             }
         };
@@ -133,7 +133,7 @@ fn certificate(config: &HttpConfig, dir: &Path) -> Result<Option<Arc<Certificate
         _ if config.behind_proxy || ip.is_loopback() => {
             if !ip.is_loopback() {
                 tracing::warn!(
-                    "HTTP is in clear at {}, for a proxy that ends TLS: let a firewall admit the proxy alone",
+                    "serving unencrypted HTTP at {} for a TLS proxy; use a firewall to admit only the proxy",
                     config.address
                 );
             }
@@ -185,7 +185,7 @@ async fn renew(
         if certificate.renew() {
             file.certificate = Some(certificate.fingerprint());
             if let Err(error) = file.write(dir) {
-                tracing::warn!(%error, "node.json can't be written: calls on this machine don't trust the new certificate");
+                tracing::warn!(%error, "cannot write node.json; the command line will not trust the new certificate");
             }
         }
     }

@@ -23,7 +23,10 @@ pub(crate) async fn answer(
                 all.into_iter().map(|member| (member.office, member.addresses)).collect()
             })
         }
-        Err(_) => Err("the request can't be read; is its fasti of another version?".to_owned()),
+        Err(_) => {
+            Err("cannot read the request; does the joining node run another version of fasti?"
+                .to_owned())
+        }
     };
     if let Err(why) = &answer {
         tracing::warn!(?ticket, why, "refused a newcomer");
@@ -39,7 +42,7 @@ async fn admit(
     let JoinRequestV2 { level, version, admit } = request;
     // The connection proved one ticket's key; the request must be about the same.
     if admit.ticket != ticket {
-        return Err("the request is about another ticket".into());
+        return Err("the request is for another ticket".into());
     }
     let active = handle.ask(Status).await.map_err(|error| error.to_string())?.level.active;
     if level < active {

@@ -61,9 +61,7 @@ async fn run(shelf: Arc<Shelf>, dir: PathBuf, store: Arc<Store>, service: Arc<Ba
                 failures += 1;
                 let pause = shelf.schedule.pause_after(failures);
                 let seconds = pause.as_secs();
-                tracing::error!(
-                    "there is no new backup: {error:#}; it is tried again in {seconds} s"
-                );
+                tracing::error!("the backup failed: {error:#}; retrying in {seconds} s");
                 service.update_schedule(|it| {
                     it.failures += 1;
                     it.problem = Some(format!("{error:#}"));
@@ -121,7 +119,7 @@ impl Shelf {
                 && self.schedule.is_replaced(time, &times, last)
             {
                 fs::remove_file(&file)?;
-                tracing::info!(file = %file.display(), "removed a backup that had its time");
+                tracing::info!(file = %file.display(), "removed an expired backup");
             }
         }
         Ok(last)
@@ -146,7 +144,7 @@ impl Shelf {
         drop((snapshot, turn));
         let restored = trial::restore(unfinished.as_file(), &contents, &self.folder)?;
         if restored != held {
-            bail!("it holds other entries than the node: please report this");
+            bail!("its entries differ from the node's; please report this");
         }
         backup::finish(unfinished, &file, false).map_err(|error| self.unusable(error))?;
         tracing::info!(
@@ -154,7 +152,7 @@ impl Shelf {
             entries = contents.head.entries,
             bytes = contents.bytes,
             millis = started.elapsed().as_millis() as u64,
-            "took a backup, and restored it to check it"
+            "created and verified a backup"
         );
         Ok(time)
     }
@@ -164,17 +162,15 @@ impl Shelf {
         let folder = self.folder.display();
         let advice = match error.kind() {
             io::ErrorKind::NotFound | io::ErrorKind::NotADirectory => {
-                format!("there is no folder {folder}: make it, or mount its disk")
+                format!("directory {folder} not found; create it, or mount its disk")
             }
             io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
-                format!(
-                    "the node may not write to {folder}: let it belong to the user that runs the node"
-                )
+                format!("no permission to write to {folder}; make the node's user its owner")
             }
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
-                format!("there is no room in {folder}: make some, or keep backups for less time")
+                format!("no space left in {folder}; free some, or keep backups for less time")
             }
-            _ => format!("{folder} can't be used for backups: check its disk"),
+            _ => format!("cannot use {folder} for backups; check its disk"),
         };
         anyhow::Error::new(error).context(advice)
     }

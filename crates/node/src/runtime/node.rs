@@ -266,6 +266,6 @@ fn lower_thread_priority() {
     // On other systems this call would affect the whole process.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::setpriority_process(None, 10) {
-        tracing::debug!(%error, "readers keep their priority");
+        tracing::debug!(%error, "cannot lower the priority of reader threads");
     }
 }

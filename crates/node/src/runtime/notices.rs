@@ -61,7 +61,7 @@ pub(crate) fn start(handle: Handle, deliverer: Deliverer, store: Arc<Store>, pag
                     *before = after;
                     let row = serde_json::to_vec(&told).unwrap_or_default();
                     if let Err(error) = store.set(NOTIFIED, &row) {
-                        tracing::warn!(%error, "people may be told again what they were told");
+                        tracing::warn!(%error, "cannot record sent notifications; they may be repeated");
                     }
                 }
             }
@@ -80,7 +80,7 @@ async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<
     let Some(first) = new.first().filter(|_| !is_early) else { return known };
     let subject = match new.len() {
         1 => format!("Needs a decision: {}", first.title),
-        count => format!("{count} things need a decision"),
+        count => format!("{count} items need a decision"),
     };
     let texts: Vec<&str> = new.iter().map(|it| &*it.text).collect();
     let link = page.map(|page| format!("\nDecide here: {page}/#/today\n"));
@@ -92,7 +92,7 @@ async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<
         }
         Err(error) => {
             let problem = error.to_string();
-            tracing::warn!(system = %people.system, problem, "people can't be told what needs a decision");
+            tracing::warn!(system = %people.system, problem, "cannot send notifications about pending decisions");
             known
         }
     }

@@ -76,9 +76,7 @@ fn begin_anew_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> {
         return Ok(());
     }
     if known.is_some() && backup::has_own_log(store)? {
-        tracing::info!(
-            "this folder was copied or restored: what is written from now on goes into a new log"
-        );
+        tracing::info!("this data directory was copied or restored; new entries go into a new log");
         store.commit(&backup::begin_anew())?;
     }
     Ok(store.set(settings::FILE, file.as_bytes())?)
@@ -99,8 +97,8 @@ fn log_if_restored(store: &Store) -> Result<(), StartError> {
             _ => "?".into(),
         };
         tracing::info!(
-            "this node was restored from a backup of {time}: it fetches what came later from the others, and \
-             what is written from now on goes into a new log"
+            "this node was restored from a backup of {time}; it fetches later entries from its peers, and new entries go into a \
+             new log"
         );
     }
     Ok(())

@@ -52,14 +52,14 @@ fn run(store: &Store, dir: &Path, stopped: &mpsc::Receiver<()>) {
     while is_running() {
         // Logged one round late, because a shutdown also makes a compaction fail.
         if let Some(error) = failure {
-            tracing::warn!(error = %format!("{error:#}"), "the store's file can't be made smaller");
+            tracing::warn!(error = %format!("{error:#}"), "database compaction failed");
         }
         if checked.is_none_or(|last| last.elapsed() >= CHECKED_EVERY) {
             checked = Some(Instant::now());
             match apart(|| store.check()) {
                 // The node stops.
                 Ok(()) | Err(ReadError::Closed) => {}
-                Err(error) => tracing::error!(%error, "the disk lost something"),
+                Err(error) => tracing::error!(%error, "database integrity check failed"),
             }
         }
         failure = look(store, dir).err();
@@ -92,11 +92,6 @@ fn look(store: &Store, dir: &Path) -> anyhow::Result<()> {
     let after = store.bytes();
     store.set(settings::RENEWED, &after.to_be_bytes())?;
     store.set(settings::DESTROYED, &destroyed)?;
-    tracing::info!(
-        before,
-        after,
-        seconds = began.elapsed().as_secs(),
-        "the store goes on in a new file"
-    );
+    tracing::info!(before, after, seconds = began.elapsed().as_secs(), "compacted the database");
     Ok(())
 }

@@ -26,8 +26,8 @@ pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartEr
         store.succeed(new, &[(PREDECESSOR, &old.0)])?;
         tracing::warn!(
             office = %new, predecessor = %old,
-            "this office goes on under a new key: take a new backup now, as those made before hold the old one, which no member \
-             admits any more"
+            "this office now uses a new key; take a new backup, because earlier ones contain the old key, which members no \
+             longer accept"
         );
     }
     Ok(keys::replace(dir, SUCCESSOR)?)
@@ -38,7 +38,7 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Handle, store: Arc<
     let Ok(old) = <[u8; 32]>::try_from(old) else { return };
     loop {
         match handle.ask(Remove { office: OfficeId(old) }).await {
-            Ok(_) => tracing::info!("the old key is worth nothing any more"),
+            Ok(_) => tracing::info!("the old key is no longer valid"),
             // Somebody else did.
             Err(
                 CommandError::Only { .. }
@@ -46,13 +46,13 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Handle, store: Arc<
                 | CommandError::UnknownMember(_),
             ) if handle.services().health.not_admitted().is_none() => {}
             Err(error) => {
-                tracing::debug!(%error, "the old key can't be removed yet");
+                tracing::debug!(%error, "cannot remove the old key yet");
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 continue;
             }
         }
         if let Err(error) = store.set(PREDECESSOR, &[]) {
-            tracing::warn!(%error, "the store can't be written");
+            tracing::warn!(%error, "cannot write to the database");
         }
         return;
     }

@@ -47,7 +47,7 @@ impl SystemLog {
             Outcome::Confirmed { .. } => {
                 if let Some(News::Works(after, attempts)) = it.succeeded(now) {
                     let after_s = after.as_secs();
-                    tracing::info!(system, after_s, attempts, "an external system works again");
+                    tracing::info!(system, after_s, attempts, "an external system has recovered");
                 }
             }
             Outcome::Failed { reason, .. } => {
@@ -57,12 +57,16 @@ impl SystemLog {
                         event,
                         attempts,
                         reason,
-                        "an external system doesn't confirm; it is tried again"
+                        "an external system is not confirming deliveries; retrying"
                     );
                 }
             }
             Outcome::Gone { reason } => {
-                tracing::warn!(system, reason, "an external system says that it is gone for good");
+                tracing::warn!(
+                    system,
+                    reason,
+                    "an external system reports that it is permanently gone"
+                );
             }
         }
     }

@@ -54,7 +54,7 @@ impl Oracles {
         let about_peer = text.starts_with("entries that came from")
             || text.starts_with("a frame from")
             || text.contains("was refused")
-            || text.contains("writes faster than others can be asked");
+            || text.contains("exceeded the replication rate limit");
         // A clock that jumped back makes what is fetched after a restore look younger than the start.
         let about_fork = text.contains("signed two different histories")
             || text.contains("was written elsewhere");

@@ -125,7 +125,7 @@ impl Store {
                     Record::Row { table, key, value } => {
                         let table = Table::ALL.into_iter().find(|it| it.name() == table);
                         let table = table.ok_or_else(|| BackupError::Unsound {
-                            what: "rows of a table that there isn't".into(),
+                            what: "rows of an unknown table".into(),
                         })?;
                         rows.push(Row { table, key, value: Some(value) });
                     }

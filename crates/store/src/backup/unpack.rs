@@ -50,8 +50,8 @@ pub(super) struct Block {
 impl<R: Read> Unpacker<R> {
     pub(super) fn open(source: R) -> Result<Self, BackupError> {
         let mut blocks = BlockReader::open(source, &opening())?;
-        let head = blocks.next()?.ok_or_else(|| unsound("it has no head"))?;
-        let head = postcard::from_bytes(&head).map_err(|_| unsound("its head can't be read"))?;
+        let head = blocks.next()?.ok_or_else(|| unsound("it has no header"))?;
+        let head = postcard::from_bytes(&head).map_err(|_| unsound("its header is unreadable"))?;
         Ok(Self { blocks, head, key: None })
     }
 
@@ -62,7 +62,7 @@ impl<R: Read> Unpacker<R> {
         let (mut rest, mut records) = (&plain[..], Vec::new());
         while !rest.is_empty() {
             let (record, after) =
-                postcard::take_from_bytes(rest).map_err(|_| unsound("a record can't be read"))?;
+                postcard::take_from_bytes(rest).map_err(|_| unsound("a record is unreadable"))?;
             self.note(&record)?;
             records.push(record);
             rest = after;
@@ -89,7 +89,7 @@ fn fits(key: &[u8; 32], head: &Head) -> Result<(), BackupError> {
     if Signer::from_seed(key).office() == head.office {
         return Ok(());
     }
-    Err(unsound("the key is another office's"))
+    Err(unsound("the key belongs to another office"))
 }
 
 fn unsound(what: &str) -> BackupError {

@@ -81,7 +81,7 @@ pub fn text(report: &ReportView) -> String {
     }
     report.erased.iter().for_each(|it| wrap(&mut out, "  ", &erased(it)));
     if !report.heads.is_empty() {
-        out.push_str("\nunder the entries\n");
+        out.push_str("\nas of the entries\n");
     }
     report.heads.iter().for_each(|head| wrap(&mut out, "  ", &head.to_string()));
     clean(&out)
@@ -100,9 +100,11 @@ fn holders(out: &mut String, policy: &PolicyReport) {
     for holder in &policy.holders {
         let since = match (holder.since, holder.entry) {
             (Some(since), Some(_)) => {
-                format!("since {} at the latest, by what it wrote", utc(since))
+                format!("since {} at the latest, shown by a later entry", utc(since))
             }
-            (Some(since), None) => format!("since {} at the latest, by its word", utc(since)),
+            (Some(since), None) => {
+                format!("since {} at the latest, by its acknowledgment", utc(since))
+            }
             (None, _) => NO_RECEIPT.into(),
         };
         wrap(out, INDENT, &format!("{}: {since}", holder.name));

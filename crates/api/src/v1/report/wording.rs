@@ -29,9 +29,9 @@ pub(super) const NO_POLICY: &str = "No policy had been published or proposed.";
 /// As people say it.
 pub(super) fn as_of_words(report: &ReportView) -> String {
     match &report.as_of {
-        AsOf::Now => format!("all that {} held at {}", report.name, utc(report.made)),
-        AsOf::Time(at) => format!("what was written until {}", utc(*at)),
-        AsOf::Entries(_) => "what lies under the entries named below".into(),
+        AsOf::Now => format!("all entries that {} had at {}", report.name, utc(report.made)),
+        AsOf::Time(at) => format!("entries written until {}", utc(*at)),
+        AsOf::Entries(_) => "the entries listed below and their ancestors".into(),
     }
 }
 
@@ -154,7 +154,7 @@ pub(super) fn changes(policy: &PolicyReport) -> Vec<String> {
         .map(|path| {
             let name = field_name(path).unwrap_or(path);
             format!(
-                "{name}: {} was approved, {} is there now",
+                "{name}: {} was approved, and it is now {}",
                 describe_term(&approved.content, path).unwrap_or_else(|| said(then.get(path))),
                 describe_term(&view.content, path).unwrap_or_else(|| said(now.get(path)))
             )
@@ -173,7 +173,7 @@ pub(super) fn signer(by: &SignatureView) -> String {
 /// When somebody wrote something, by their own clock; and whether others' say that this can't be.
 pub(super) fn dated(by: &SignatureView) -> String {
     match by.impossible {
-        true => format!("{} (A DATE THAT CAN'T BE, by other offices' entries)", utc(by.time)),
+        true => format!("{} (IMPOSSIBLE DATE, according to other offices' entries)", utc(by.time)),
         false => utc(by.time),
     }
 }

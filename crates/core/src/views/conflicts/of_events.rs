@@ -32,13 +32,13 @@ pub(super) fn field(
         let Some(at) = log.graph().index_by_prefix(&written.by) else { continue };
         let value = written.leaf.to_json();
         if choices.iter().all(|choice| choice.keep != value) {
-            choices.push(choice(value.clone(), format!("{value} shows at every office")));
+            choices.push(choice(value.clone(), format!("every office shows {value}")));
         }
         let label =
-            if values.is_empty() { "shows until someone decides" } else { "written as well" };
+            if values.is_empty() { "shown until the conflict is resolved" } else { "also written" };
         values.push(conflict_value(log, at, value, label));
     }
-    let problem = format!("{path} was edited by offices that did not know of each other's edits");
+    let problem = format!("{path} was edited concurrently at different offices");
     ConflictView {
         path: path.to_owned(),
         values,
@@ -64,7 +64,7 @@ pub(super) fn guest(
         path: path.to_owned(),
         values: vec![
             conflict_value(log, guest.remover, Value::Null, "removed"),
-            conflict_value(log, guest.editor, edited.clone(), "edited, not knowing that"),
+            conflict_value(log, guest.editor, edited.clone(), "edited concurrently"),
         ],
         choices: vec![
             choice(Value::Null, format!("{name} stays removed")),
@@ -79,8 +79,7 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
     let mut concurrent = history::edits(log, calendars, uid);
     concurrent.retain(|at| log.is_concurrent(*at, &cancellations));
     let (mut fields, mut values) = (fields_by_entry(log, calendars, uid), Vec::new());
-    for (entries, label) in [(cancellations, "cancelled"), (concurrent, "edited, not knowing that")]
-    {
+    for (entries, label) in [(cancellations, "cancelled"), (concurrent, "edited concurrently")] {
         let value = |at| {
             conflict_value(log, at, Value::Object(fields.remove(&at).unwrap_or_default()), label)
         };
@@ -90,13 +89,13 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
     }
     let kind = calendars.event(log, uid).map_or(Kind::Event, |copy| copy.event.kind());
     let choices = vec![
-        choice(Status::CANCELED, "it stays cancelled, at every office"),
+        choice(Status::CANCELED, "it stays canceled at every office"),
         choice(
             Status::reinstated(kind),
-            "it takes place, as edited, at every office; what it gave up has to be booked again",
+            "it takes place as edited at every office; released resources must be booked again",
         ),
     ];
-    let problem = "it was cancelled while somebody edited it who did not know that".into();
+    let problem = "it was canceled and edited concurrently".into();
     ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Cancelled, problem) }
 }
 
@@ -124,14 +123,14 @@ pub(super) fn orphan(
     let start = event.get("start").cloned().unwrap_or_default();
     let values = [
         editor.map(|at| conflict_value(log, at, Value::Object(patch), "changed this occurrence")),
-        mover.map(|at| conflict_value(log, at, start, "changed when the series takes place")),
+        mover.map(|at| conflict_value(log, at, start, "changed the schedule of the series")),
     ];
     let nearest = fasti_calendar::nearest(&event, id).map(|start| {
         choice(start.to_string(), format!("what was changed holds for the occurrence of {start}"))
     });
     let others = [
-        choice(DROP, "the series takes place as it is; what was changed is dropped"),
-        choice(ADD, "it takes place as it was changed, beside the series"),
+        choice(DROP, "keep the series as it is, and discard the changed occurrence"),
+        choice(ADD, "keep the changed occurrence in addition to the series"),
     ];
     let problem = format!("its occurrence of {id} was changed while somebody moved the series");
     ConflictView {
@@ -153,9 +152,9 @@ pub(super) fn moved(
     let (room, booker) = (&register.description().name, log.name_of(office));
     let (path, value) = moved::moved_field(log, calendars, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
-        ("cancelled", format!("{room} is given up"))
+        ("cancelled", format!("{room} is released"))
     } else {
-        ("moved", format!("{room} is booked for the time that the event has now"))
+        ("moved", format!("{room} is booked for the event's current time"))
     };
     let deciders = format!("for {booker}, and the owner of {room}");
     let mover = log.name_of(&log.graph().author(at));

@@ -22,7 +22,7 @@ pub(super) fn contested(
 ) -> Option<ConflictView> {
     let policy = policies::current(log, calendars, uid)?;
     let (kind, problem, label) = if policy.disputed {
-        let problem = "approvers who did not know of each other decided differently";
+        let problem = "approvers made conflicting decisions concurrently";
         (ConflictKind::Dispute, problem, "working copy")
     } else {
         let problem = "a change is pending; calendars and reports show the approved version";
@@ -67,9 +67,7 @@ fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
             format!("version {version} shows, and is approved by your office (for approvers)");
         choice(version.clone(), effect)
     });
-    versions
-        .chain([choice("withdraw", "no version is approved any more (for approvers)")])
-        .collect()
+    versions.chain([choice("withdraw", "no version remains approved (for approvers)")]).collect()
 }
 
 /// The fields in which the working copy and the approved versions are not all equal.

@@ -90,12 +90,7 @@ pub(super) fn dropped(
         path: format!("{OVERRIDES}/{id}"),
         values: vec![
             conflict_value(log, dropper, json!({ EXCLUDED: true }), "cancelled"),
-            conflict_value(
-                log,
-                editor,
-                event::unflatten(&patch).into(),
-                "edited, not knowing that",
-            ),
+            conflict_value(log, editor, event::unflatten(&patch).into(), "edited concurrently"),
         ],
         choices: vec![
             choice(Status::CANCELED, "this occurrence stays canceled"),

@@ -46,10 +46,10 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     let width = terminal_size::terminal_size().map_or(WIDTH, |(width, _)| usize::from(width.0));
     let mut out = days(&all, first, &marks, width);
     if out.is_empty() {
-        let _ = writeln!(out, "nothing from {from} to {to}");
+        let _ = writeln!(out, "no events from {from} to {to}");
     }
     if more {
-        let _ = writeln!(out, "and more: ask for fewer days");
+        let _ = writeln!(out, "more events follow; request fewer days");
     }
     let _ = writeln!(out, "{DIM}times in {}{DIM:#}", clean(zone));
     Ok(out)

@@ -37,7 +37,7 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         return lines.collect();
     }
     if found.is_empty() {
-        return Ok("nothing was recorded then; --from says since when to look\n".into());
+        return Ok("no records in that period; use --from to look further back\n".into());
     }
     let rows = found.iter().map(|(at, it)| {
         let outcome = match &it.refused {

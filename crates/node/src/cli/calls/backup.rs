@@ -29,14 +29,11 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         return Ok(String::new());
     }
     if !args.force && file.symlink_metadata().is_ok() {
-        bail!(
-            "{} is there already: choose another name, or replace it with --force",
-            file.display()
-        );
+        bail!("{} already exists; choose another name, or replace it with --force", file.display());
     }
     // Under its name there is only ever a whole one.
     let unfinished = backup::begin(file)
-        .with_context(|| format!("{} can't be written: check its folder", file.display()))?;
+        .with_context(|| format!("cannot write {}; check its directory", file.display()))?;
     let contents = take(dir, *key, io::BufWriter::new(unfinished.as_file()))?;
     backup::finish(unfinished, file, args.force)
         .with_context(|| format!("{} can't be written", file.display()))?;
@@ -49,15 +46,15 @@ fn keep_private(output: &File) -> anyhow::Result<()> {
     let open = metadata.is_file() && metadata.permissions().mode() & 0o077 != 0;
     if open && output.set_permissions(Permissions::from_mode(0o600)).is_err() {
         bail!(
-            "others could read the office's key in this file, which belongs to another user: call `umask 077` first, or \
-             let `fasti backup FILE` make the file"
+            "other users could read the office's key in this file; run `umask 077` first, or let `fasti backup FILE` create the \
+             file"
         );
     }
     Ok(())
 }
 
 fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents> {
-    let failed = "no backup was made";
+    let failed = "the backup failed";
     if let Some(client) = Client::find(dir)?
         && let Some(stream) = client.stream("/v1/backup").context(failed)?
     {
@@ -66,7 +63,7 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     // Nobody else has it open: that nobody writes to it meanwhile is the lock's part.
     let store = Store::open(dir, CACHE_BYTES).map_err(|error| match error {
         OpenError::InUse { .. } => anyhow::anyhow!(
-            "a node that runs in {} is starting or stopping: try again in a moment",
+            "the node in {} is starting or stopping; try again in a moment",
             dir.display()
         ),
         error => error.into(),
@@ -82,7 +79,7 @@ fn told(file: &str, contents: &Contents, json: bool) -> String {
         return print::pretty(&facts);
     }
     print::card(file, cells(contents))
-        + "it holds the office's secret key: whoever has it is the office, so keep it as you keep the key\n"
+        + "the backup contains the office's private key; anyone who has it can act as this office, so store it securely\n"
 }
 
 /// What is in a backup, for programs.

@@ -114,8 +114,8 @@ fn state(it: &BookingView) -> Cell {
         (BookingState::Cancelled, _) => cell("cancelled"),
         (BookingState::Tentative, None) => styled("tentative", YELLOW),
         (BookingState::Tentative, Some(owner)) => {
-            let gone = if owner.member { "" } else { ", which is no member" };
-            styled(format!("tentative, waits for {}{gone}", clean(&owner.name)), YELLOW)
+            let gone = if owner.member { "" } else { ", which is no longer a member" };
+            styled(format!("tentative, waiting for {}{gone}", clean(&owner.name)), YELLOW)
         }
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::
     Ok(if json {
         pretty(&written)
     } else {
-        format!("decided, in entry {}\n", plain(&written["entry"]))
+        format!("resolved in entry {}\n", plain(&written["entry"]))
     })
 }
 
@@ -47,10 +47,10 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
     let of_others = status.conflicts.saturating_sub(status.to_decide);
     let more = match (others, of_others) {
         (true, _) | (_, 0) => String::new(),
-        (_, count) => format!("{count} wait for others: fasti conflicts --others\n"),
+        (_, count) => format!("{count} are for others to resolve: fasti conflicts --others\n"),
     };
     if conflicts.is_empty() {
-        return Ok(format!("nothing needs a decision\n{more}"));
+        return Ok(format!("no conflicts to resolve\n{more}"));
     }
     let mut out = String::new();
     for conflict in &conflicts {
@@ -64,7 +64,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         let rows = values.map(|(place, value)| row(place == 0, value)).collect();
         out.push_str(&table(["VALUE", "OFFICE", "WRITTEN", ""], rows));
         let _ =
-            writeln!(out, "decide: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
+            writeln!(out, "resolve: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
         // Of a field any value can be kept, and those above say enough.
         if conflict.kind != ConflictKind::Field {
             let choice = |it: &ChoiceView| [cell(format!("  {}", plain(&it.keep))), cell(&it.does)];
@@ -74,7 +74,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         out.push('\n');
     }
     if answer["next"].is_string() {
-        out.push_str("There are more, which are shown when some of these are decided.\n");
+        out.push_str("More conflicts will be listed after you resolve some of these.\n");
     } else {
         out.pop();
     }

@@ -126,7 +126,7 @@ fn list(
         (Some(from), Some(to)) => {
             let (all, more) =
                 occurrences(client, from.as_str(), to.as_str(), "UTC", Version::Working)?;
-            anyhow::ensure!(!more, "that is more than an answer holds: ask for fewer days");
+            anyhow::ensure!(!more, "too many results; request fewer days");
             all
         }
         (from, to) => all(client, from, to)?,
@@ -189,7 +189,7 @@ fn when(event: &Value) -> String {
         format!(" for {short}")
     });
     let duration = duration.unwrap_or_default();
-    let zone = event["timeZone"].as_str().unwrap_or("local time wherever one is");
+    let zone = event["timeZone"].as_str().unwrap_or("floating local time");
     format!("{}{duration} ({zone})", start(event))
 }
 
@@ -274,7 +274,7 @@ fn merge_patch(assignments: Vec<Assignment>) -> Result<Object, clap::Error> {
 }
 
 fn set_twice(path: &[String]) -> clap::Error {
-    let message = format!("{} is set twice, or along with what contains it\n", path.join("/"));
+    let message = format!("{} is set twice, or together with its parent\n", path.join("/"));
     clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, message)
 }
 
@@ -314,7 +314,7 @@ mod tests {
         let mut call = json!({ "start": "2024-04-01T09:00:00", "duration": "PT1H", "timeZone": "America/Denver" });
         assert_eq!(when(&call), "2024-04-01 09:00 for 1h (America/Denver)");
         call["timeZone"] = Value::Null;
-        assert_eq!(when(&call), "2024-04-01 09:00 for 1h (local time wherever one is)");
-        assert_eq!(when(&json!({})), "? (local time wherever one is)");
+        assert_eq!(when(&call), "2024-04-01 09:00 for 1h (floating local time)");
+        assert_eq!(when(&json!({})), "? (floating local time)");
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
         FeedCall::Remove { id } => {
             let path = format!("/v1/feeds/{}", path_segment(&id));
             let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            let text = format!("the feed of {} has ended\n", clean(&plain(&answer["calendar"])));
+            let text = format!("removed the feed of {}\n", clean(&plain(&answer["calendar"])));
             Ok(if json { pretty(&answer) } else { text })
         }
     }
@@ -32,7 +32,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&answer));
     }
     if feeds.is_empty() {
-        return Ok("there are no feeds; fasti feed add CALENDAR makes one\n".into());
+        return Ok("no feeds; create one with fasti feed add CALENDAR\n".into());
     }
     let rows = feeds.iter().map(|feed: &Value| {
         [

@@ -86,7 +86,7 @@ impl Job<'_> {
                 true => report.found = groups.into_iter().count(),
                 false => self.send_all(client, groups, &mut report)?,
             }
-            reading.join().map_err(|_| anyhow!("{name} can't be read; please report this"))
+            reading.join().map_err(|_| anyhow!("cannot read {name}; please report this"))
         })?;
         let flag = |option: &str| format!("--{}", option.replace('_', "-"));
         report.finish(messages.map_err(|error| anyhow!("{name}: {}", error.explain(flag)))?);

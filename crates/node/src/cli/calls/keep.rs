@@ -29,7 +29,7 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
         asked["hold"] = json!(&hold);
     }
     if asked.as_object().is_some_and(|it| it.len() == 1) {
-        bail!("say for how long, such as 7y or ever; or --hold REASON, or --release");
+        bail!("specify a period such as 7y or ever, or use --hold REASON or --release");
     }
     let may_erase = release || matches!(term, Some(Term(Some(_)))) && hold.is_none();
     let mut plan = String::new();
@@ -58,7 +58,7 @@ fn list(client: &Client, as_json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&json!({ "kept": status.kept })));
     }
     if status.kept.is_empty() {
-        return Ok("all calendars are kept for ever\n".into());
+        return Ok("all calendars are kept forever\n".into());
     }
     Ok(kept(&status.kept))
 }

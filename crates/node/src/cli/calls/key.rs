@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<String> {
     if dir.join(SUCCESSOR).exists() {
-        bail!("a new key is ready already: restart the node, which then uses it");
+        bail!("a new key is already prepared; restart the node to use it");
     }
     let seed = keys::find_or_draw_as(dir, NEXT)?;
     let signer = Signer::from_seed(&seed);
@@ -42,8 +42,8 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     while !is_held(&status()?.members, new) {
         if Instant::now() > end {
             bail!(
-                "no other member has received the new key yet: see that this node is connected (fasti status), \
-                 then repeat this call; until then the old key stays in use"
+                "no other member has received the new key yet; check that this node is connected (fasti status), then repeat \
+                 this command; the old key stays in use until then"
             );
         }
         std::thread::sleep(Duration::from_millis(100));
@@ -53,8 +53,8 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
         pretty(&json!({ "office": new, "predecessor": old }))
     } else {
         format!(
-            "the new key is ready; restart the node to use it\noffice  {new}\n\
-             then take a new backup: no member admits the old key any more, which is the one that earlier backups hold\n"
+            "the new key is ready; restart the node to use it\noffice  {new}\nthen take a new backup: earlier backups contain \
+             the old key, which members no longer accept\n"
         )
     })
 }

@@ -26,7 +26,7 @@ pub(crate) fn man(args: &ManArgs, json: bool) -> anyhow::Result<String> {
         None => page(find(&args.call)?),
         Some(folder) => {
             let pages = write_all(folder)
-                .with_context(|| format!("the pages can't be written to {}", folder.display()))?;
+                .with_context(|| format!("cannot write the man pages to {}", folder.display()))?;
             Ok(if json {
                 print::pretty(&serde_json::json!({ "pages": pages }))
             } else {
@@ -136,7 +136,7 @@ fn find(call: &[String]) -> anyhow::Result<clap::Command> {
         found = match found.find_subcommand(name) {
             Some(call) => call.clone(),
             None => bail!(
-                "there is no call `fasti {}`; `fasti --help` lists them",
+                "unknown command `fasti {}`; see `fasti --help`",
                 print::clean(&call.join(" "))
             ),
         };
@@ -215,7 +215,7 @@ mod tests {
         assert!(of("").unwrap().contains("EXIT STATUS"));
         assert!(of("event add").unwrap().contains("fasti\\-event\\-add"));
         let wrong = of("event frob").unwrap_err().to_string();
-        assert!(wrong.contains("no call `fasti event frob`"), "{wrong}");
+        assert!(wrong.contains("unknown command `fasti event frob`"), "{wrong}");
     }
 
     #[test]

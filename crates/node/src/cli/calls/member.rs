@@ -48,7 +48,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     let members: Vec<FormerMemberView> = read(&answer["members"])?;
     if members.is_empty() {
-        return Ok("nobody was removed\n".into());
+        return Ok("no office was removed\n".into());
     }
     let now = Timestamp::now();
     let row = |member: &FormerMemberView| {
@@ -73,15 +73,15 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
     let MemberView { office, name, .. } = find(&members, who)?;
     if !yes {
         ask::confirm(&format!(
-            "This ends {name}'s membership for ever: its key and its open tickets will be worth nothing, and \
-             it can only come back as a new office.\nRemove {name}?"
+            "This permanently ends {name}'s membership. Its key and open tickets become invalid, and it can return only as a new \
+             office.\nRemove {name}?"
         ))?;
     }
     client.ask("DELETE", &format!("/v1/members/{office}"), None, None)?;
     Ok(if json {
         pretty(&json!({ "office": office, "name": name }))
     } else {
-        format!("{name} is no member any more\n")
+        format!("{name} is no longer a member\n")
     })
 }
 
@@ -98,10 +98,10 @@ pub(crate) fn find<'a>(members: &'a [MemberView], who: &str) -> anyhow::Result<&
     let found = if by_name.is_empty() { by_id().collect() } else { by_name };
     match found[..] {
         [one] => Ok(one),
-        [] => bail!("there is no member {who:?}; `fasti member list` has them"),
+        [] => bail!("member {who:?} not found; see `fasti member list`"),
         _ => {
             let ids: Vec<String> = found.iter().map(|it| it.office.to_string()).collect();
-            bail!("several members are called {who:?}; say which by id: {}", ids.join(", "))
+            bail!("several members are named {who:?}; use an ID: {}", ids.join(", "))
         }
     }
 }
@@ -133,7 +133,7 @@ fn row(member: &MemberView, now: Timestamp) -> [Cell; 7] {
     let seen = match member.last_seen {
         _ if member.this => "now".into(),
         Some(time) => ago(time, now),
-        None => "not since start".into(),
+        None => "not since startup".into(),
     };
     let name = match member.shared_ticket {
         true => styled(format!("{} (ticket used twice!)", member.name), RED),

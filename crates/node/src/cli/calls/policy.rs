@@ -45,8 +45,8 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             let on = on == Switch::On;
             client.ask("PUT", "/v1/four-eyes", None, Some(&json!({ "on": on })))?;
             let told = match on {
-                true => "nobody approves what they wrote or proposed themselves\n",
-                false => "approvers may approve what they wrote or proposed themselves\n",
+                true => "approvers cannot approve their own changes or proposals\n",
+                false => "approvers can approve their own changes and proposals\n",
             };
             Ok(if json { pretty(&json!({ "on": on })) } else { told.into() })
         }

@@ -74,7 +74,7 @@ fn about(
         out.push('\n');
     }
     if more {
-        out.push_str("there is more: ask for fewer days with --from and --to\n");
+        out.push_str("more results follow; request fewer days with --from and --to\n");
     }
     Ok(out + &note)
 }
@@ -92,7 +92,7 @@ fn proof(client: &Client, format: &str, args: &ReportArgs) -> anyhow::Result<Str
         return client.text("/v1/status");
     };
     io::copy(&mut stream, &mut out).context(
-        "the bundle broke off, so that what was written of it proves nothing; the node's log says why",
+        "the export was interrupted, and the partial bundle is not valid; see the node's log",
     )?;
     out.flush()?;
     Ok(String::new())

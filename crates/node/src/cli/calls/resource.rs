@@ -35,7 +35,7 @@ pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::R
             }
             let all: Vec<ResourceView> = read(&answer["resources"])?;
             Ok(match all.is_empty() {
-                true => "nothing to book; add something: fasti resource add NAME\n".into(),
+                true => "no resources; add one with fasti resource add NAME\n".into(),
                 false => resources(&all),
             })
         }
@@ -86,7 +86,7 @@ fn resources(all: &[ResourceView]) -> String {
             cell(&it.owner.name),
             match it.owner.member {
                 true => cell(""),
-                false => styled("is no member: give it another --owner", YELLOW),
+                false => styled("is no longer a member: set another --owner", YELLOW),
             },
             cell(&it.address),
             cell(it.id.to_string()),
@@ -115,7 +115,7 @@ fn free(client: &Client, args: &FreeArgs, json: bool) -> anyhow::Result<String> 
     }
     let all: Vec<FreeView> = read(&answer["free"])?;
     if all.is_empty() {
-        return Ok("it is booked all that time; ask for more days with --to\n".into());
+        return Ok("it is fully booked in that period; extend it with --to\n".into());
     }
     let mut out = String::new();
     for it in all {

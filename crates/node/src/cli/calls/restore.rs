@@ -36,13 +36,13 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     let contents = check(BufReader::new(&file)).with_context(|| name.clone())?;
     let Some(key) = contents.key else {
         bail!(
-            "{name} has no key in it, as it was not made by `fasti backup`: take one with that, or put the office's \
-             key into an empty folder and join again"
+            "{name} contains no key because it was not created by `fasti backup`; create a backup with that command, or put the \
+             office's key into an empty directory and join again"
         );
     };
     if args.check {
         let frontier = trial::restore(&file, &contents, &room_for(&args.file))
-            .with_context(|| format!("{name} can't be relied on"))?
+            .with_context(|| format!("{name} failed verification"))?
             .to_string();
         if json {
             let mut facts = facts(&contents);
@@ -51,8 +51,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         }
         let mut cells = cells(&contents);
         cells.push(("frontier", print::cell(frontier)));
-        let whole =
-            "it is whole: it was restored, a node could open that, and every entry was there\n";
+        let whole = "the backup is intact: a trial restore opened and contained every entry\n";
         return Ok(print::card(&name, cells) + whole);
     }
     let plan = if args.dry_run {
@@ -60,7 +59,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     } else {
         file.rewind()?;
         make(dir, &file, &contents, &key)
-            .with_context(|| format!("{} was not made", dir.display()))?
+            .with_context(|| format!("cannot create {}", dir.display()))?
     };
     if json {
         let mut facts = facts(&contents);
@@ -101,7 +100,7 @@ fn open(file: &Path) -> anyhow::Result<File> {
     }
     let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     if !input.metadata()?.is_file() {
-        bail!("it is read twice, so it has to be a file: fasti restore - < FILE");
+        bail!("the backup is read twice, so it must be a file: fasti restore - < FILE");
     }
     Ok(input)
 }
@@ -116,7 +115,7 @@ fn room_for(file: &Path) -> PathBuf {
 fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
     if has_node(dir) {
         bail!(
-            "{0} holds a node already: choose another folder with --dir, or stop that node and move {0} away first",
+            "{0} already contains a node; choose another directory with --dir, or stop that node and move {0} away first",
             dir.display()
         );
     }
@@ -131,10 +130,7 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
     };
     for file in files {
         if file?.file_name() != OF_THE_SYSTEM {
-            bail!(
-                "{} is not empty: choose a folder with --dir that is, or that isn't there yet",
-                dir.display()
-            );
+            bail!("{} is not empty; choose an empty or new directory with --dir", dir.display());
         }
     }
     Ok(())
@@ -143,7 +139,7 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
 /// Makes the node in the folder, whole or not at all.
 fn make(dir: &Path, backup: &File, checked: &Contents, key: &[u8; 32]) -> anyhow::Result<Plan> {
     let is_new = !dir.exists();
-    folder::make(dir).context("it can't be made")?;
+    folder::make(dir).context("cannot create the directory")?;
     let made = fill(dir, backup, checked, key);
     if made.is_err() && is_new {
         // It says more why it was not made than why it can't be removed.
@@ -162,7 +158,7 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
         .prefix(RESTORING)
         .rand_bytes(0)
         .tempdir_in(dir)
-        .context("it can't be written to")?;
+        .context("cannot write to the directory")?;
     let (store, contents) = Store::restore(unfinished.path(), BufReader::new(backup))?;
     let log = AuditLog::new(unfinished.path(), None);
     backup.rewind()?;

@@ -53,23 +53,21 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     if status.awaited > 0 {
         let left = counted(status.awaited, "entry is", "entries are");
-        facts.push(("coming", styled(format!("{left} on their way from another office"), YELLOW)));
+        facts
+            .push(("coming", styled(format!("{left} still to fetch from another office"), YELLOW)));
     }
     if status.merging > 0 {
         let left = counted(status.merging, "event has", "events have");
-        facts.push((
-            "merging",
-            styled(format!("{left} yet to be merged with what has come"), YELLOW),
-        ));
+        facts.push(("merging", styled(format!("{left} waiting to be merged"), YELLOW)));
     }
     if status.unverified > 0 {
         let shown = counted(status.unverified, "event is", "events are");
-        let why = "shown as another office has them, until the entries have come that prove them";
+        let why = "unverified previews from another office, until their entries arrive";
         facts.push(("unverified", styled(format!("{shown} {why}"), YELLOW)));
     }
     if let Some(clock) = status.clock.filter(|it| it.off) {
         let (then, style) = match clock.stops {
-            true => ("nothing is written until it is set", RED),
+            true => ("writes are blocked until it is corrected", RED),
             false => ("one of them is wrong", YELLOW),
         };
         let offices = counted(clock.offices, "linked office", "linked offices");
@@ -83,9 +81,14 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     let troubles = [
         ("conflicts", status.to_decide, YELLOW, "need a decision: fasti conflicts"),
-        ("deferred", status.deferred, RED, "entries come from a later version: upgrade this node"),
-        ("rejected", status.rejected, YELLOW, "entries count for nothing"),
-        ("missing", status.missing, YELLOW, "entries came without what they say: it is asked for"),
+        ("deferred", status.deferred, RED, "entries need a newer version: upgrade this node"),
+        ("rejected", status.rejected, YELLOW, "entries were rejected and have no effect"),
+        (
+            "missing",
+            status.missing,
+            YELLOW,
+            "entries arrived without their bodies, which are being fetched",
+        ),
         (
             "elsewhere",
             status.elsewhere,
@@ -96,7 +99,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             "forks",
             status.forks,
             RED,
-            "logs have two histories: a copied folder, a restored backup, or a liar",
+            "logs are forked: a copied data directory, a restored backup, or a malicious member",
         ),
     ];
     for (name, count, style, what) in troubles {
@@ -115,11 +118,11 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
 /// Those that the node takes by itself.
 fn backups(backups: &Backups) -> Cell {
     let last = match backups.last {
-        Some(last) => format!("last good one {}", ago(last, Timestamp::now())),
+        Some(last) => format!("last verified {}", ago(last, Timestamp::now())),
         None => "none yet".into(),
     };
     match &backups.problem {
-        Some(problem) => styled(format!("{last}; no new one: {problem}"), RED),
+        Some(problem) => styled(format!("{last}; the latest attempt failed: {problem}"), RED),
         None => cell(last),
     }
 }

@@ -95,7 +95,7 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
         let text =
             std::fs::read(file).with_context(|| format!("{} can't be read", file.display()))?;
         options["oauth"] = serde_json::from_slice(&text)
-            .with_context(|| format!("{} is no JSON", file.display()))?;
+            .with_context(|| format!("{} is not valid JSON", file.display()))?;
     }
     if options != json!({}) {
         body.insert("options".into(), options);
@@ -137,7 +137,7 @@ fn with_secret(answer: &Value) -> anyhow::Result<String> {
     // Others have a log-in of their own, and check no signatures.
     if url.starts_with("http") && answer["kind"] != "feed" {
         let secret = plain(&answer["secret"]);
-        let _ = writeln!(out, "secret, which is not shown again:\n{secret}");
+        let _ = writeln!(out, "secret (shown only once):\n{secret}");
     }
     Ok(out)
 }
@@ -181,7 +181,7 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
         }
         SystemCall::Remove { name } => {
             client.ask("DELETE", &path(&name), None, None)?;
-            let text = format!("nothing is delivered to {} any more\n", clean(&name));
+            let text = format!("removed subscription {}\n", clean(&name));
             Ok(if json { pretty(&json!({ "name": name })) } else { text })
         }
         SystemCall::Test { name } => {
@@ -189,7 +189,8 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
             if answer["delivered"] != json!(true) {
                 return Err(anyhow!("not delivered: {}", plain(&answer["problem"])));
             }
-            let text = format!("delivered; it answered {}\n", clean(&plain(&answer["answer"])));
+            let text =
+                format!("delivered; the response was {}\n", clean(&plain(&answer["answer"])));
             Ok(if json { pretty(&answer) } else { text })
         }
         SystemCall::Check { name } => {
@@ -201,7 +202,7 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
                 return Ok(pretty(&answer));
             }
             let until = answer["old_secret_until"].as_i64().map(time).unwrap_or_default();
-            Ok(format!("the old secret is good until {until}\n{}", with_secret(&answer)?))
+            Ok(format!("the old secret is valid until {until}\n{}", with_secret(&answer)?))
         }
     }
 }
@@ -220,7 +221,7 @@ fn checked(answer: &Value, json: bool) -> anyhow::Result<String> {
         return Ok(out);
     }
     anstream::print!("{out}");
-    Err(anyhow!("it doesn't do all that is asked of it"))
+    Err(anyhow!("some checks failed"))
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
@@ -230,7 +231,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     let all: Vec<SubscriptionView> = read(&answer["subscriptions"])?;
     if all.is_empty() {
-        return Ok("nothing is delivered; begin with: fasti system add NAME URL\n".into());
+        return Ok("no subscriptions; add one with fasti system add NAME URL\n".into());
     }
     let row = |(index, it): (usize, &SubscriptionView)| {
         [
@@ -279,7 +280,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         ("types", listed(types.iter().cloned().collect())),
         ("calendars", listed(calendars.iter().cloned().collect())),
         ("offices", listed(offices.iter().map(ToString::to_string).collect())),
-        ("policies", cell(if *approved { "only as they were approved" } else { "as they stand" })),
+        ("policies", cell(if *approved { "approved versions only" } else { "current versions" })),
         ("pending", cell(it.pending.to_string())),
         ("dead", dead(it.dead)),
         ("confirmed", cell(format!("{} since the node started", it.confirmed))),
@@ -295,7 +296,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         facts.push(("room", cell(room.to_string())));
     }
     if it.backlog {
-        facts.push(("backlog", cell("what was there before is still being looked at")));
+        facts.push(("backlog", cell("existing events are still being queued")));
     }
     if let Some(problem) = &it.problem {
         facts.push(("problem", styled(problem, YELLOW)));
@@ -330,14 +331,14 @@ fn deliveries(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Res
     }
     let deliveries: Vec<DeliveryView> = read(&answer["deliveries"])?;
     if deliveries.is_empty() && args.status.is_none() && args.event.is_none() {
-        return Ok("all is confirmed; --status confirmed shows it\n".into());
+        return Ok("all deliveries are confirmed; list them with --status confirmed\n".into());
     }
     let mut out = table(
         ["SYSTEM", "EVENT", "TYPE", "STATUS", "STATE", "ATTEMPTS", "WHEN", ""],
         deliveries.iter().map(row).collect(),
     );
     if !answer["next"].is_null() {
-        let _ = writeln!(out, "{DIM}there are more: --limit{DIM:#}");
+        let _ = writeln!(out, "{DIM}more deliveries follow; raise --limit{DIM:#}");
     }
     Ok(out)
 }
@@ -358,10 +359,10 @@ fn of_office(client: &Client, office: &str, json: bool) -> anyhow::Result<String
     }
     let deliveries: Vec<UnconfirmedView> = read(&answer["deliveries"])?;
     if deliveries.is_empty() {
-        return Ok("all is confirmed, as far as its node has said\n".into());
+        return Ok("all deliveries are confirmed, according to its node\n".into());
     }
     let row = |it: &UnconfirmedView| {
-        let event = it.uid.as_deref().unwrap_or("not held here");
+        let event = it.uid.as_deref().unwrap_or("not stored here");
         [cell(&it.system), cell(event), state(it.state), cell(since(Some(it.since)))]
     };
     let mut out =
@@ -369,7 +370,7 @@ fn of_office(client: &Client, office: &str, json: bool) -> anyhow::Result<String
     match answer["more"].as_u64() {
         Some(0) | None => {}
         Some(more) => {
-            let _ = writeln!(out, "{DIM}and {more} more, which its node doesn't name{DIM:#}");
+            let _ = writeln!(out, "{DIM}and {more} more that its node does not list{DIM:#}");
         }
     }
     Ok(out)
@@ -408,8 +409,8 @@ fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<Stri
         return Ok(pretty(&answer));
     }
     Ok(match answer["replayed"].as_u64() {
-        _ if args.since.is_some() => "all of it is delivered again, one after the other\n".into(),
-        Some(1) => "1 delivery is tried again\n".into(),
-        count => format!("{} deliveries are tried again\n", count.unwrap_or(0)),
+        _ if args.since.is_some() => "all events are being delivered again\n".into(),
+        Some(1) => "retrying 1 delivery\n".into(),
+        count => format!("retrying {} deliveries\n", count.unwrap_or(0)),
     })
 }

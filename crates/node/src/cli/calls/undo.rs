@@ -23,7 +23,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
     }
     let events: Vec<UndoneView> = read(&answer["events"])?;
     if events.is_empty() {
-        return Ok("there is nothing to take back\n".into());
+        return Ok("nothing to undo\n".into());
     }
     let rows = events.iter().flat_map(|event| {
         let mut done: Vec<String> = Vec::new();
@@ -42,7 +42,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         };
         let kept = event.kept.iter().map(|it| {
             let by = signer(&it.by.name, it.by.person.as_deref());
-            cell(format!("stays: {}, which {by} wrote since", it.field))
+            cell(format!("kept: {}, which {by} changed later", it.field))
         });
         undone.into_iter().chain(kept).map(|what| [cell(&event.uid), cell(&event.title), what])
     });

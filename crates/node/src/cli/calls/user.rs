@@ -20,7 +20,7 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
         UserCall::Edit { name, role } => {
             let path = format!("/v1/users/{}", path_segment(&name));
             let (answer, _) = client.ask("PATCH", &path, None, Some(&json!({ "role": role })))?;
-            let text = format!("{} is {role} from now on\n", clean(&name));
+            let text = format!("{} now has the role {role}\n", clean(&name));
             Ok(if json { pretty(&answer) } else { text })
         }
         UserCall::Privacy { visibility } => {
@@ -40,7 +40,7 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
         UserCall::Remove { name } => {
             let path = format!("/v1/users/{}", path_segment(&name));
             let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            let text = format!("{} is not known here any more\n", clean(&name));
+            let text = format!("removed user {}\n", clean(&name));
             Ok(if json { pretty(&answer) } else { text })
         }
     }
@@ -53,7 +53,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&answer));
     }
     if users.is_empty() {
-        return Ok("nobody is known here; fasti user add NAME gives somebody a password\n".into());
+        return Ok("no users; add one with fasti user add NAME\n".into());
     }
     let rows = users.iter().map(|user| {
         let at = |member: &str| user[member].as_i64().map(time).unwrap_or_default();

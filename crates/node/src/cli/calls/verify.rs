@@ -55,7 +55,7 @@ fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::R
     if let Some(wanted) = &args.network
         && !wanted.eq_ignore_ascii_case(&network.to_string())
     {
-        bail!("{name} is about another network: {network}, where {wanted} is wanted");
+        bail!("{name} belongs to another network: {network}, expected {wanted}");
     }
     Ok(())
 }
@@ -82,17 +82,18 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     if args.network.is_none() {
         cells.push((
             "",
-            cell("whoever founded it is named by this id: compare it with the one that you know"),
+            cell("this ID identifies the network's founder; compare it with the ID that you trust"),
         ));
     }
     let made = format!("at {} by {}", print::time(question.made), question.name);
     cells.push(("made", cell(made)));
     cells.push(("signed", cell(format!("key {}", question.office))));
-    let rejected =
-        if *rejected == 0 { String::new() } else { format!("; {rejected} count for nothing") };
-    cells.push(("entries", cell(format!("{entries}, all signed and judged anew{rejected}"))));
+    let rejected = if *rejected == 0 { String::new() } else { format!("; {rejected} rejected") };
+    cells
+        .push(("entries", cell(format!("{entries}, all signatures and rules verified{rejected}"))));
     if *left_out > 0 {
-        let why = format!("what {left_out} of them say was left out: it is about other events");
+        let why =
+            format!("the bodies of {left_out} were omitted because they concern other events");
         cells.push(("", cell(why)));
     }
     if *deferred > 0 {
@@ -102,16 +103,16 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         cells.push(("", cell(problem)));
     }
     let report_check = if question.has_legacy_report() {
-        "follows from the entries, to the byte"
+        "matches the entries exactly"
     } else {
         "computed from the entries"
     };
     cells.push(("report", cell(report_check)));
     if !matches!(question.as_of, AsOf::Entries(_)) {
         // What nobody can prove, so that nobody takes it for proved.
-        let vouched = format!("that nothing was left out is the word of {}, signed", question.name);
+        let vouched = format!("completeness is attested by the signature of {}", question.name);
         cells.push(("", cell(vouched)));
     }
     cells.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
-    print::card(&format!("{name} proves what it says"), cells) + "\n" + &report_text(report)
+    print::card(&format!("{name} is valid"), cells) + "\n" + &report_text(report)
 }

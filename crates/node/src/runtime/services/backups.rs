@@ -37,7 +37,7 @@ impl BackupService {
 impl BackupSource for BackupService {
     fn stream(&self) -> Result<ByteStream, ServiceError> {
         let Ok(guard) = Arc::clone(&self.running).try_lock_owned() else {
-            return Err("another backup is being taken: try again when it is done".into());
+            return Err("another backup is in progress; try again when it finishes".into());
         };
         let snapshot = self.store.snapshot()?;
         let audit = self.audit.files().map_err(|error| format!("{error:#}"))?;

@@ -26,7 +26,7 @@ impl FaultInjector {
 impl Faults for FaultInjector {
     fn cut(&self, offices: BTreeSet<OfficeId>) -> bool {
         if self.enabled {
-            tracing::warn!(?offices, "cutting links, as asked");
+            tracing::warn!(?offices, "cutting links for fault injection");
             self.net.cut(offices.into_iter().map(|office| net::Key(office.0)).collect());
         }
         self.enabled

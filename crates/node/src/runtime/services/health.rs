@@ -95,20 +95,20 @@ impl Health for Monitor {
             ),
             Metric::counter(
                 "fasti_commit_seconds_total",
-                "Time spent in transactions.",
+                "Time spent in commits.",
                 self.commit_micros.load(Relaxed) as f64 / 1e6,
             ),
             Metric::counter(
                 "fasti_commit_failures_total",
-                "Transactions that the disk refused.",
+                "Failed commits.",
                 self.failures.load(Relaxed) as f64,
             ),
             Metric::gauge(
                 "fasti_admitted",
-                "0 where no member admits this office any more.",
+                "0 if no member admits this office.",
                 f64::from(u8::from(self.not_admitted().is_none())),
             ),
-            Metric::gauge("fasti_links", "Offices linked now.", counters.links as f64),
+            Metric::gauge("fasti_links", "Connected offices.", counters.links as f64),
             Metric::counter("fasti_dials_total", "Dials begun.", counters.dials as f64),
             Metric::counter(
                 "fasti_dial_failures_total",
@@ -118,12 +118,12 @@ impl Health for Monitor {
             Metric::counter("fasti_refused_total", "Connections refused.", counters.refused as f64),
             Metric::counter(
                 "fasti_bad_frames_total",
-                "Frames that broke the rules.",
+                "Invalid frames received.",
                 counters.bad_frames as f64,
             ),
             Metric::counter(
                 "fasti_dropped_pushes_total",
-                "Pushes not sent, to be made up for by anti-entropy.",
+                "Dropped pushes, which anti-entropy repairs.",
                 counters.dropped_pushes as f64,
             ),
         ];
@@ -151,17 +151,17 @@ fn backup_metrics(backups: &Backups) -> [Metric; 3] {
     [
         Metric::gauge(
             "fasti_backup_last_timestamp_seconds",
-            "When the last good backup was taken that the node took by itself; 0 if there is none.",
+            "Time of the last verified scheduled backup; 0 if there is none.",
             backups.last.unwrap_or_default() as f64 / 1000.0,
         ),
         Metric::gauge(
             "fasti_backup_interval_seconds",
-            "How often the node takes a backup.",
+            "Interval between scheduled backups.",
             backups.every_s as f64,
         ),
         Metric::counter(
             "fasti_backup_failures_total",
-            "Backups that could not be taken, or not be restored.",
+            "Backups that failed or did not pass verification.",
             backups.failures as f64,
         ),
     ]

@@ -34,7 +34,7 @@ impl Reports for ReportService {
 
     fn bundle(&self, evidence: Box<Evidence>) -> Result<ByteStream, ServiceError> {
         let Ok(guard) = Arc::clone(&self.running).try_lock_owned() else {
-            return Err("another bundle is being made: try again when it is done".into());
+            return Err("another bundle export is in progress; try again when it finishes".into());
         };
         let store = Arc::clone(&self.store);
         Ok(streams::begin("a bundle", guard, move |sink| {

@@ -44,8 +44,8 @@ impl Write for StreamWriter {
         let sent = tokio::time::timeout(PATIENCE, self.pieces.send(Ok(bytes.to_vec())));
         match self.runtime.block_on(sent) {
             Ok(Ok(())) => Ok(bytes.len()),
-            Ok(Err(_)) => Err(io::Error::other("nobody reads on")),
-            Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "nobody reads on")),
+            Ok(Err(_)) => Err(io::Error::other("the client disconnected")),
+            Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "the client disconnected")),
         }
     }
 

@@ -33,8 +33,8 @@ pub(super) fn erase(
             return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
         }
         let what = match past {
-            true => "all that it said before, and all approvals of it",
-            false => "all that was ever said of it",
+            true => "all its earlier versions and approvals",
+            false => "all its data and history",
         };
         let events = counted(uids.len() as u64, "event", "events");
         ask::confirm(&format!(
@@ -49,7 +49,7 @@ pub(super) fn erase(
     Ok(match waits_for.is_empty() {
         true => "erased\n".into(),
         false => format!(
-            "erased; it is destroyed once these have heard of it: {}\n",
+            "erased; the data is destroyed once these offices have received the erasure: {}\n",
             clean(&waits_for.join(", "))
         ),
     })
@@ -76,7 +76,7 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
                 YELLOW,
             ),
             ErasureState::Pending => {
-                styled(format!("waits for {}", it.waits_for.join(", ")), YELLOW)
+                styled(format!("waiting for {}", it.waits_for.join(", ")), YELLOW)
             }
         };
         let by = signer(&it.by.name, it.by.person.as_deref());

@@ -31,7 +31,7 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
     };
     let Some(file) = &args.output else {
         if args.format == ExportFormat::Automerge && std::io::stdout().is_terminal() {
-            bail!("an Automerge document is nothing to read: say where it goes with --output FILE");
+            bail!("an Automerge document is binary; choose a file with --output FILE");
         }
         std::io::stdout().write_all(&bytes)?;
         return Ok(String::new());

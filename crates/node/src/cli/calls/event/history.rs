@@ -25,7 +25,7 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
     };
     let mut out = table(["WHEN", "BY", "WHAT", "ENTRY"], edits.iter().map(row).collect());
     if answer["more"] == json!(true) {
-        out.push_str("and earlier ones\n");
+        out.push_str("earlier versions are not shown\n");
     }
     Ok(out)
 }
