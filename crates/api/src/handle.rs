@@ -4,14 +4,14 @@
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::command::{self, Person, ReportView};
+use fasti_core::command::{self, Person, PlanRead, ReadPlan, ReadScope, ReportView};
 use fasti_core::proof::Evidence;
 use fasti_core::step::Appended;
-use fasti_core::{Command, CommandError, Reader, Reply};
+use fasti_core::{Command, CommandError, Disk, Reader, Reply};
 use tokio::sync::{Semaphore, broadcast, mpsc, oneshot};
 
 use crate::node::Node;
-use crate::services::Services;
+use crate::services::{Services, Storage};
 
 tokio::task_local! {
     /// Whose request is being answered: so that no route can forget to say on whose behalf it writes.
@@ -55,6 +55,8 @@ pub struct Handle {
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     readers: Arc<Semaphore>,
     long_lists: Arc<Semaphore>,
+    /// One permit, so that batches of policies leave the other readers and a processor free.
+    long_reads: Arc<Semaphore>,
     services: Arc<Services>,
 }
 
@@ -75,6 +77,7 @@ impl Handle {
             appended: appended.downgrade(),
             readers,
             long_lists: Arc::new(Semaphore::new(1)),
+            long_reads: Arc::new(Semaphore::new(1)),
             services,
         };
         (handle, CoreEnd { requests, appended })
@@ -96,12 +99,29 @@ impl Handle {
         let storage = Arc::clone(&self.services.storage);
         let user = PERSON.try_with(|person| person.name.clone()).unwrap_or_default();
         let reading = self.aside(move || {
-            let disk = storage.snapshot().map_err(|error| {
-                CommandError::Unavailable(format!("the disk can't be read: {error}"))
-            })?;
+            let disk = snapshot(&*storage)?;
             read(Reader(&Reader(&*disk).for_user(&user).map_err(CommandError::from)?))
         });
         reading.await?
+    }
+
+    /// Asks the core for a plan, and executes it on a reader's thread. The snapshot has every write that the plan knows.
+    pub(crate) async fn read_planned<T: Send + 'static>(
+        &self,
+        scope: ReadScope,
+        read: impl FnOnce(&ReadPlan, &Arc<dyn Disk>) -> Result<T, CommandError> + Send + 'static,
+    ) -> Result<T, CommandError> {
+        let handle = self.clone();
+        detached(async move {
+            let _turn = match scope {
+                ReadScope::One(_) => None,
+                ReadScope::Range(_) => Some(handle.long_reads.acquire().await),
+            };
+            let plan = handle.ask(PlanRead { scope }).await?;
+            let storage = Arc::clone(&handle.services.storage);
+            handle.aside(move || read(&plan, &snapshot(&*storage)?)).await?
+        })
+        .await
     }
 
     /// Does what may take its time, such as putting a long answer into words, on a thread of its own.
@@ -127,12 +147,16 @@ impl Handle {
 
     /// Like [`Self::ask`], for one part of a long list. The core gets one such request at a time, so a write waits for at
     /// most one of them.
-    pub(crate) async fn ask_in_turn<R: command::Request>(
-        &self,
-        request: R,
-    ) -> Result<R::Answer, CommandError> {
-        let _turn = self.long_lists.acquire().await;
-        self.ask(request).await
+    pub(crate) async fn ask_in_turn<R>(&self, request: R) -> Result<R::Answer, CommandError>
+    where
+        R: command::Request<Answer: Send> + Send + 'static,
+    {
+        let handle = self.clone();
+        detached(async move {
+            let _turn = handle.long_lists.acquire().await;
+            handle.ask(request).await
+        })
+        .await
     }
 
     /// Asks the core for all of it, in this order: what comes together shares a transaction.
@@ -199,6 +223,23 @@ impl Handle {
     }
 }
 
+/// Runs work for the current user in its own task. A response body is not polled while its client is slow, so it must not
+/// hold a permit or a place in a queue.
+async fn detached<T: Send + 'static>(
+    work: impl Future<Output = Result<T, CommandError>> + Send + 'static,
+) -> Result<T, CommandError> {
+    let task = match PERSON.try_with(Arc::clone) {
+        Ok(person) => tokio::spawn(PERSON.scope(person, work)),
+        Err(_) => tokio::spawn(work),
+    };
+    task.await.map_err(|error| CommandError::Unavailable(format!("it failed: {error}")))?
+}
+
+fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandError> {
+    let unavailable = |error| CommandError::Unavailable(format!("the disk can't be read: {error}"));
+    storage.snapshot().map_err(unavailable)
+}
+
 async fn answered(answer: oneshot::Receiver<Reply>) -> Reply {
     answer.await.unwrap_or_else(|_| {
         Err(CommandError::Unavailable(
@@ -212,7 +253,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use fasti_core::command::Status;
-    use fasti_core::{Disk, Memory, OfficeId};
+    use fasti_core::{Memory, OfficeId};
 
     use super::*;
     use crate::Metric;

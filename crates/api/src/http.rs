@@ -6,5 +6,6 @@ pub(crate) mod conditions;
 pub(crate) mod extract;
 pub(crate) mod json;
 pub(crate) mod operation;
+pub(crate) mod paging;
 pub(crate) mod problem;
 pub(crate) mod response;

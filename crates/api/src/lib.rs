@@ -13,11 +13,12 @@
 //! | `server`, `routes` | connections with their limits; which path leads where, and who may go there |
 //! | `guard`, `access` | who asks, and what foreign pages may not do; people, sessions, feeds |
 //! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
-//! | `http`, `listing`, `piecewise`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
+//! | `http`, `listing`, `batches`, `piecewise`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `handle`, `state` | the way to the node |
 //! | [`services`], `node` | the traits that the node implements, one per job; the combined trait of release 0.1 |
 
 mod access;
+mod batches;
 mod caldav;
 mod guard;
 mod handle;

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_calendar::Zone;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio_rustls::rustls::ServerConfig;
 
 use crate::Handle;
@@ -51,6 +51,8 @@ pub(crate) struct AppState {
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) large: Arc<Large>,
+    /// Locked while a report on all policies is in memory, so that concurrent requests do not multiply it.
+    pub(crate) whole_reports: Arc<Mutex<()>>,
     /// Whether TLS ends here.
     pub(crate) https: bool,
     /// See [`crate::Guard::names`].
@@ -77,6 +79,7 @@ impl AppState {
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),
             large: Arc::default(),
+            whole_reports: Arc::default(),
             handle,
             token: Arc::clone(&guard.token),
             https: guard.tls.is_some(),

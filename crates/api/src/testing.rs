@@ -4,12 +4,13 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use fasti_core::command::{self, Condition, Object, Patch, ReportView};
+use fasti_core::disk::Each;
 use fasti_core::entry::Signer;
 use fasti_core::message::Message;
 use fasti_core::outbox::Target;
@@ -38,6 +39,8 @@ pub struct TestNode {
 struct State {
     network: NetworkId,
     disk: Arc<Memory>,
+    /// The core's view of the disk.
+    counted: Arc<CountingDisk>,
     /// A copy of the disk, until that changes.
     snapshot: Mutex<Option<Arc<Memory>>>,
     engine: Mutex<Engine>,
@@ -53,6 +56,27 @@ struct Engine {
     /// What becomes of the next commands: none is what the core says.
     failures: VecDeque<Option<CommandError>>,
     followers: Option<broadcast::Sender<Arc<[Appended]>>>,
+    most_rows_read: u64,
+}
+
+/// A disk that counts the rows that are read from it.
+struct CountingDisk {
+    disk: Arc<Memory>,
+    rows: AtomicU64,
+}
+
+impl Disk for CountingDisk {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
+        self.rows.fetch_add(1, Ordering::Relaxed);
+        self.disk.get(table, key)
+    }
+
+    fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError> {
+        self.disk.range(table, from, &mut |key, value| {
+            self.rows.fetch_add(1, Ordering::Relaxed);
+            each(key, value)
+        })
+    }
 }
 
 const DENVER: u8 = 0xaa;
@@ -148,7 +172,7 @@ impl TestNode {
         // What is the node's own, and not the office's.
         let own = ["incarnation", "numbering"];
         disk.commit(&own.map(|it| Write { table: Table::Meta, key: it.into(), value: None }));
-        let mut core = open(self.state.network, BOSTON, Arc::clone(&disk));
+        let mut core = open(self.state.network, BOSTON, disk.clone());
         core.handle(now(), Input::Connected(self.office()));
         Boston { node: self, core, disk }
     }
@@ -162,6 +186,11 @@ impl TestNode {
     pub fn fail_after(&self, commands: usize, error: CommandError) {
         let successes = std::iter::repeat_n(None, commands);
         locked(&self.state.engine).failures.extend(successes.chain([Some(error)]));
+    }
+
+    /// The most rows that the core has read for one command since the last call.
+    pub fn take_most_rows_read(&self) -> u64 {
+        std::mem::take(&mut locked(&self.state.engine).most_rows_read)
     }
 
     /// No command fails any more.
@@ -234,7 +263,7 @@ impl Boston<'_> {
 }
 
 #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
-fn open(network: NetworkId, office: u8, disk: Arc<Memory>) -> Core {
+fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>) -> Core {
     Core::open(Config::new(network, signer(office), [office; 32]), disk, now()).unwrap()
 }
 
@@ -254,12 +283,19 @@ impl State {
         let (network, rows) =
             fasti_core::found(&signer(DENVER), "Denver", [DENVER; 16], now().wall).unwrap();
         disk.commit(&rows);
-        let core = open(network, DENVER, Arc::clone(&disk));
+        let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });
+        let core = open(network, DENVER, counted.clone());
         let state = Self {
             network,
             disk,
+            counted,
             snapshot: Mutex::default(),
-            engine: Mutex::new(Engine { core, failures: VecDeque::new(), followers: None }),
+            engine: Mutex::new(Engine {
+                core,
+                failures: VecDeque::new(),
+                followers: None,
+                most_rows_read: 0,
+            }),
             audited: Mutex::default(),
             users: Mutex::default(),
             unready: AtomicBool::new(false),
@@ -290,6 +326,8 @@ impl State {
         let mut engine = locked(&self.engine);
         engine.core.handle(now(), input);
         let effects = step(&mut engine.core, &self.disk);
+        let rows = self.counted.rows.swap(0, Ordering::Relaxed);
+        engine.most_rows_read = engine.most_rows_read.max(rows);
         *locked(&self.snapshot) = None;
         let mut answer = None;
         for effect in effects {

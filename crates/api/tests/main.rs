@@ -9,6 +9,7 @@ mod description;
 mod guard;
 mod import;
 mod long_lists;
+mod paging;
 mod report;
 mod retries;
 mod sessions;

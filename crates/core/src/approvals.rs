@@ -245,6 +245,10 @@ impl Approvals {
         self.four_eyes.insert(at, setting);
     }
 
+    pub(crate) fn four_eyes_settings(&self) -> impl Iterator<Item = Index> {
+        self.four_eyes.keys().copied()
+    }
+
     /// Whether policies take four eyes: unless all that admins said last is that they don't.
     pub(crate) fn take_four_eyes(&self, graph: &Graph) -> bool {
         let last = graph.standing(&self.four_eyes);

@@ -37,7 +37,9 @@ pub use crate::model::{
 };
 pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 pub use crate::person::{Person, PersonRole};
+pub use crate::read_plan::{PLANNED_POLICIES_MAX, PolicyRange, ReadPlan, ReadScope};
 use crate::receipt_proof::ReceiptProof;
+use crate::rules::conflicts::Conflict;
 use crate::statement::{Admit, Invite, Remove, Succeed};
 use crate::systems::{self, NewSubscription, Subscription, SubscriptionEdit};
 
@@ -353,6 +355,46 @@ requests! {
     Erasures(Vec<ErasureView>) {
         /// What was erased, and who has yet to hear of it.
         Erasures {} for Anyone;
+    }
+
+    /// In order of arrival.
+    ErasureSlice(Vec<ErasureView>) {
+        /// Some of the erasures.
+        ErasureSlice {
+            /// The number of erasures to skip.
+            skip: usize,
+            /// The maximum number to return.
+            limit: usize,
+        } for Anyone;
+    }
+
+    /// The plan.
+    ReadPlan(Box<ReadPlan>) {
+        /// Prepare to read policies, a report or a history from a snapshot.
+        PlanRead {
+            /// The events to read.
+            scope: ReadScope,
+        } for Anyone;
+    }
+
+    /// Sorted by ID.
+    SelectedConflicts(Vec<ConflictRef>) {
+        /// Find open conflicts without describing them.
+        SelectConflicts {
+            /// The filter.
+            query: ConflictsQuery,
+            /// The maximum number to return.
+            limit: usize,
+        } for Anyone;
+    }
+
+    /// Those that are still open.
+    DescribedConflicts(Vec<ConflictView>) {
+        /// Describe selected conflicts.
+        DescribeConflicts {
+            /// Results of [`SelectConflicts`].
+            conflicts: Vec<ConflictRef>,
+        } for Anyone;
     }
 
     /// [`CONFLICTS_AT_ONCE`], those of one kind together; else there are no more.
@@ -726,6 +768,14 @@ pub struct SchedulingContext {
     pub zone: String,
 }
 
+/// A conflict that was open when it was selected.
+#[derive(Clone, Debug)]
+pub struct ConflictRef {
+    /// Its ID at that time.
+    pub id: String,
+    pub(crate) conflict: Conflict,
+}
+
 /// Which events to list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EventsQuery {
@@ -774,6 +824,7 @@ pub struct EvidenceQuery {
 
 /// What comes of asking for a report.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "boxing a variant would break the public API")]
 pub enum Reported {
     /// Some policies of it: [`POLICIES_AT_ONCE`], unless there are no more.
     Report(ReportView),

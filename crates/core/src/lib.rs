@@ -30,7 +30,7 @@
 //! | `present` | The version of an event that an audience sees |
 //! | `state`, `rules`, `policy_versions`, `derive` | Calendar state, the rules that read it, and the work that updates it after each step |
 //! | `interpret`, `transaction` | What a requested change means, and the handle that writes it |
-//! | `evidence`, `receipt_proof`, `command`, `step`, `backup` | Report inputs, requests, effects and backups |
+//! | `evidence`, `receipt_proof`, `read_plan`, `command`, `step`, `backup` | Inputs of reports and long reads, requests, effects and backups |
 //! | `gossip` | Push, forwarding, anti-entropy and topology |
 //! | `views`, `outbox`, `handlers`, `idempotency` | Queries, pending deliveries, writes and retry detection |
 //! | `reader`, `report` | Snapshot reads, reports and proofs |
@@ -74,6 +74,7 @@ pub mod outbox;
 mod person;
 mod policy_versions;
 mod present;
+mod read_plan;
 pub mod reader;
 mod receipt_proof;
 pub mod receipts;

@@ -2,6 +2,7 @@
 //! one state of the disk, if that is what the reader was given.
 
 mod collections;
+mod prefilter;
 mod preview;
 mod ranges;
 mod records;
@@ -106,6 +107,17 @@ impl Reader<'_> {
         &self,
         after: &str,
         version: Version,
+        visit: impl FnMut(EventView<EventText>) -> bool,
+    ) -> Result<(), DiskError> {
+        self.each_view_where(after, version, |_, _| true, visit)
+    }
+
+    /// Like [`Self::each_view`], but skips a row without decoding it unless `wanted` accepts its key and value.
+    fn each_view_where(
+        &self,
+        after: &str,
+        version: Version,
+        mut wanted: impl FnMut(&[u8], &[u8]) -> bool,
         mut visit: impl FnMut(EventView<EventText>) -> bool,
     ) -> Result<(), DiskError> {
         let mut after = after.to_owned();
@@ -113,7 +125,7 @@ impl Reader<'_> {
             // A disk cannot be read again from inside a range.
             let mut rows = Vec::with_capacity(ROWS_AT_ONCE);
             self.0.range(Table::Views, after.as_bytes(), &mut |key, row| {
-                if key != after.as_bytes() {
+                if key != after.as_bytes() && wanted(key, row) {
                     rows.push((
                         String::from_utf8_lossy(key).into_owned(),
                         decoded(Table::Views, row),

@@ -6,6 +6,7 @@
 mod bundle;
 pub(crate) mod erasures;
 mod levels;
+mod partial;
 mod rewind;
 mod state_machine;
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod gather;
 mod legacy;
 mod offices;
 mod past;
+mod planned;
 pub mod proof;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -211,6 +212,20 @@ fn view(
         return Err(CommandError::Invalid { path: "policy".into(), problem });
     }
     let (after, limit) = some.unwrap_or((String::new(), usize::MAX));
+    let uids: Vec<String> = uids.into_iter().filter(|uid| *uid > after).collect();
+    describe(log, calendars, cut, question, (&uids, limit), legacy)
+}
+
+/// The report on the first `limit` of these policies that existed.
+fn describe(
+    log: &Replica,
+    calendars: &CalendarState,
+    cut: &Cut,
+    question: &Question,
+    (uids, limit): (&[String], usize),
+    legacy: Option<&LatestNotices>,
+) -> Result<ReportView, CommandError> {
+    let offices = offices(log, cut);
     let has = |at| cut.has(log.graph(), at);
     let writers = Writers::of(log);
     let dated = |by: &mut SignatureView| {
@@ -220,9 +235,8 @@ fn view(
     };
     let audience = Offices::new(log, calendars, cut, cut.time(log.graph(), question));
     let (mut policies, mut rows) = (Vec::new(), 0);
-    let existing = uids.iter().filter(|uid| **uid > after);
     let state = |uid: &String| policy_at(log, calendars, cut, uid, legacy.is_some());
-    for mut policy in existing.filter_map(state).take(limit) {
+    for mut policy in uids.iter().filter_map(state).take(limit) {
         // In a dispute, `written` and `holders` describe the first approved version.
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
@@ -268,6 +282,7 @@ fn view(
         heads: cut.hashes(log.graph()),
         policies,
         erased,
+        next: None,
     })
 }
 

@@ -90,6 +90,13 @@ macro_rules! components {
 impl CalendarState {
     /// Opens the stored components. [`Replica::load`] rebuilds the others.
     pub(crate) fn open(network: NetworkId, disk: &Arc<dyn Disk>) -> Self {
+        let mut state = Self::open_without_conflicts(network, disk);
+        state.conflicts.load();
+        state
+    }
+
+    /// For readers of a snapshot, which must not pay for loading every conflict.
+    pub(crate) fn open_without_conflicts(network: NetworkId, disk: &Arc<dyn Disk>) -> Self {
         let pages = || Pages::new(Arc::clone(disk));
         Self {
             documents: Documents::new(network, pages()),
@@ -99,7 +106,7 @@ impl CalendarState {
             bookings: Bookings::default(),
             retention: Retention::default(),
             cleanup: Cleanup::new(pages()),
-            conflicts: Conflicts::open(pages()),
+            conflicts: Conflicts::new(pages()),
             changes: Changes::open(pages()),
             projection: Projection::open(pages()),
             receipts: ReceiptIndex::new(pages()),

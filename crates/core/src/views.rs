@@ -58,19 +58,23 @@ pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid
         .unwrap_or_default()
 }
 
-/// The latest edits of an event, and what was said of it as a policy, by when they were written, and whether there are more;
-/// none if there is no such event.
+/// The latest edits of an event, and what was said of it as a policy, by when they were written, and the value of `before`
+/// for earlier ones; none if there is no such event.
 pub(crate) fn history(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
+    before: Option<u64>,
     limit: usize,
-) -> Option<(Vec<WrittenView>, bool)> {
+) -> Option<(Vec<WrittenView>, Option<u64>)> {
     let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| &it.said);
     let decisions = said.map(|(at, said)| (*at, Some(decision(&said.what))));
     let edits = history::edits(log, calendars, uid).into_iter().map(|at| (at, None));
-    let all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
+    let mut all: BTreeMap<Index, Option<Decision>> = edits.chain(decisions).collect();
+    all.first_key_value()?;
+    all.retain(|at, _| before.is_none_or(|before| u64::from(*at) < before));
     let first = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
+    let next = all.keys().nth(first).filter(|_| first > 0).map(|at| u64::from(*at));
     let edits = all.into_iter().skip(first).map(|(at, decision)| {
         let set = match log.statement(at) {
             Some(Statement::Edit(edit)) => edit.fields,
@@ -83,7 +87,7 @@ pub(crate) fn history(
     let mut edits: Vec<WrittenView> = edits.collect();
     // Nodes hold entries in the order in which they came.
     edits.sort_by_key(|it| (it.by.time, it.by.entry));
-    (!edits.is_empty()).then_some((edits, first > 0))
+    Some((edits, next))
 }
 
 fn decision(what: &What) -> Decision {

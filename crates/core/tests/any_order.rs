@@ -313,6 +313,18 @@ fn any_history_comes_to_the_same_in_any_order() {
     assert!(cut > least && conflicts > least && removed > least, "{cut} {conflicts} {removed}");
 }
 
+#[test]
+fn snapshots_agree_with_the_core_after_any_history() {
+    let worlds = Worlds::new();
+    for seed in 0..std::env::var("FASTI_SEEDS").map_or(30, |seeds| seeds.parse().unwrap()) {
+        let history = worlds.history(&mut Rng(seed));
+        let (_, mut world) = worlds.observe(&history, seed);
+        let middle = AsOf::Entries(vec![history.entries[history.entries.len() / 2].hash]);
+        let points = [AsOf::Now, middle];
+        common::planned::assert_snapshot_agrees(&mut world, worlds.office(OBSERVER), &points);
+    }
+}
+
 /// Found by review: a removal of an office whose admission was cut off meanwhile took effect or not, by what had come first.
 #[test]
 fn a_removal_counts_for_whom_is_admitted_only_later() {

@@ -24,6 +24,7 @@ mod membership;
 mod merges;
 mod outbox;
 mod people;
+mod planned_reads;
 mod policy_days;
 mod policy_parts;
 mod private;

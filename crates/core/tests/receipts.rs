@@ -51,11 +51,14 @@ fn publish_and_approve(world: &mut World, core: OfficeId) -> String {
 }
 
 fn whole_report(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: AsOf) -> ReportView {
-    match world.ask(at, ReportQuery { policy: policy.map(Into::into), as_of, after: None }).unwrap()
-    {
+    let from_snapshot = crate::common::planned::report(world, at, policy, &as_of);
+    let query = ReportQuery { policy: policy.map(Into::into), as_of, after: None };
+    let report = match world.ask(at, query).unwrap() {
         Reported::Report(report) => report,
         Reported::Evidence(evidence) => evidence.report(world.offices[&at].disk.0.clone()).unwrap(),
-    }
+    };
+    assert_eq!(from_snapshot, report);
+    report
 }
 
 fn report(world: &mut World, at: OfficeId, as_of: AsOf) -> PolicyReport {

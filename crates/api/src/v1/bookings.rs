@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
+use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
@@ -77,6 +78,11 @@ pub(crate) struct Span {
     from: String,
     #[schemars(extend("format" = "date-time"))]
     to: String,
+    /// The maximum number of free times. The default is all of them.
+    #[schemars(range(min = 1, max = LIMIT_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -138,6 +144,11 @@ pub(crate) struct ResourcesQuery {
     /// The end of that range.
     #[schemars(extend("format" = "date-time"))]
     to: Option<String>,
+    /// The maximum number of resources. The default is all of them.
+    #[schemars(range(min = 1, max = LIMIT_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 /// A room, person or vehicle that can be booked.
@@ -154,12 +165,16 @@ pub(crate) struct Resource {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ResourceList {
     resources: Vec<Resource>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct FreeTimes {
     resource: ResourceId,
     free: Vec<FreeView>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -187,15 +202,18 @@ pub(crate) async fn resources(
     State(app): State<AppState>,
     Query(query): Query<ResourcesQuery>,
 ) -> Result<Json<ResourceList>, Problem> {
+    let paging = Paging::new(query.limit, query.after.clone());
     let range = match query {
-        ResourcesQuery { from: None, to: None } => None,
-        ResourcesQuery { from: Some(from), to: Some(to) } => {
+        ResourcesQuery { from: None, to: None, .. } => None,
+        ResourcesQuery { from: Some(from), to: Some(to), .. } => {
             Some((moment("from", &from)?, moment("to", &to)?))
         }
         _ => return Err(Problem::malformed("from and to go together")),
     };
     let mut resources = Vec::new();
-    for resource in app.handle.ask(Resources).await? {
+    let key = |view: &ResourceView| format!("{}\0{}", view.description.name, view.id);
+    let (page, next) = paging.page(app.handle.ask(Resources).await?, key)?;
+    for resource in page {
         let free = match range {
             None => None,
             Some((from, to)) => {
@@ -205,7 +223,7 @@ pub(crate) async fn resources(
         };
         resources.push(Resource { resource, free });
     }
-    Ok(Json(ResourceList { resources }))
+    Ok(Json(ResourceList { resources, next }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("addResource", "Add a resource").errors(&[404]);
@@ -266,11 +284,12 @@ pub(crate) const FREE: Doc =
 pub(crate) async fn free(
     State(app): State<AppState>,
     Id(resource): Id,
-    Query(Span { from, to }): Query<Span>,
+    Query(Span { from, to, limit, after }): Query<Span>,
 ) -> Result<Json<FreeTimes>, Problem> {
     let (from, to) = (moment("from", &from)?, moment("to", &to)?);
     let (resource, free) = app.handle.ask(Free { resource, from, to }).await?;
-    Ok(Json(FreeTimes { resource, free }))
+    let (free, next) = Paging::new(limit, after).page(free, |free| free.start.clone())?;
+    Ok(Json(FreeTimes { resource, free, next }))
 }
 
 pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[404, 409, 422]);

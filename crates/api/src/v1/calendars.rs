@@ -18,6 +18,7 @@ use crate::http::body;
 use crate::http::extract::Id;
 use crate::http::json::{JSON, JsonBody, MERGE_PATCH, nullable};
 use crate::http::operation::{Doc, Input, Operation};
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::listing::{text, title};
 use crate::state::AppState;
@@ -53,6 +54,8 @@ enum Privacy {
 pub(crate) struct CalendarList {
     /// Sorted by ID. Events without a calendar are in `default`.
     calendars: Vec<Calendar>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc = Doc::new("listCalendars", "List calendars");
@@ -60,11 +63,13 @@ pub(crate) const LIST: Doc = Doc::new("listCalendars", "List calendars");
 pub(crate) async fn list(
     State(app): State<AppState>,
     Extension(caller): Extension<Caller>,
+    paging: Paging,
 ) -> Result<Json<CalendarList>, Problem> {
     let calendars = app.handle.read(|it| Ok::<_, Problem>(it.calendars()?)).await?;
     let hidden = app.people.hidden(&caller.name);
     let calendars = calendars.iter().map(|(id, about)| shown(id, about, &hidden)).collect();
-    Ok(Json(CalendarList { calendars }))
+    let (calendars, next) = paging.page(calendars, |calendar| calendar.id.clone())?;
+    Ok(Json(CalendarList { calendars, next }))
 }
 
 fn shown(id: &str, about: &Object, hidden: &BTreeSet<String>) -> Calendar {

@@ -9,11 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
 /// Most changes in an answer.
-const CHANGES_MAX: u64 = 200;
+const CHANGES_MAX: usize = 200;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -21,6 +22,9 @@ pub(crate) struct ListQuery {
     /// Only changes with a higher number.
     #[serde(default)]
     after: u64,
+    /// The maximum number of changes, starting at `after`. Without it, only the last 200 changes can be returned.
+    #[schemars(range(min = 1, max = CHANGES_MAX))]
+    limit: Option<usize>,
 }
 
 /// A log entry and the events that it changed.
@@ -47,10 +51,12 @@ impl From<Appended> for Change {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ChangeList {
-    /// At most the last 200, oldest first.
+    /// Oldest first.
     changes: Vec<Change>,
     /// The number of this node's latest change.
     last: u64,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc = Doc::new("listChanges", "List recent changes")
@@ -63,10 +69,15 @@ pub(crate) async fn list(
     let last = app.handle.services().storage.last_change();
     // Numbers are the node's own: who knows a greater one knows another node's.
     let after = Some(query.after).filter(|it| *it <= last).unwrap_or_default();
-    let after = after.max(last.saturating_sub(CHANGES_MAX));
+    let limit = Paging::new(query.limit, None).limit(CHANGES_MAX)?;
+    let first = if limit.is_some() { 0 } else { last.saturating_sub(CHANGES_MAX as u64) };
+    let limit = limit.unwrap_or(CHANGES_MAX);
     let read = move |reader: Reader<'_>| {
-        Ok::<_, CommandError>(reader.changes(after, usize::try_from(CHANGES_MAX).unwrap_or(1))?)
+        Ok::<_, CommandError>(reader.changes(after.max(first), limit + 1)?)
     };
-    let changes = app.handle.read(read).await?;
-    Ok(Json(ChangeList { changes: changes.into_iter().map(Change::from).collect(), last }))
+    let mut changes: Vec<Change> =
+        app.handle.read(read).await?.into_iter().map(Change::from).collect();
+    let next = Next::at((changes.len() > limit).then(|| changes[limit - 1].number));
+    changes.truncate(limit);
+    Ok(Json(ChangeList { changes, last, next }))
 }

@@ -8,11 +8,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::batches;
 use crate::guard::audit::{self, Did};
 use crate::http::body;
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonObject;
 use crate::http::operation::{Doc, Input, Operation};
+use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::v1::events::{self, WriteResult};
@@ -29,11 +31,14 @@ pub(crate) struct ListQuery {
     /// The `next` value of the previous page.
     #[serde(default)]
     after: String,
+    /// The maximum number of conflicts.
+    #[schemars(range(min = 1, max = LIMIT_MAX), extend("default" = CONFLICTS_AT_ONCE))]
+    limit: Option<usize>,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ConflictPage {
-    /// At most 200, grouped by kind.
+    /// Grouped by kind.
     conflicts: Vec<ConflictView>,
     /// The `after` value for the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -45,11 +50,11 @@ pub(crate) const LIST: Doc = Doc::new("listConflicts", "List open conflicts");
 
 pub(crate) async fn list(
     State(app): State<AppState>,
-    Query(ListQuery { to_decide, after }): Query<ListQuery>,
+    Query(ListQuery { to_decide, after, limit }): Query<ListQuery>,
 ) -> Result<Json<ConflictPage>, Problem> {
-    let conflicts = app.handle.ask(ConflictsQuery { to_decide, after }).await?;
-    let last = conflicts.iter().map(|it| &it.id).max();
-    let next = last.filter(|_| conflicts.len() == CONFLICTS_AT_ONCE).cloned();
+    let limit = Paging::new(limit, None).limit(LIMIT_MAX)?.unwrap_or(CONFLICTS_AT_ONCE);
+    let query = ConflictsQuery { to_decide, after };
+    let (conflicts, next) = batches::conflicts(&app.handle, query, limit).await?;
     Ok(Json(ConflictPage { conflicts, next }))
 }
 

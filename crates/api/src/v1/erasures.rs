@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 use axum::extract::State;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    Erase, ErasurePlan, ErasureView, Erasures, Once, PersonErasureView, PersonErasures, PlanErasure,
+    Erase, ErasurePlan, ErasureView, Once, PersonErasureView, PersonErasures, PlanErasure,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::batches;
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
@@ -37,8 +39,10 @@ pub(crate) struct EraseEventsBody {
 pub(crate) struct ErasureList {
     /// Erasures of events, oldest first.
     erasures: Vec<ErasureView>,
-    /// Erasures of people.
+    /// Erasures of people. All of them are on the first page.
     people: Vec<PersonErasureView>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 responses! {
@@ -50,10 +54,15 @@ responses! {
 
 pub(crate) const LIST: Doc = Doc::new("listErasures", "List erasures and their progress");
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<ErasureList>, Problem> {
-    let (erasures, people) =
-        (app.handle.ask(Erasures).await?, app.handle.ask(PersonErasures).await?);
-    Ok(Json(ErasureList { erasures, people }))
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<ErasureList>, Problem> {
+    let all = batches::erasures(&app.handle).await?;
+    let (erasures, next) =
+        paging.page(all, |erasure| time_key(erasure.by.time, erasure.by.entry))?;
+    let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };
+    Ok(Json(ErasureList { erasures, people, next }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every office")

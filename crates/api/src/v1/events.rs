@@ -6,8 +6,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode};
 use fasti_core::command::{
-    AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, History, Once,
-    Patch, Put, Restore, Version, Written, WrittenView,
+    AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, Once, Patch,
+    Put, ReadScope, Restore, Version, Written, WrittenView,
 };
 use fasti_core::{CommandError, Reader};
 use jiff::Timestamp;
@@ -22,6 +22,7 @@ use crate::http::conditions::{IfNoneMatch, Precondition, typed_etag};
 use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, ETag, Location, NotModified, Pending, Rendered, responses};
 use crate::state::AppState;
@@ -153,12 +154,19 @@ pub(crate) struct SearchQuery {
     words: String,
     /// The version of policies. The default is the working copy.
     version: Option<Version>,
+    /// The maximum number of events.
+    #[schemars(range(min = 1, max = FOUND_MAX), extend("default" = FOUND_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct SearchResults {
-    /// At most 50. Title matches come first, and among them upcoming events.
+    /// Title matches come first, and among them upcoming events.
     events: Vec<EventView<EventText>>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
@@ -166,16 +174,26 @@ pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
 
 pub(crate) async fn search(
     State(app): State<AppState>,
-    Query(SearchQuery { words, version }): Query<SearchQuery>,
+    Query(SearchQuery { words, version, limit, after }): Query<SearchQuery>,
 ) -> Result<Json<SearchResults>, Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words has at most {WORDS_MAX} bytes")));
     }
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
-    let read = move |it: Reader<'_>| {
-        Ok::<_, Problem>(it.search_in(&words, &now, FOUND_MAX, version.unwrap_or_default())?)
+    let paging = Paging::new(limit, after);
+    let limit = paging.limit(FOUND_MAX)?.unwrap_or(FOUND_MAX);
+    let skip: usize = paging.position()?.unwrap_or_default();
+    let read = move |reader: Reader<'_>| {
+        Ok::<_, Problem>(reader.page_of_matches(
+            &words,
+            &now,
+            skip,
+            limit,
+            version.unwrap_or_default(),
+        )?)
     };
-    Ok(Json(SearchResults { events: app.handle.read(read).await? }))
+    let (events, more) = app.handle.read(read).await?;
+    Ok(Json(SearchResults { events, next: Next::at(more.then(|| skip + limit)) }))
 }
 
 responses! {
@@ -272,6 +290,8 @@ pub(crate) struct HistoryQuery {
     /// The maximum number of edits. The latest are returned.
     #[schemars(range(min = 1, max = PAGE_MAX), extend("default" = PAGE))]
     limit: Option<usize>,
+    /// The value of `next` from the previous page. The following page has earlier edits.
+    after: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -280,6 +300,8 @@ pub(crate) struct EventHistory {
     edits: Vec<WrittenView>,
     /// Whether there are earlier edits.
     more: bool,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const HISTORY: Doc = Doc::new("readHistory", "List an event's edits").errors(&[404]);
@@ -289,12 +311,13 @@ pub(crate) async fn history(
     Id(uid): Id,
     Query(query): Query<HistoryQuery>,
 ) -> Result<Json<EventHistory>, Problem> {
-    let limit = query.limit.unwrap_or(PAGE);
-    if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
-    }
-    let (edits, more) = app.handle.ask(History { uid, limit }).await?;
-    Ok(Json(EventHistory { edits, more }))
+    let paging = Paging::new(query.limit, query.after);
+    let (limit, before) = (paging.limit(PAGE_MAX)?.unwrap_or(PAGE), paging.position()?);
+    let scope = ReadScope::One(uid);
+    let reading =
+        app.handle.read_planned(scope, move |plan, disk| plan.history(disk, before, limit));
+    let (edits, next) = reading.await?;
+    Ok(Json(EventHistory { edits, more: next.is_some(), next: Next::at(next) }))
 }
 
 #[derive(Deserialize, JsonSchema)]

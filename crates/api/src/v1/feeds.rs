@@ -17,6 +17,7 @@ use crate::http::conditions::{IfNoneMatch, typed_etag};
 use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, Directive, ETag, ICalendar, NotModified, responses};
 use crate::listing::{self, Listing, Selection};
@@ -50,6 +51,8 @@ pub(crate) struct FeedSummary {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct FeedList {
     feeds: Vec<FeedSummary>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -68,14 +71,19 @@ pub(crate) struct RemovedFeed {
 
 pub(crate) const LIST: Doc = Doc::new("listFeeds", "List read-only calendar feeds");
 
-pub(crate) async fn list(State(app): State<AppState>) -> Json<FeedList> {
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<FeedList>, Problem> {
     let summary = |(id, feed): (String, Feed)| FeedSummary {
         id,
         calendar: feed.calendar,
         added: feed.added,
         user: feed.user,
     };
-    Json(FeedList { feeds: app.feeds.list().into_iter().map(summary).collect() })
+    let all = app.feeds.list().into_iter().map(summary).collect();
+    let (feeds, next) = paging.page(all, |feed| feed.id.clone())?;
+    Ok(Json(FeedList { feeds, next }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("addFeed", "Create a secret read-only URL for a calendar")

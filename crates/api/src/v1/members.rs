@@ -19,6 +19,7 @@ use crate::guard::audit::{self, Did};
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, NoContent};
 use crate::state::AppState;
@@ -32,24 +33,38 @@ const TTL_S_MAX: u64 = 365 * 24 * 60 * 60;
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct MemberList {
     members: Vec<MemberView>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc = Doc::new("listMembers", "List member offices");
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<MemberList>, Problem> {
-    Ok(Json(MemberList { members: app.handle.ask(Members).await? }))
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<MemberList>, Problem> {
+    let all = app.handle.ask(Members).await?;
+    let (members, next) = paging.page(all, |member| hex::encode(member.office.0))?;
+    Ok(Json(MemberList { members, next }))
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct FormerMemberList {
     members: Vec<FormerMemberView>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const FORMER: Doc =
     Doc::new("listFormerMembers", "List offices that left or were removed");
 
-pub(crate) async fn former(State(app): State<AppState>) -> Result<Json<FormerMemberList>, Problem> {
-    Ok(Json(FormerMemberList { members: app.handle.ask(FormerMembers).await? }))
+pub(crate) async fn former(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<FormerMemberList>, Problem> {
+    let all = app.handle.ask(FormerMembers).await?;
+    let (members, next) = paging.page(all, |member| hex::encode(member.office.0))?;
+    Ok(Json(FormerMemberList { members, next }))
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an office from the network")

@@ -15,6 +15,7 @@ use crate::guard::auth::{By, Caller};
 use crate::http::extract::Id;
 use crate::http::json::JsonBody;
 use crate::http::operation::{Doc, Input};
+use crate::http::paging::{Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
@@ -52,6 +53,8 @@ pub(crate) struct Password {
 pub(crate) struct PasswordList {
     /// Oldest first.
     passwords: Vec<Password>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc =
@@ -60,6 +63,7 @@ pub(crate) const LIST: Doc =
 pub(crate) async fn list(
     State(app): State<AppState>,
     Owner(name): Owner,
+    paging: Paging,
 ) -> Result<Json<PasswordList>, Problem> {
     let passwords = app.people.change(move |people| people.passwords(&name)).await?;
     let summary = |password: AppPassword| Password {
@@ -67,7 +71,9 @@ pub(crate) async fn list(
         label: password.label,
         added: password.added,
     };
-    Ok(Json(PasswordList { passwords: passwords.into_iter().map(summary).collect() }))
+    let all = passwords.into_iter().map(summary).collect();
+    let (passwords, next) = paging.page(all, |password| time_key(password.added, &password.id))?;
+    Ok(Json(PasswordList { passwords, next }))
 }
 
 #[derive(Deserialize, JsonSchema)]

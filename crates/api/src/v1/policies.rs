@@ -1,35 +1,28 @@
 //! Policies and their approval.
 
-use std::io;
-use std::sync::Arc;
-
-use axum::body::Body;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    AgendaView, Approve, EventView, FourEyes, POLICIES_AT_ONCE, Policies, Policy, PolicyView,
-    Propose, Reject, Withdraw,
+    AgendaView, Approve, EventView, FourEyes, Policy, PolicyRange, PolicyView, Propose, ReadScope,
+    Reject, Withdraw,
 };
 use fasti_core::{CommandError, Reader, domain};
-use futures::stream::{self, StreamExt as _};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::batches::{Cursor, Policies};
 use crate::guard::audit::{self, Did};
-use crate::handle::PERSON;
 use crate::http::body;
 use crate::http::conditions::Precondition;
 use crate::http::extract::{Id, Query};
 use crate::http::json::{JSON, JsonBody};
 use crate::http::operation::{Doc, Input, Operation};
+use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
 use crate::v1::events;
-
-/// The largest `limit`.
-const PAGE_MAX: usize = 1000;
 
 const POLICY: &str = "The publisher's policy ID, or the event's UID.";
 
@@ -48,10 +41,10 @@ pub(crate) struct ListQuery {
     /// Only policies with an approved version. Ignored with a range.
     #[serde(default)]
     approved: bool,
-    /// The maximum number of policies. The default is all of them. Not with a range.
-    #[schemars(range(min = 1, max = PAGE_MAX))]
+    /// The maximum number of policies. The default is all of them.
+    #[schemars(range(min = 1, max = LIMIT_MAX))]
     limit: Option<usize>,
-    /// The value of `next` from the previous page. Not with a range.
+    /// The value of `next` from the previous page.
     after: Option<String>,
 }
 
@@ -63,10 +56,8 @@ pub(crate) struct PolicyList {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     more: Option<bool>,
-    /// Only if `limit` cut off further policies: the value of `after` for the next page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    next: Option<String>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc =
@@ -77,66 +68,16 @@ pub(crate) async fn list(
     Query(asked): Query<ListQuery>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let ListQuery { from, to, zone, proposed, approved, limit, after } = asked;
+    let paging = Paging::new(limit, after.clone());
+    let limit = paging.limit(LIMIT_MAX)?.unwrap_or(usize::MAX);
     match (from, to) {
         (None, None) if zone.is_none() => {}
-        (Some(_), Some(_)) if limit.is_some() || after.is_some() => {
-            return Err(Problem::malformed("limit and after cannot be combined with from and to"));
-        }
-        (Some(from), Some(to)) => return in_range(&app, &from, &to, zone).await,
+        (Some(from), Some(to)) => return in_range(&app, &from, &to, zone, &paging).await,
         _ => return Err(Problem::malformed("from and to go together, and zone with them")),
     }
-    let mut query = Policies { after: after.unwrap_or_default(), proposed, approved };
-    let Some(limit) = limit else { return all(app, query).await };
-    if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
-    }
-    let mut policies = Vec::new();
-    loop {
-        let (batch, rest) = next_batch(&app, query).await?;
-        policies.extend(batch);
-        let Some(rest) = rest.filter(|_| policies.len() <= limit) else { break };
-        query = rest;
-    }
-    let next = (policies.len() > limit).then(|| policies[limit - 1].uid.clone());
-    policies.truncate(limit);
-    let list = PolicyList { policies, more: None, next };
-    Ok(app.handle.aside(move || Rendered::new(Json(list))).await?)
-}
-
-/// Streams the whole list, so that memory use does not grow with it. A late error aborts the response.
-async fn all(app: AppState, query: Policies) -> Result<Rendered<Json<PolicyList>>, Problem> {
-    let (first, rest) = next_batch(&app, query).await?;
-    let start = json_items("{\"policies\":[", &first);
-    // The later batches are read after this handler has returned.
-    let person = PERSON.try_with(Arc::clone).map_err(|_| Problem::unexpected())?;
-    let later = stream::try_unfold(rest, move |query| {
-        let app = app.clone();
-        PERSON.scope(Arc::clone(&person), async move {
-            let Some(query) = query else { return Ok(None) };
-            let (batch, rest) = next_batch(&app, query).await.map_err(io::Error::other)?;
-            Ok(Some((json_items(if batch.is_empty() { "" } else { "," }, &batch)?, rest)))
-        })
-    });
-    let pieces = stream::iter([start]).chain(later).chain(stream::iter([Ok(b"]}".to_vec())]));
-    Ok(Rendered::streamed(Body::from_stream(pieces)))
-}
-
-/// Some policies, and the query for the following ones unless these are the last.
-async fn next_batch(
-    app: &AppState,
-    query: Policies,
-) -> Result<(Vec<PolicyView>, Option<Policies>), CommandError> {
-    let Policies { proposed, approved, .. } = query;
-    let batch = app.handle.ask_in_turn(query).await?;
-    let last = batch.last().filter(|_| batch.len() == POLICIES_AT_ONCE);
-    let rest = last.map(|last| Policies { after: last.uid.clone(), proposed, approved });
-    Ok((batch, rest))
-}
-
-/// The policies as JSON, separated by commas.
-fn json_items(prefix: &str, policies: &[PolicyView]) -> io::Result<Vec<u8>> {
-    let array = serde_json::to_vec(policies)?;
-    Ok([prefix.as_bytes(), &array[1..array.len() - 1]].concat())
+    let range = PolicyRange { after: after.unwrap_or_default(), limit, proposed, approved };
+    let cursor = Cursor::new(Policies, ReadScope::Range(range));
+    Ok(Rendered::streamed(cursor.into_json(&app.handle).await?))
 }
 
 /// Those that a calendar shows in a range. One question for each, so that whoever asks for something else
@@ -146,6 +87,7 @@ async fn in_range(
     from: &str,
     to: &str,
     zone: Option<String>,
+    paging: &Paging,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let range = events::range(from, to, zone)?;
     let read = move |reader: Reader<'_>| {
@@ -155,19 +97,17 @@ async fn in_range(
         Ok::<_, Problem>((policies.map(|it| it.uid).collect::<Vec<_>>(), more))
     };
     let (uids, more) = app.handle.read(read).await?;
+    let (uids, next) = paging.page(uids, String::clone)?;
     let mut policies = Vec::new();
     for policy in uids {
-        match app.handle.ask(Policy { policy }).await {
+        match app.handle.ask_in_turn(Policy { policy }).await {
             Ok(policy) => policies.push(policy),
             Err(CommandError::UnknownPolicy(_)) => {}
             Err(error) => return Err(error.into()),
         }
     }
     let more = Some(more);
-    Ok(app
-        .handle
-        .aside(move || Rendered::new(Json(PolicyList { policies, more, next: None })))
-        .await?)
+    Ok(app.handle.aside(move || Rendered::new(Json(PolicyList { policies, more, next }))).await?)
 }
 
 pub(crate) const READ: Doc =

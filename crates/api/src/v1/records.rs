@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{Members, RecordView};
+use fasti_core::reader::RECORDS_MAX;
 use fasti_core::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
@@ -29,16 +31,23 @@ pub(crate) struct RecordsQuery {
     /// Only records written on or before this day (UTC).
     #[schemars(extend("format" = "date"))]
     to: Option<String>,
+    /// The maximum number of records.
+    #[schemars(range(min = 1, max = RECORDS_MAX), extend("default" = RECORDS_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PersonRecords {
-    /// At most 10,000, oldest first.
+    /// Oldest first within a page. Pages follow the order of arrival at this node.
     records: Vec<RecordView>,
-    /// Whether records were omitted. If so, request a shorter range.
+    /// Whether records were omitted.
     more: bool,
     /// The offices whose private events this node cannot search.
     other_offices: Vec<String>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 fn day(text: Option<String>) -> Result<Option<Date>, Problem> {
@@ -77,15 +86,21 @@ pub(crate) const READ: Doc = Doc::new("recordsOfPerson", "Export the records abo
 
 pub(crate) async fn read(
     State(app): State<AppState>,
-    Query(RecordsQuery { person, from, to }): Query<RecordsQuery>,
+    Query(RecordsQuery { person, from, to, limit, after }): Query<RecordsQuery>,
 ) -> Result<(Extension<Did>, Json<PersonRecords>), Problem> {
     check_person(&person)?;
     let from = day(from)?.map_or(i64::MIN, begin);
     let to = day(to)?.map_or(i64::MAX, |day| begin(day.saturating_add(1.day())) - 1);
-    let found = app.handle.read(move |it| Ok::<_, Problem>(it.records_of(&person, &(from..=to))?));
+    let paging = Paging::new(limit, after);
+    let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
+    let skip: usize = paging.position()?.unwrap_or_default();
+    let found = app.handle.read(move |it| {
+        Ok::<_, Problem>(it.page_of_records(&person, &(from..=to), skip, limit)?)
+    });
     let (records, more) = found.await?;
+    let next = Next::at(more.then(|| skip + limit));
     let offices = other_offices(&app).await?;
     // Not of whom: what is erased of them must not stand there.
     let done = audit::did("exported what is held of a person");
-    Ok((done, Json(PersonRecords { records, more, other_offices: offices })))
+    Ok((done, Json(PersonRecords { records, more, other_offices: offices, next })))
 }

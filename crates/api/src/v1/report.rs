@@ -1,5 +1,6 @@
 //! The compliance report's route: collects the report and passes it to the renderer for the requested format.
 
+mod assembly;
 mod csv;
 mod evidence;
 mod html;
@@ -8,24 +9,24 @@ mod text;
 mod wording;
 
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
-use fasti_core::command::{
-    AsOf, EvidenceQuery, POLICIES_AT_ONCE, ReceiptProofQuery, ReportQuery, ReportView, Reported,
-};
+use fasti_core::command::{AsOf, EvidenceQuery, ReceiptProofQuery, ReportQuery, ReportView};
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use self::assembly::whole;
 use self::csv::csv;
 use self::html::{CSP, html};
 pub use self::text::text;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
+use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Csv, Directive, Html, PlainText, Rendered, responses};
 use crate::state::AppState;
@@ -44,6 +45,11 @@ pub(crate) struct ReportParameters {
     as_of: Option<String>,
     /// The default is `json`.
     format: Option<Format>,
+    /// Only for JSON: the maximum number of policies. The default is all of them.
+    #[schemars(range(min = 1, max = LIMIT_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page. For consistent pages, also pass its `heads` as `as_of`.
+    after: Option<String>,
 }
 
 /// The format of a report.
@@ -89,6 +95,14 @@ pub(crate) async fn report(
 ) -> Result<(Option<Extension<Did>>, ReportResponse), Problem> {
     let as_of = asked.as_of.map_or(Ok(AsOf::Now), |text| as_of(&text))?;
     let policy = asked.policy;
+    if let None | Some(Format::Json) = asked.format {
+        let limit = Paging::new(asked.limit, None).limit(LIMIT_MAX)?;
+        let report = assembly::streamed(&app, policy, as_of, limit, asked.after).await?;
+        return Ok((None, ReportResponse::Json(report)));
+    }
+    if asked.limit.is_some() || asked.after.is_some() {
+        return Err(Problem::malformed("limit and after need format=json"));
+    }
     if let Some(Format::Bundle) = asked.format {
         let evidence = app.handle.ask(EvidenceQuery { policy, as_of }).await?;
         let bundle = backup::pieces(app.handle.services().reports.bundle(evidence)).await?;
@@ -101,49 +115,11 @@ pub(crate) async fn report(
         let done = audit::did("exported a proof of receipt");
         return Ok((Some(done), ReportResponse::Bundle(Binary(proof.encode().into()))));
     }
+    let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let format = asked.format.unwrap_or(Format::Json);
     let report = app.handle.aside(move || render(report, format)).await??;
-    Ok(match format {
-        // The page reads it over and over.
-        Format::Json => (None, report),
-        _ => (Some(audit::did("exported a report")), report),
-    })
-}
-
-/// Asks for some policies at a time, so that others get their turn.
-async fn whole(app: &AppState, mut query: ReportQuery) -> Result<ReportView, Problem> {
-    let mut whole: Option<ReportView> = None;
-    loop {
-        let some = match app.handle.ask(query.clone()).await? {
-            Reported::Report(some) => some,
-            // A member was removed meanwhile.
-            Reported::Evidence(_) if whole.is_some() => {
-                (whole, query.after) = (None, None);
-                continue;
-            }
-            // What is held besides may have changed what those entries count for.
-            Reported::Evidence(evidence) => {
-                return app.handle.report(evidence).await.map_err(|error| {
-                    let detail = format!("the report could not be made: {error}");
-                    Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
-                });
-            }
-        };
-        let next = some.policies.last().filter(|_| some.policies.len() == POLICIES_AT_ONCE);
-        query.after = next.map(|last| (some.heads.clone(), last.policy.uid.clone()));
-        let report = match whole.take() {
-            Some(mut report) => {
-                report.policies.extend(some.policies);
-                report
-            }
-            None => some,
-        };
-        if query.after.is_none() {
-            return Ok(report);
-        }
-        whole = Some(report);
-    }
+    Ok((Some(audit::did("exported a report")), report))
 }
 
 fn render(report: ReportView, format: Format) -> Result<ReportResponse, Problem> {

@@ -22,7 +22,7 @@ use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{ConflictView, ConflictsQuery, EventText, Object};
+use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, EventText, Object};
 use fasti_core::step::Appended;
 use fasti_core::{CommandError, EntryHash, Reader};
 use futures::StreamExt as _;
@@ -34,6 +34,7 @@ use tokio::time::Instant;
 
 use crate::Handle;
 use crate::access::sessions::SessionId;
+use crate::batches;
 use crate::guard::auth::Caller;
 use crate::handle::PERSON;
 use crate::http::extract::Query;
@@ -318,7 +319,7 @@ impl Follower {
     async fn tell_conflicts(&mut self) -> Result<(), CommandError> {
         self.conflicts_due = None;
         let asked = ConflictsQuery { to_decide: Some(true), ..ConflictsQuery::default() };
-        let conflicts = self.handle.ask(asked).await?;
+        let (conflicts, _) = batches::conflicts(&self.handle, asked, CONFLICTS_AT_ONCE).await?;
         let open: Vec<&str> = conflicts.iter().map(|it| it.id.as_str()).collect();
         let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
         let changed: Vec<&ConflictView> = conflicts.iter().filter(is_new).collect();

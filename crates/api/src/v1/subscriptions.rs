@@ -32,6 +32,7 @@ use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, Created, NoContent};
 use crate::state::AppState;
@@ -128,6 +129,8 @@ pub(crate) struct Subscription {
 pub(crate) struct SubscriptionList {
     /// Sorted by name.
     subscriptions: Vec<Subscription>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 /// Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries.
@@ -181,10 +184,14 @@ pub(super) fn invalid(path: &str, problem: impl Into<String>) -> Problem {
 
 pub(crate) const LIST: Doc = Doc::new("listSubscriptions", "List this node's subscriptions");
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<SubscriptionList>, Problem> {
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<SubscriptionList>, Problem> {
     let all = app.handle.ask(Subscriptions).await?;
-    let subscriptions = all.into_iter().map(|view| shown(&app, view)).collect();
-    Ok(Json(SubscriptionList { subscriptions }))
+    let (page, next) = paging.page(all, |view| view.name.clone())?;
+    let subscriptions = page.into_iter().map(|view| shown(&app, view)).collect();
+    Ok(Json(SubscriptionList { subscriptions, next }))
 }
 
 pub(super) async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Problem> {

@@ -13,6 +13,7 @@ use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
@@ -35,11 +36,16 @@ pub(crate) struct UserSummary {
 pub(crate) struct UserList {
     /// Sorted by name.
     users: Vec<UserSummary>,
+    #[serde(flatten)]
+    next: Next,
 }
 
 pub(crate) const LIST: Doc = Doc::new("listUsers", "List this node's users");
 
-pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<UserList>, Problem> {
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    paging: Paging,
+) -> Result<Json<UserList>, Problem> {
     let summary = |(name, user): (String, User)| UserSummary {
         name,
         role: user.role,
@@ -48,7 +54,9 @@ pub(crate) async fn list(State(app): State<AppState>) -> Result<Json<UserList>, 
         signed_on: user.signs_on.map(|sign_on| sign_on.last),
     };
     let people = app.people.change(|people| Ok(people.list())).await?;
-    Ok(Json(UserList { users: people.into_iter().map(summary).collect() }))
+    let all = people.into_iter().map(summary).collect();
+    let (users, next) = paging.page(all, |user| user.name.clone())?;
+    Ok(Json(UserList { users, next }))
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -90,6 +90,20 @@ impl Cache {
     }
 }
 
+/// A graph's in-memory hash index. With it, opening a later snapshot need not read the recent entries.
+#[derive(Clone, Debug)]
+pub(crate) struct RecentHashes {
+    hashes: Hashes,
+    length: Index,
+}
+
+impl RecentHashes {
+    /// The number of entries that the graph had.
+    pub(crate) fn length(&self) -> Index {
+        self.length
+    }
+}
+
 pub(crate) struct Graph {
     /// Its own tables.
     pages: Pages,
@@ -159,6 +173,35 @@ impl Graph {
     /// # Errors
     /// What doesn't fit together.
     pub(crate) fn load(&mut self, room: usize) -> Result<(), String> {
+        if let Some(stored) = self.load_branches()? {
+            self.index_hashes(Hashes::new(room, stored, self.length), stored);
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::load`], with the hash index of an earlier state of the same disk.
+    pub(crate) fn load_with(&mut self, recent: &RecentHashes) -> Result<(), String> {
+        self.load_branches()?;
+        if self.length < recent.length {
+            return Err("the snapshot is older than the request".into());
+        }
+        self.index_hashes(recent.hashes.clone(), recent.length);
+        Ok(())
+    }
+
+    pub(crate) fn recent_hashes(&self) -> RecentHashes {
+        RecentHashes { hashes: self.hashes.clone(), length: self.length }
+    }
+
+    fn index_hashes(&mut self, hashes: Hashes, first: Index) {
+        self.hashes = hashes;
+        for at in first..self.length {
+            self.hashes.add(self.node(at).hash, at);
+        }
+    }
+
+    /// Returns the number of entries whose hashes are indexed on disk, unless the log is empty.
+    fn load_branches(&mut self) -> Result<Option<Index>, String> {
         let stored: Stored = self.pages.read_as(Table::Meta, GRAPH.as_bytes()).unwrap_or_default();
         let Stored { length, heads, tips, rejected, open, hashes } = stored;
         let mut branches: Vec<Branch> = Vec::new();
@@ -183,7 +226,7 @@ impl Graph {
             return Err("what is said of the log doesn't fit together".into());
         }
         if length == 0 {
-            return Ok(());
+            return Ok(None);
         }
         (self.length, self.heads, self.tips, self.rejected) = (length, heads, tips, rejected);
         for (number, branch) in (0..).zip(&branches) {
@@ -198,11 +241,7 @@ impl Graph {
             let Branch { log, seq, after, first, .. } = self.branches[number as usize];
             self.note_fork(log, seq, after, first);
         }
-        self.hashes = Hashes::new(room, hashes, length);
-        for at in hashes..length {
-            self.hashes.add(self.node(at).hash, at);
-        }
-        Ok(())
+        Ok(Some(hashes))
     }
 
     pub(crate) fn len(&self) -> Index {

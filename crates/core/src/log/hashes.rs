@@ -3,6 +3,7 @@
 //! many.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::disk::{Pages, Table};
 use crate::ids::EntryHash;
@@ -12,9 +13,12 @@ use crate::log::block::Index;
 const PLACE: usize = 8;
 
 /// See above.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Hashes {
-    young: BTreeMap<EntryHash, Index>,
+    /// By the hash's first byte. Clones share these maps, and a write copies only the one that it changes.
+    young: BTreeMap<u8, Arc<BTreeMap<EntryHash, Index>>>,
+    /// The number of entries in `young`.
+    count: usize,
     /// How many of them may be at hand.
     room: usize,
     /// Where in the order of hashes the next ones go.
@@ -35,7 +39,7 @@ impl Hashes {
     /// After a start all entries from `stored` on have to be added again.
     pub(crate) fn new(room: usize, stored: Index, length: Index) -> Self {
         let is_used = stored > 0;
-        Self { young: BTreeMap::new(), room, next: 0, stored, round: length, is_used }
+        Self { young: BTreeMap::new(), count: 0, room, next: 0, stored, round: length, is_used }
     }
 
     pub(crate) fn stored(&self) -> Index {
@@ -43,14 +47,19 @@ impl Hashes {
     }
 
     pub(crate) fn add(&mut self, hash: EntryHash, at: Index) {
-        self.young.insert(hash, at);
+        let shard = Arc::make_mut(self.young.entry(hash.0[0]).or_default());
+        self.count += usize::from(shard.insert(hash, at).is_none());
+    }
+
+    fn young_from(&self, first: EntryHash) -> impl Iterator<Item = (&EntryHash, &Index)> {
+        self.young.range(first.0[0]..).flat_map(move |(_, shard)| shard.range(first..))
     }
 
     /// The entries whose hashes may begin so, with 6 bytes at least.
     pub(crate) fn find(&self, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
         let mut first = EntryHash([0; 32]);
         first.0[..prefix.len()].copy_from_slice(prefix);
-        let young = self.young.range(first..).take_while(|it| it.0.0.starts_with(prefix));
+        let young = self.young_from(first).take_while(|it| it.0.0.starts_with(prefix));
         let mut found: Vec<Index> = young.map(|it| *it.1).collect();
         if found.is_empty() && self.is_used {
             let row = pages.read(Table::Hashes, &prefix[..2]).unwrap_or_default();
@@ -63,10 +72,10 @@ impl Hashes {
 
     /// Puts some on the disk if there are too many; `length` is how many entries there are.
     pub(crate) fn save(&mut self, pages: &mut Pages, length: Index) {
-        while self.young.len() > self.room {
+        while self.count > self.room {
             let mut first = EntryHash([0; 32]);
             first.0[..2].copy_from_slice(&(self.next as u16).to_be_bytes());
-            let next = self.young.range(first..).next().map(|it| bucket(it.0));
+            let next = self.young_from(first).next().map(|it| bucket(it.0));
             let Some(key) = next.filter(|_| self.next <= u32::from(u16::MAX)) else {
                 (self.next, self.stored, self.round) = (0, self.round, length);
                 continue;
@@ -74,7 +83,9 @@ impl Hashes {
             let mut row = pages.read(Table::Hashes, &key).unwrap_or_default();
             let mut last = EntryHash([0xff; 32]);
             last.0[..2].copy_from_slice(&key);
-            for (hash, at) in self.young.extract_if(first..=last, |_, _| true) {
+            let shard = Arc::make_mut(self.young.entry(key[0]).or_default());
+            for (hash, at) in shard.extract_if(first..=last, |_, _| true) {
+                self.count -= 1;
                 let place = [&hash.0[2..6], &at.to_be_bytes()].concat();
                 // It may have been there before a restart.
                 if !row.chunks_exact(PLACE).any(|it| it == place) {

@@ -17,6 +17,8 @@ pub(crate) const INCARNATION: &str = "incarnation";
 
 pub(crate) struct Writer {
     pub(crate) signer: Signer,
+    /// The signer's office, except in a replica that only reads.
+    pub(crate) office: OfficeId,
     /// The log that we write.
     pub(crate) own: Option<LogId>,
     /// The log in which was written last what somebody wrote who did not know all of it.
@@ -37,6 +39,7 @@ pub(crate) struct Writer {
 impl Writer {
     pub(crate) fn new(signer: Signer, seed: [u8; 32]) -> Self {
         Self {
+            office: signer.office(),
             signer,
             own: None,
             aside: None,
@@ -50,7 +53,7 @@ impl Writer {
     }
 
     pub(crate) fn office(&self) -> OfficeId {
-        self.signer.office()
+        self.office
     }
 
     /// The log that we write; a new incarnation if there is none yet, or if the one we wrote has two

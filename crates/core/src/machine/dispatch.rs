@@ -17,6 +17,7 @@ use crate::interpret::Change;
 use crate::model::{ClockView, CopyOwner, ImportEdit, PrivateVisibility};
 use crate::outbox::{self, Outbox};
 use crate::person::Tag;
+use crate::read_plan::ReadPlan;
 use crate::reader::Reader;
 use crate::replica::Replica;
 use crate::rules::{self, history};
@@ -204,12 +205,25 @@ impl Dispatcher<'_> {
                 query.reply(|query| self.read(actor, |reader| reader.agenda(&query)))
             }
             Command::History(query) => query.reply(|query| {
-                views::history(log, calendars, &query.uid, query.limit)
+                views::history(log, calendars, &query.uid, None, query.limit)
+                    .map(|(edits, next)| (edits, next.is_some()))
                     .ok_or(CommandError::UnknownEvent(query.uid))
             }),
             Command::Conflicts(query) => {
                 query.reply(|query| Ok(views::conflicts::page(log, calendars, actor, &query)))
             }
+            Command::SelectConflicts(select) => select.reply(|select| {
+                Ok(views::conflicts::select(log, calendars, actor, &select.query, select.limit))
+            }),
+            Command::DescribeConflicts(query) => query.reply(|query| {
+                Ok(views::conflicts::describe(log, calendars, actor, &query.conflicts))
+            }),
+            Command::PlanRead(query) => query.reply(|query| {
+                Ok(Box::new(ReadPlan::new(log, calendars, actor, query.scope, now.wall)))
+            }),
+            Command::ErasureSlice(query) => query.reply(|query| {
+                Ok(views::erasures::slice(log, calendars, gossip, &query, now.wall))
+            }),
             Command::Erasures(query) => {
                 query.reply(|_| Ok(views::erasures::all(log, calendars, gossip, now.wall)))
             }

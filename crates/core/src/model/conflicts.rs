@@ -108,3 +108,12 @@ pub(crate) fn conflict_id(subject: &str, what: &str) -> String {
     let hash = Sha256::new().chain_update(subject).chain_update([0]).chain_update(what).finalize();
     hex::encode(&hash[..6])
 }
+
+impl ConflictView {
+    /// Puts a page of conflicts in the order in which it is listed: by kind, then by event.
+    pub fn sort(page: &mut [Self]) {
+        page.sort_by(|a, b| {
+            (a.kind, &a.uid, &a.path, &a.id).cmp(&(b.kind, &b.uid, &b.path, &b.id))
+        });
+    }
+}

@@ -26,6 +26,10 @@ pub struct ReportView {
     pub policies: Vec<PolicyReport>,
     /// The erasures up to that point.
     pub erased: Vec<ErasedView>,
+    /// Only if `limit` cut off further policies: the value of `after` for the next page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub next: Option<String>,
 }
 
 /// An erasure in a report.

@@ -52,6 +52,20 @@ impl Reader<'_> {
         person: &str,
         time: &RangeInclusive<i64>,
     ) -> Result<(Vec<RecordView>, bool), DiskError> {
+        self.page_of_records(person, time, 0, RECORDS_MAX)
+    }
+
+    /// Like [`Self::records_of`], after skipping records in order of arrival.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn page_of_records(
+        &self,
+        person: &str,
+        time: &RangeInclusive<i64>,
+        skip: usize,
+        limit: usize,
+    ) -> Result<(Vec<RecordView>, bool), DiskError> {
         let people = self.people()?;
         let mut own = aliases(person, &people);
         // A report by address also covers the names used with that address.
@@ -59,10 +73,11 @@ impl Reader<'_> {
         own.extend(people.iter().filter(|names| names.contains(&given)).flatten().cloned());
         let others = Names::new(people.iter().flatten().filter(|name| !own.contains(*name)));
         let names = Names::new(&own);
-        let (mut records, mut more) = (Vec::new(), false);
+        let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
         self.each_record(&own, |mut record, _| {
-            if time.contains(&record.time) {
-                more = records.len() == RECORDS_MAX;
+            matches += usize::from(time.contains(&record.time));
+            if matches > skip && time.contains(&record.time) {
+                more = records.len() >= limit.min(RECORDS_MAX);
                 if !more {
                     black_out(&mut record.said, &others, &names);
                     record.event = record.said["event"].as_str().map(str::to_owned);

@@ -1,14 +1,20 @@
-//! Finding events by words. Every event is looked at: some 100 ms for 50,000.
+//! Finding events by words. Every event's text is scanned, and only possible matches are parsed.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::Reader;
-use crate::disk::DiskError;
+use super::prefilter::Prefilter;
+use crate::disk::{DiskError, Table};
+use crate::events::privacy::BUSY;
 use crate::model::{EventText, EventView, Version};
+use crate::state::rows::{EffectiveRow, Stored, effective_key};
+
+/// Matches that cannot reach the page are dropped whenever this many have accumulated.
+const SORT_EVERY: usize = 1024;
 
 /// What people call an event by.
 #[derive(Default, Deserialize)]
@@ -84,13 +90,43 @@ impl Reader<'_> {
         limit: usize,
         version: Version,
     ) -> Result<Vec<EventView<EventText>>, DiskError> {
+        Ok(self.page_of_matches(words, now, 0, limit, version)?.0)
+    }
+
+    /// Like [`Self::search_in`], after skipping the best matches. Also returns whether there are more.
+    pub fn page_of_matches(
+        &self,
+        words: &str,
+        now: &str,
+        skip: usize,
+        limit: usize,
+        version: Version,
+    ) -> Result<(Vec<EventView<EventText>>, bool), DiskError> {
         let words: Vec<String> =
             words.split_whitespace().map(plain).filter(|it| !it.is_empty()).collect();
         if words.is_empty() {
-            return Ok(Vec::new());
+            return Ok((Vec::new(), false));
         }
-        let mut all = Vec::new();
-        self.each_view("", version, |view| {
+        // A private event can show under a title that its row lacks.
+        let stand_in = plain(BUSY);
+        let mut filter = Prefilter::new(words.iter().filter(|word| !stand_in.contains(*word)));
+        let mut effective = BTreeSet::new();
+        if version == Version::Effective {
+            let prefix = effective_key("");
+            self.0.range(Table::Meta, &prefix, &mut |key, row| {
+                let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
+                if EffectiveRow::text_in(row).is_some_and(|text| filter.may_match(text)) {
+                    effective.insert(uid.to_vec());
+                }
+                true
+            })?;
+        }
+        let wanted = |uid: &[u8], row: &[u8]| {
+            Stored::text_in(row).is_none_or(|text| filter.may_match(text))
+                || effective.contains(uid)
+        };
+        let (mut all, end) = (Vec::new(), skip.saturating_add(limit));
+        self.each_view_where("", version, wanted, |view| {
             let told: Told = serde_json::from_str(&view.event.0).unwrap_or_default();
             let title = plain(&told.title);
             let in_title = words.iter().all(|word| title.contains(word));
@@ -101,14 +137,18 @@ impl Reader<'_> {
                 let is_past = told.rules.is_empty() && *told.start < *now;
                 all.push(Found { in_title, is_past, start: told.start, uid: view.uid });
             }
+            if all.len() > end.saturating_add(SORT_EVERY) {
+                all.sort_by(Found::order);
+                all.truncate(end + 1);
+            }
             true
         })?;
         all.sort_by(Found::order);
-        let mut events = Vec::new();
-        for found in all.into_iter().take(limit) {
+        let (mut events, more) = (Vec::new(), all.len() > end);
+        for found in all.into_iter().skip(skip).take(limit) {
             events.extend(self.text_view(&found.uid, version)?);
         }
-        Ok(events)
+        Ok((events, more))
     }
 }
 

@@ -20,6 +20,17 @@ impl Replica {
         statements: &BTreeSet<Index>,
     ) -> Result<(), String> {
         self.graph.load(self.limits.cached_entries)?;
+        self.apply_as_of(state, inside, statements);
+        Ok(())
+    }
+
+    /// Like [`Self::load_as_of`], for a replica whose graph is already open.
+    pub(crate) fn apply_as_of(
+        &mut self,
+        state: &mut dyn StateMachine,
+        inside: &Clock,
+        statements: &BTreeSet<Index>,
+    ) {
         let is_readable = |at: &Index| {
             let verdict = self.graph.node(*at).verdict;
             self.graph.is_in(*at, inside) && verdict != Verdict::Deferred && !verdict.is_void()
@@ -35,7 +46,6 @@ impl Replica {
             self.refresh_verdict(state, at);
             self.apply(state, at, 0, statement, false);
         }
-        Ok(())
     }
 
     /// Validates a stored entry against the current roster, without updating derived state.

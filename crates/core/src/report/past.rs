@@ -54,7 +54,7 @@ impl Evidence {
 }
 
 /// The policies with a rejected edit at the end of a branch inside the cut, which is where removals cut entries off.
-fn cut_off_policies(log: &Replica, cut: &Cut) -> BTreeSet<String> {
+pub(super) fn cut_off_policies(log: &Replica, cut: &Cut) -> BTreeSet<String> {
     let graph = log.graph();
     let ends = cut.inside.iter().flat_map(|(branch, length)| {
         let entries = (0..*length).rev().filter_map(|nth| graph.nth(*branch, nth));

@@ -55,25 +55,26 @@ pub(crate) enum Mark {
 }
 
 impl Conflicts {
-    pub(super) fn open(pages: Pages) -> Self {
-        let mut marks = BTreeSet::new();
-        pages.each(Table::Conflicts, &[], |key, _| {
-            let key = String::from_utf8_lossy(key);
-            marks.extend(key.split_once('\0').map(|(uid, mark)| (uid.into(), mark.into())));
-            true
-        });
-        let mut index = Self {
+    pub(super) fn new(pages: Pages) -> Self {
+        Self {
             pages,
-            marks,
+            marks: BTreeSet::new(),
             policies: BTreeMap::new(),
             stale_policies: BTreeSet::new(),
             stale_bookings: BTreeSet::new(),
             reviews: BTreeMap::new(),
-        };
-        if index.pages.read(Table::Meta, DAYS_CHECKED).is_none() {
-            index.mark_stored_policies();
         }
-        index
+    }
+
+    pub(super) fn load(&mut self) {
+        self.pages.each(Table::Conflicts, &[], |key, _| {
+            let key = String::from_utf8_lossy(key);
+            self.marks.extend(key.split_once('\0').map(|(uid, mark)| (uid.into(), mark.into())));
+            true
+        });
+        if self.pages.read(Table::Meta, DAYS_CHECKED).is_none() {
+            self.mark_stored_policies();
+        }
     }
 
     /// Fasti 0.1 did not compare a policy's two forms of dates, and listed each field separately.

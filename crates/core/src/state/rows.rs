@@ -71,7 +71,28 @@ pub(crate) struct EffectiveRow {
     pub(super) parts: Vec<String>,
 }
 
+impl Stored {
+    /// The JSCalendar text in an encoded row, without copying anything.
+    pub(crate) fn text_in(row: &[u8]) -> Option<&str> {
+        type Start<'a> = (
+            u64,
+            &'a str,
+            Option<OfficeId>,
+            Option<(&'a str, &'a str)>,
+            Option<(u8, i64)>,
+            &'a str,
+        );
+        postcard::take_from_bytes::<Start<'_>>(row).ok().map(|(start, _)| start.5)
+    }
+}
+
 impl EffectiveRow {
+    /// The JSCalendar text in an encoded row, if it differs from the working copy.
+    pub(crate) fn text_in(row: &[u8]) -> Option<&str> {
+        let (event, _) = postcard::take_from_bytes::<Option<(&str, &str)>>(row).ok()?;
+        event.map(|(_, text)| text)
+    }
+
     pub(super) fn read(pages: &Pages, uid: &str) -> Self {
         pages.read_as(Table::Meta, &effective_key(uid)).unwrap_or_default()
     }

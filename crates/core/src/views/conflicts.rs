@@ -4,12 +4,14 @@ mod of_events;
 mod of_policies;
 mod of_schedules;
 
+use std::cell::LazyCell;
+
 use serde_json::json;
 
 use super::bookings;
 use super::choices::{choice, conflict_value};
 use crate::actor::Actor;
-use crate::command::CONFLICTS_AT_ONCE;
+use crate::command::{CONFLICTS_AT_ONCE, ConflictRef};
 use crate::ids::LogId;
 use crate::model::{ConflictKind, ConflictView, ConflictsQuery, conflict_id};
 use crate::replica::Replica;
@@ -36,21 +38,54 @@ pub(crate) fn page(
     actor: &Actor,
     query: &ConflictsQuery,
 ) -> Vec<ConflictView> {
-    let mut selected: Vec<(String, Conflict)> = visible(log, calendars, actor)
-        .filter(|conflict| {
-            query
-                .to_decide
-                .is_none_or(|wanted| wanted == can_decide(log, calendars, actor, conflict))
-        })
-        .map(|conflict| (indexed_id(log, calendars, &conflict), conflict))
-        .filter(|(id, _)| *id > query.after)
-        .collect();
-    selected.sort_by(|(a, _), (b, _)| a.cmp(b));
-    selected.truncate(CONFLICTS_AT_ONCE);
+    let selected = select(log, calendars, actor, query, CONFLICTS_AT_ONCE);
     let mut views: Vec<_> =
-        selected.iter().filter_map(|(_, conflict)| view(log, calendars, actor, conflict)).collect();
-    views.sort_by(|a, b| (a.kind, &a.uid, &a.path, &a.id).cmp(&(b.kind, &b.uid, &b.path, &b.id)));
+        selected.iter().filter_map(|found| view(log, calendars, actor, &found.conflict)).collect();
+    ConflictView::sort(&mut views);
     views
+}
+
+/// The first conflicts by ID, without describing them. Bookings must be refreshed.
+pub(crate) fn select(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    query: &ConflictsQuery,
+    limit: usize,
+) -> Vec<ConflictRef> {
+    let is_wanted = |conflict: &Conflict| {
+        query.to_decide.is_none_or(|wanted| wanted == can_decide(log, calendars, actor, conflict))
+    };
+    let mut found: Vec<ConflictRef> = conflicts::open(log, calendars)
+        .map(|conflict| ConflictRef { id: indexed_id(log, calendars, &conflict), conflict })
+        .filter(|found| found.id > query.after)
+        .collect();
+    found.sort_by(|a, b| a.id.cmp(&b.id));
+    let matching = found.into_iter().filter(|ConflictRef { conflict, .. }| {
+        is_wanted(conflict) && is_visible(log, calendars, actor, conflict)
+    });
+    matching.take(limit).collect()
+}
+
+/// Describes those of the selected conflicts that are still open. Bookings must be refreshed.
+pub(crate) fn describe(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    selected: &[ConflictRef],
+) -> Vec<ConflictView> {
+    let is_selected =
+        |conflict: &Conflict| selected.iter().any(|found| found.conflict == *conflict);
+    let open =
+        LazyCell::new(|| Vec::from_iter(conflicts::open(log, calendars).filter(is_selected)));
+    let is_open = |conflict: &Conflict| match conflict {
+        Conflict::Policy { uid } => calendars.conflicts().policies().contains_key(uid),
+        other => open.contains(other),
+    };
+    (selected.iter().map(|found| &found.conflict))
+        .filter(|conflict| is_open(conflict) && is_visible(log, calendars, actor, conflict))
+        .filter_map(|conflict| view(log, calendars, actor, conflict))
+        .collect()
 }
 
 /// The open conflicts, except those within other users' private events.
@@ -59,11 +94,17 @@ fn visible<'a>(
     calendars: &'a CalendarState,
     actor: &'a Actor,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    conflicts::open(log, calendars).filter(move |conflict| {
-        conflict
-            .event()
-            .is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())
-    })
+    conflicts::open(log, calendars)
+        .filter(move |conflict| is_visible(log, calendars, actor, conflict))
+}
+
+fn is_visible(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    conflict: &Conflict,
+) -> bool {
+    conflict.event().is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())
 }
 
 pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {

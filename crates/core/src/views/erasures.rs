@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::command::ErasureSlice;
 use crate::gossip::Gossip;
 use crate::log::graph::Index;
 use crate::model::{ErasureState, ErasureView, PersonErasureView};
@@ -44,6 +45,18 @@ pub(crate) fn all(
         log.erasures().all().iter().map(|at| one(log, calendars, gossip, *at, now)).collect();
     all.sort_by_key(|erasure| (erasure.by.time, erasure.by.entry));
     all
+}
+
+/// Some erasures in order of arrival, which only ever appends.
+pub(crate) fn slice(
+    log: &Replica,
+    calendars: &CalendarState,
+    gossip: &Gossip,
+    query: &ErasureSlice,
+    now: i64,
+) -> Vec<ErasureView> {
+    let entries = log.erasures().all().iter().skip(query.skip).take(query.limit);
+    entries.map(|at| one(log, calendars, gossip, *at, now)).collect()
 }
 
 pub(crate) fn of_people(log: &Replica, calendars: &CalendarState) -> Vec<PersonErasureView> {

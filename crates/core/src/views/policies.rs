@@ -51,7 +51,7 @@ pub(crate) fn page(
     page
 }
 
-fn view(
+pub(crate) fn view(
     log: &Replica,
     calendars: &CalendarState,
     actor: &Actor,

@@ -4,6 +4,7 @@
 
 pub mod history;
 pub mod mallory;
+pub mod planned;
 pub mod records;
 pub mod systems;
 
