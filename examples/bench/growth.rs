@@ -2,12 +2,13 @@
 //!
 //! The first week is the same at both sizes, so queries for it return the same response.
 
+use std::net::TcpListener;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fasti_tests::{Api, Cluster, Fasti, Node};
+use fasti_tests::{Api, Cluster, Fasti, Node, wait_for};
 use jiff::ToSpan as _;
 use jiff::civil::date;
 use serde_json::{Map, Value, json};
@@ -24,46 +25,160 @@ const POLICIES: u32 = 500;
 const WRITERS: u32 = 16;
 const BROWSERS: usize = 20;
 
-const ROUTES: [&str; 12] = [
-    "/v1/status",
+/// Of each kind: concurrent titles, and two offices that book the same time.
+const CONFLICTS: u32 = 200;
+const ERASURES: u32 = 20;
+/// Users, feeds and webhooks.
+const LOCAL_ITEMS: u32 = 5;
+
+/// Every list and status route, except `/v1/passwords`, which needs single sign-on.
+const ROUTES: [&str; 37] = [
+    "/healthz",
+    "/readyz",
     "/metrics",
+    "/v1/status",
+    "/v1/status?policy=P0",
+    "/v1/members",
+    "/v1/members/former",
+    "/v1/users",
+    "/v1/feeds",
+    "/v1/subscriptions",
+    "/v1/deliveries",
+    "/v1/deliveries?office=Branch",
+    "/v1/erasures",
+    "/v1/changes",
     "/v1/conflicts",
+    "/v1/conflicts?to_decide=true&limit=20",
     "/v1/resources",
+    "/v1/resources?from=2030-01-01T00:00:00Z&to=2030-01-04T00:00:00Z",
+    "/v1/resources/Room%200/free?from=2030-01-01T00:00:00Z&to=2030-01-04T00:00:00Z",
     "/v1/calendars",
     "/v1/bookings?from=2030-01-01T00:00:00Z&to=2030-01-04T00:00:00Z",
+    "/v1/bookings?state=displaced&limit=100",
+    "/v1/events?limit=100",
     "/v1/events?from=2030-01-01&to=2030-01-03&limit=1000",
     "/v1/events?from=2030-01-01&to=2030-01-03&expand=true",
+    "/v1/events/policy-P0/history",
     "/v1/search?words=budget",
+    "/v1/search?words=budget&version=effective",
+    "/v1/records?person=user0@example.org&limit=100",
+    "/v1/policies/P0",
     "/v1/policies?limit=100",
+    "/v1/policies?proposed=true",
     "/v1/policies",
     "/v1/report?policy=P0",
+    "/v1/report?limit=100",
+    "/v1/report",
+    "/v1/report?format=csv",
 ];
 
+/// A route is not requested again after this much time in total.
+const ROUTE_TIME: Duration = Duration::from_secs(3);
+
 pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
-    let mut cluster = Cluster::found(fasti, "Core")?;
-    let node = &mut cluster.nodes[0];
+    let mut cluster =
+        Cluster::of(&fasti.clone().with_env("FASTI_FAULTS", "1"), &["Core", "Branch"])?;
+    let node = &cluster.nodes[0];
     node.call(&["policy", "four-eyes", "off"])?;
     for room in 0..ROOMS {
         node.api().send("POST", "/v1/resources", &json!({ "name": format!("Room {room}") }))?;
     }
     let mut sizes = Vec::new();
     for (from, to) in [(0, 1), (1, 10)] {
-        in_parallel(from * BOOKINGS..to * BOOKINGS, |number| book(node.api(), number))?;
-        in_parallel(from * POLICIES..to * POLICIES, |number| approve(node.api(), number))?;
+        if from > 0 {
+            cluster.nodes[1].start()?;
+        }
+        grow(&cluster, from, to)?;
+        // The second office would compete for the processors.
+        cluster.nodes[1].stop()?;
+        let node = &mut cluster.nodes[0];
         node.stop()?;
         let began = Instant::now();
         node.start()?;
-        node.api().get("/v1/status")?;
+        let status = node.api().get("/v1/status")?;
+        // Peak memory never falls, so the order matters.
         sizes.push(json!({
             "bookings": to * BOOKINGS,
             "policies": to * POLICIES,
+            "conflicts": status["conflicts"],
             "startup_seconds": round(began.elapsed().as_secs_f64()),
             "rss_bytes": memory(node)?.0,
-            "routes": routes(node.api())?,
-            "browsers": browsers(node)?,
+            "browsers": browsers(node, "/v1/policies?approved=true")?,
+            "browsers_on_conflicts": browsers(node, "/v1/conflicts?to_decide=true")?,
+            "browsers_on_report": browsers(node, "/v1/report")?,
+            "routes": with_webhooks(node.api(), to * LOCAL_ITEMS, routes)?,
         }));
     }
     Ok(sizes.into())
+}
+
+/// Adds data until there is `to` times the smaller size.
+fn grow(cluster: &Cluster, from: u32, to: u32) -> anyhow::Result<()> {
+    let api = cluster.nodes[0].api();
+    in_parallel(from * BOOKINGS..to * BOOKINGS, |number| book(api, number))?;
+    in_parallel(from * POLICIES..to * POLICIES, |number| approve(api, number))?;
+    let last = format!("/v1/report?policy=P{}", to * POLICIES - 1);
+    wait_for("the second office's receipts", || {
+        let report = api.get(&last)?;
+        let versions = report["policies"][0]["versions"].as_array();
+        Ok(versions.and_then(|all| all.last()).is_some_and(|last| last["totals"]["received"] == 2))
+    })?;
+    for number in from * LOCAL_ITEMS..to * LOCAL_ITEMS {
+        api.send("POST", "/v1/users", &json!({ "name": format!("user{number}") }))?;
+        api.send("POST", "/v1/feeds", &json!({ "calendar": "default" }))?;
+    }
+    for number in from * ERASURES..to * ERASURES {
+        let uid = format!("erased-{number}");
+        api.send("POST", "/v1/events", &json!({ "uid": uid, "start": "2040-01-01T09:00:00" }))?;
+        api.send("POST", "/v1/erasures", &json!({ "events": [uid] }))?;
+    }
+    add_conflicts(cluster, from * CONFLICTS..to * CONFLICTS)
+}
+
+/// During a partition, both offices rename the same events and book the same evenings.
+fn add_conflicts(cluster: &Cluster, numbers: Range<u32>) -> anyhow::Result<()> {
+    in_parallel(numbers.clone(), |number| {
+        let event = json!({ "uid": format!("contested-{number}"), "title": "Draft", "start": "2040-01-01T09:00:00" });
+        cluster.nodes[0].api().send("POST", "/v1/events", &event).map(drop)
+    })?;
+    cluster.wait_until_equal()?;
+    cluster.divide(&[&[0], &[1]])?;
+    for (node, title) in cluster.nodes.iter().zip(["Kickoff", "Review"]) {
+        in_parallel(numbers.clone(), |number| {
+            node.api().send(
+                "PATCH",
+                &format!("/v1/events/contested-{number}"),
+                &json!({ "title": title }),
+            )?;
+            let day = date(2030, 2, 1).checked_add(i64::from(number / ROOMS).days())?;
+            let event = json!({ "title": title, "start": format!("{day}T20:00:00"), "duration": "PT1H", "timeZone": "Etc/UTC" });
+            let booking = json!({ "resource": format!("Room {}", number % ROOMS), "event": event });
+            node.api().send("POST", "/v1/bookings", &booking).map(drop)
+        })?;
+    }
+    cluster.divide(&[&[0, 1]])?;
+    cluster.wait_until_linked()?;
+    cluster.wait_until_equal().map(drop)
+}
+
+/// The webhooks exist only while nothing is written, so they add no deliveries to other measurements.
+fn with_webhooks(
+    api: &Api,
+    count: u32,
+    measure: fn(&Api) -> anyhow::Result<Value>,
+) -> anyhow::Result<Value> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let url = format!("http://{}/hook", listener.local_addr()?);
+    for number in 0..count {
+        let webhook =
+            json!({ "name": format!("hook-{number}"), "callback_url": url, "kind": "webhook" });
+        api.send("POST", "/v1/subscriptions", &webhook)?;
+    }
+    let figures = measure(api)?;
+    for number in 0..count {
+        api.ask("DELETE", &format!("/v1/subscriptions/hook-{number}"), &[], "")?;
+    }
+    Ok(figures)
 }
 
 fn in_parallel(
@@ -129,10 +244,13 @@ fn routes(api: &Api) -> anyhow::Result<Value> {
     let mut figures = Map::new();
     for path in ROUTES {
         let (mut times, mut bytes) = (Vec::new(), 0);
-        for _ in 0..9 {
+        while times.len() < 9 && times.iter().sum::<Duration>() < ROUTE_TIME {
             let began = Instant::now();
-            bytes = api.bytes(path)?.len();
+            let body = api.bytes(path)?;
             times.push(began.elapsed());
+            bytes = body.len();
+            let start = String::from_utf8_lossy(&body[..bytes.min(500)]);
+            anyhow::ensure!(!start.contains("urn:fasti:problem"), "{path}: {start}");
         }
         figures
             .insert(path.into(), json!({ "ms": percentiles(&mut times)["p50"], "bytes": bytes }));
@@ -140,13 +258,15 @@ fn routes(api: &Api) -> anyhow::Result<Value> {
     Ok(figures.into())
 }
 
-/// Write latency on an idle node, and while browsers load all approved policies at once.
-fn browsers(node: &Node) -> anyhow::Result<Value> {
+/// Write latency on an idle node, and while browsers load a list at once.
+fn browsers(node: &Node, path: &str) -> anyhow::Result<Value> {
     let api = node.api();
     let write = || {
         let (began, event) = (Instant::now(), json!({ "start": "2040-01-01T09:00:00" }));
         api.send("POST", "/v1/events", &event).map(|_| began.elapsed())
     };
+    // After a restart without peers, the first write waits for them.
+    write()?;
     let mut idle = (0..200).map(|_| write()).collect::<anyhow::Result<Vec<Duration>>>()?;
     let is_done = AtomicBool::new(false);
     let mut busy = thread::scope(|scope| {
@@ -157,7 +277,7 @@ fn browsers(node: &Node) -> anyhow::Result<Value> {
             }
             anyhow::Ok(times)
         });
-        let load = || api.bytes("/v1/policies?approved=true").map(drop);
+        let load = || api.bytes(path).map(drop);
         let readers: Vec<_> = (0..BROWSERS).map(|_| scope.spawn(load)).collect();
         let loaded = readers.into_iter().try_for_each(join);
         is_done.store(true, Ordering::Relaxed);
