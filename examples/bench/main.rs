@@ -91,6 +91,8 @@ enum What {
     Proofs,
     /// Startup, memory and every list with bookings, policies and meetings, at two sizes
     Growth,
+    /// Startup and memory with 50,000 and 500,000 bookings
+    Startup,
     /// One core by itself: applying and opening
     InProcess,
 }
@@ -189,6 +191,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Growth) {
         note("growth", growth::measure(fasti).context("growth")?);
+    }
+    if wants(What::Startup) {
+        note("startup", growth::startup(fasti).context("startup")?);
     }
     if wants(What::InProcess) {
         note("in_process", json!(in_process::run(&[1_000, 10_000, 100_000])?));

@@ -6,6 +6,7 @@
 mod bundle;
 pub(crate) mod erasures;
 mod levels;
+mod partial;
 mod rewind;
 mod startup;
 mod state_machine;
