@@ -209,9 +209,7 @@ fn events_in(answer: &Answer, options: &Options) -> Result<(Vec<Object>, Summary
     }
     let mut events = Vec::new();
     let read_options = ReadOptions { zone: options.time_zone.as_deref(), messages: false };
-    let summary = reader::read(&text, &read_options, |mut entry| {
-        // The receipt holds the whole event, and must fit into a backup.
-        fasti_core::attachments::shorten_event(&mut entry.event);
+    let summary = reader::read(&text, &read_options, |entry| {
         events.push(entry.event);
         events.len() <= EVENTS_MAX
     });

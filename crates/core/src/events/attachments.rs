@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::ical::{self, Line};
 use serde_json::{Value, json};
 
-use super::event::{EVENT_BYTES_MAX, ICALENDAR_BYTES_MAX};
+use super::event::ICALENDAR_BYTES_MAX;
 use crate::error::Object;
 
 /// "This attachment was too large to store in the calendar.", in Base64.
@@ -69,15 +69,6 @@ pub fn restore_copy(text: String, copy: &str) -> String {
     };
     let restored = lines(text.as_bytes()).flat_map(|line| original(line).unwrap_or(line));
     String::from_utf8_lossy(&restored.copied().collect::<Vec<u8>>()).into_owned()
-}
-
-/// Replaces all but small attachments of a parsed event, if they alone exceed the limit on events.
-pub fn shorten_event(event: &mut Object) {
-    let mut bytes = 0;
-    each_link(event, &mut |_, link| bytes += inline_file(link).map_or(0, str::len));
-    if bytes > EVENT_BYTES_MAX {
-        replace(event, |_, _| true);
-    }
 }
 
 fn parse(folded: &[u8]) -> Option<Line> {
