@@ -35,7 +35,7 @@ mod state;
 pub mod testing;
 mod v1;
 
-pub use access::identity::Identity;
+pub use access::identity::{Identity, is_group_id};
 pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use handle::{CoreEnd, Handle, Request};

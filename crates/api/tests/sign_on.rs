@@ -42,7 +42,7 @@ impl Provider for Door {
 
 fn identity(subject: &str, name: &str, groups: &[&str]) -> Identity {
     let groups = groups.iter().map(|it| (*it).to_owned()).collect();
-    Identity { subject: subject.into(), name: name.into(), groups }
+    Identity { subject: subject.into(), name: name.into(), groups, groups_unknown: false }
 }
 
 /// A node with a provider, and whom that lets in next.
@@ -222,4 +222,19 @@ fn only_the_proxy_names_people() {
     assert_eq!(post(OWN).status, 201);
     post(("sec-fetch-site", "cross-site")).assert_problem(403, "foreign-origin", "origin");
     post(("accept", "*/*")).assert_problem(403, "foreign-origin", "own page");
+}
+
+#[test]
+fn unknown_groups_keep_a_role_only_until_the_last_checked_sign_in_lapses() {
+    let (node, who) = start(|settings| {
+        settings.roles = [("finance".into(), PersonRole::Approver)].into();
+        settings.lapse = Duration::from_millis(200);
+    });
+    assert_eq!(sign_on(&node).0.status, 303);
+    *who.lock().unwrap() = Identity { groups_unknown: true, ..identity("1", "kim", &[]) };
+    // Sign-ins with unknown groups must not postpone the lapse.
+    let pause = || std::thread::sleep(Duration::from_millis(20));
+    let refused = (0..500).map(|_| (pause(), sign_on(&node).0).1).find(|done| done.status != 303);
+    assert!(refused.unwrap().text.contains("too many groups"));
+    assert!(json(&node, "GET /v1/users", "").text.contains("approver"));
 }

@@ -9,4 +9,12 @@ pub struct Identity {
     pub name: String,
     /// Which groups they belong to.
     pub groups: Vec<String>,
+    /// Whether the provider left the groups out because there are too many, and they could not be looked up.
+    pub groups_unknown: bool,
+}
+
+/// Whether a group is named by a GUID, as in Microsoft Entra ID.
+pub fn is_group_id(group: &str) -> bool {
+    group.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+        && group.bytes().all(|byte| byte == b'-' || byte.is_ascii_hexdigit())
 }

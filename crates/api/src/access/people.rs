@@ -245,6 +245,15 @@ impl People {
             .then(|| Person { name: name.to_owned(), role: user.role })
     }
 
+    /// A user with the role from their last sign-in with known groups, unless that has lapsed.
+    pub(crate) fn last_verified(&self, who: &Identity) -> Option<Person> {
+        let users = self.users();
+        let (name, user) = by_subject(&users, &who.subject)?;
+        let age = now().saturating_sub(user.signs_on.as_ref()?.last);
+        (i128::from(age) <= self.lapse.as_millis().cast_signed())
+            .then(|| Person { name: name.to_owned(), role: user.role })
+    }
+
     /// Somebody signed on, who may do this by their groups, if these say something. Whoever is new edits, and goes by the name
     /// that they have elsewhere; they keep it here when it changes there, as histories have it.
     pub(crate) fn sign_on(

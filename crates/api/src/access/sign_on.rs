@@ -9,7 +9,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use fasti_core::command::{Person, PersonRole};
 
-use crate::access::identity::Identity;
+use crate::access::identity::{Identity, is_group_id};
 use crate::access::people::People;
 use crate::http::problem::Problem;
 
@@ -34,6 +34,17 @@ pub trait Provider: Send + Sync + 'static {
 
     /// Whose browser came back to this address, with this code.
     fn identify(&self, back: String, code: String, left: Departure) -> Answered<Identity>;
+
+    /// Like [`Provider::identify`], for providers that need the node's trusted audiences or the groups that have a role.
+    fn identify_for(
+        &self,
+        _settings: &SignOn,
+        back: String,
+        code: String,
+        left: Departure,
+    ) -> Answered<Identity> {
+        self.identify(back, code, left)
+    }
 }
 
 /// Who says who people are, besides this node.
@@ -48,12 +59,14 @@ pub struct SignOn {
     pub roles: BTreeMap<String, PersonRole>,
     /// For how long app passwords are good after their person signed on.
     pub lapse: Duration,
+    /// The audiences that an ID token may have besides this node's client ID.
+    pub audiences: Vec<String>,
 }
 
 impl Default for SignOn {
     fn default() -> Self {
         let lapse = Duration::from_secs(30 * 24 * 3600);
-        Self { provider: None, proxy: None, roles: BTreeMap::new(), lapse }
+        Self { provider: None, proxy: None, roles: BTreeMap::new(), lapse, audiences: Vec::new() }
     }
 }
 
@@ -64,8 +77,23 @@ impl SignOn {
         people: &Arc<People>,
         who: Identity,
     ) -> Result<(Person, bool), Problem> {
-        let role = who.groups.iter().filter_map(|group| self.roles.get(group)).max().copied();
+        if who.groups_unknown && !self.roles.is_empty() {
+            tracing::warn!(
+                name = who.name,
+                "the user's groups are unknown, so their role is not checked"
+            );
+            let detail = "you are in too many groups for the identity provider to list them: ask the node's operator to allow the lookup of groups, or to use app roles";
+            let refusal = || Problem::new(StatusCode::FORBIDDEN, "no-group", detail);
+            return Ok((people.last_verified(&who).ok_or_else(refusal)?, false));
+        }
+        let role = self.role_of(&who);
         if role.is_none() && !self.roles.is_empty() {
+            let has_only_ids =
+                !who.groups.is_empty() && who.groups.iter().all(|group| is_group_id(group));
+            let hint = match has_only_ids && !self.roles.keys().any(|group| is_group_id(group)) {
+                true => ". The identity provider sends group IDs, but that option lists names",
+                false => "",
+            };
             let gone = people.change(move |people| people.sign_off(&who)).await?;
             if let Some(name) = gone {
                 tracing::info!(
@@ -73,12 +101,25 @@ impl SignOn {
                     "is in no group any more that may use this node, and was removed"
                 );
             }
-            let detail = "you are in no group that may use this node: ask whoever runs it which one you need (fasti run --sign-on-role)";
+            let detail = format!(
+                "you are in no group that may use this node: ask whoever runs it which one you need (fasti run --sign-on-role){hint}"
+            );
             return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
         }
         match people.recognise(&who, role) {
             Some(person) => Ok((person, false)),
             None => Ok((people.change(move |people| people.sign_on(&who, role)).await?, true)),
         }
+    }
+
+    /// The highest role of a user's groups. Group IDs match in either case.
+    fn role_of(&self, who: &Identity) -> Option<PersonRole> {
+        let is_member = |listed: &str| {
+            let is_id = is_group_id(listed);
+            who.groups
+                .iter()
+                .any(|group| group == listed || is_id && group.eq_ignore_ascii_case(listed))
+        };
+        self.roles.iter().filter(|(group, _)| is_member(group)).map(|(_, role)| *role).max()
     }
 }

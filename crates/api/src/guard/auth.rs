@@ -228,7 +228,7 @@ async fn by_proxy(
         return Err(foreign());
     }
     let groups = groups.split([',', ';']).map(|it| it.trim().to_owned()).collect();
-    let who = Identity { subject: format!("proxy {name}"), name, groups };
+    let who = Identity { subject: format!("proxy {name}"), name, groups, groups_unknown: false };
     let proof = Proof::Subject(who.subject.clone());
     let (person, is_new) = app.sign_on.admit(&app.people, who).await?;
     Ok(Some(Known { is_new, ..Known::new(person.into(), By::Proxy, Some(proof)) }))

@@ -95,7 +95,8 @@ async fn arrived(
     if state != departure.state {
         return Err(lost());
     }
-    let who = provider.identify(back(app, headers)?, code, departure).await.map_err(unreachable)?;
+    let who = provider.identify_for(&app.sign_on, back(app, headers)?, code, departure);
+    let who = who.await.map_err(unreachable)?;
     let proof = Proof::Subject(who.subject.clone());
     let (person, _) = app.sign_on.admit(&app.people, who).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };

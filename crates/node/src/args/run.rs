@@ -138,7 +138,7 @@ pub struct SignOnArgs {
         requires = "issuer"
     )]
     pub secret: Option<PathBuf>,
-    /// The token claim that lists a user's groups
+    /// The token claim that lists a user's groups. Dots lead into nested claims, as in realm_access.roles
     #[arg(
         long = "sign-on-groups",
         env = "FASTI_SIGN_ON_GROUPS",
@@ -146,6 +146,15 @@ pub struct SignOnArgs {
         default_value = "groups"
     )]
     pub groups: String,
+    /// Accept ID tokens that also name this audience, such as a Zitadel project ID (repeatable)
+    #[arg(
+        long = "sign-on-audience",
+        env = "FASTI_SIGN_ON_AUDIENCE",
+        value_name = "ID",
+        value_delimiter = ';',
+        requires = "issuer"
+    )]
+    pub audiences: Vec<String>,
     /// A file that contains the shared secret of an authenticating proxy (SAML, Kerberos, smart cards). The proxy sends
     /// the secret in Fasti-Proxy, the user name in Remote-User and any groups in Remote-Groups
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]

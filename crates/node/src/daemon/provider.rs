@@ -1,13 +1,14 @@
 //! Signing on with an identity provider, as OpenID Connect has it: the code flow with PKCE. What the provider says of itself is
 //! asked each time, so that nothing here is ever out of date.
 
-use std::collections::BTreeMap;
+mod groups;
+
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_api::{Answered, Departure, Identity, Provider};
+use fasti_api::{Answered, Departure, Identity, Provider, SignOn};
 use fasti_delivery::{Http, Reach};
 use openidconnect::core::{
     CoreAuthDisplay, CoreAuthPrompt, CoreAuthenticationFlow, CoreClientAuthMethod,
@@ -23,7 +24,7 @@ use openidconnect::{
     StandardErrorResponse, StandardTokenResponse, TokenResponse as _, UserInfoClaims,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 /// How long the provider may take for each answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,7 +37,7 @@ const SCOPES: [&str; 3] = ["profile", "email", "groups"];
 
 /// What is said of a person besides what the standard names.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Others(BTreeMap<String, Value>);
+struct Others(Map<String, Value>);
 
 impl AdditionalClaims for Others {}
 
@@ -127,9 +128,19 @@ impl Provider for Shared {
     }
 
     fn identify(&self, back: String, code: String, left: Departure) -> Answered<Identity> {
-        let it = Arc::clone(&self.0);
+        self.identify_for(&SignOn::default(), back, code, left)
+    }
+
+    fn identify_for(
+        &self,
+        settings: &SignOn,
+        back: String,
+        code: String,
+        left: Departure,
+    ) -> Answered<Identity> {
+        let (it, settings) = (Arc::clone(&self.0), settings.clone());
         Box::pin(async move {
-            it.identify(back, code, left).await.map_err(|error| format!("{error:#}"))
+            it.identify(&settings, back, code, left).await.map_err(|error| format!("{error:#}"))
         })
     }
 }
@@ -174,6 +185,7 @@ impl OpenId {
 
     async fn identify(
         &self,
+        settings: &SignOn,
         back: String,
         code: String,
         left: Departure,
@@ -183,49 +195,74 @@ impl OpenId {
         let asking = asking.set_pkce_verifier(PkceCodeVerifier::new(left.verifier));
         let tokens = asking.request_async(&self.web).await?;
         let token = tokens.id_token().ok_or_else(|| anyhow::anyhow!("it gave no ID token"))?;
-        let verifier = known.id_token_verifier();
+        // The audiences are checked below, where the error can name the option.
+        let verifier = known.id_token_verifier().set_other_audience_verifier_fn(|_| true);
         let claims = token.claims(&verifier, &Nonce::new(left.nonce))?;
+        for other in claims.audiences().iter().filter(|audience| ***audience != *self.client) {
+            anyhow::ensure!(
+                settings.audiences.contains(other),
+                "the ID token is also for {:?}; if that is expected, add it to --sign-on-audience",
+                other.as_str()
+            );
+            anyhow::ensure!(
+                claims.authorized_party().is_none_or(|party| *party == self.client),
+                "the ID token was issued to another client"
+            );
+        }
         if let Some(expected) = claims.access_token_hash() {
             let (way, key) = (token.signing_alg()?, token.signing_key(&verifier)?);
             let found = AccessTokenHash::from_token(tokens.access_token(), way, key)?;
             anyhow::ensure!(found == *expected, "its tokens don't belong together");
         }
         let subject = claims.subject().clone();
-        let (mut others, mut name) = (claims.additional_claims().clone(), None);
-        let mut called = |name_there: Option<&str>, email: Option<&str>| {
-            name = name.take().or_else(|| name_there.or(email).map(str::to_owned));
-        };
-        called(
-            claims.preferred_username().map(|it| it.as_str()),
-            claims.email().map(|it| it.as_str()),
-        );
-        // Many say the rest only when they are asked for it.
-        if let Ok(asking) = known.user_info(tokens.access_token().clone(), Some(subject.clone())) {
-            let said: UserInfoClaims<Others, CoreGenderClaim> =
-                asking.request_async(&self.web).await?;
-            called(
-                said.preferred_username().map(|it| it.as_str()),
-                said.email().map(|it| it.as_str()),
-            );
-            for (claim, value) in said.additional_claims().0.clone() {
-                others.0.entry(claim).or_insert(value);
+        let mut others = claims.additional_claims().0.clone();
+        let mut name = claims.preferred_username().map(|name| name.to_string());
+        name = name.or_else(|| claims.email().map(|email| email.to_string()));
+        // Many providers give the other claims only on request.
+        let mut failure = None;
+        if let Ok(request) = known.user_info(tokens.access_token().clone(), Some(subject.clone())) {
+            let response: Result<UserInfoClaims<Others, CoreGenderClaim>, _> =
+                request.request_async(&self.web).await;
+            match response {
+                Ok(info) => {
+                    name = name.or_else(|| info.preferred_username().map(|name| name.to_string()));
+                    name = name.or_else(|| info.email().map(|email| email.to_string()));
+                    for (claim, value) in info.additional_claims().0.clone() {
+                        others.entry(claim).or_insert(value);
+                    }
+                }
+                Err(error) => failure = Some(error),
+            }
+        }
+        // AD FS names users with this claim.
+        let name = name.or_else(|| Some(others.get("upn")?.as_str()?.to_owned()));
+        let (mut groups, mut groups_unknown) = (groups::listed(&others, &self.groups), false);
+        let needs_groups = groups.is_none() && !settings.roles.is_empty();
+        let is_overage = needs_groups && groups::is_overage(&others, &self.groups);
+        // AD FS refuses the request for most tokens, which is harmless if the ID token has everything.
+        if let Some(error) = failure.filter(|_| name.is_none() || needs_groups && !is_overage) {
+            return Err(error.into());
+        }
+        if is_overage {
+            let (url, token) =
+                (known.user_info_url().map(|url| url.as_str()), tokens.access_token().secret());
+            let candidates: Vec<String> = settings.roles.keys().cloned().collect();
+            match groups::look_up(&self.web.0, url, token, &candidates).await {
+                Ok(found) => groups = Some(found),
+                Err(error) => {
+                    tracing::warn!(
+                        error = format!("{error:#}"),
+                        "a user's groups could not be looked up"
+                    );
+                    groups_unknown = true;
+                }
             }
         }
         Ok(Identity {
             name: name.unwrap_or_else(|| subject.to_string()),
             subject: format!("{} {}", self.issuer.as_str(), subject.as_str()),
-            groups: texts(others.0.remove(&self.groups)),
+            groups: groups.unwrap_or_default(),
+            groups_unknown,
         })
-    }
-}
-
-/// One text or several, as providers have it.
-fn texts(value: Option<Value>) -> Vec<String> {
-    match value {
-        Some(Value::String(text)) => vec![text],
-        Some(Value::Array(all)) => {
-            all.into_iter().filter_map(|it| it.as_str().map(str::to_owned)).collect()
-        }
-        _ => Vec::new(),
     }
 }

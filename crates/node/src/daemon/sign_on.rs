@@ -16,7 +16,7 @@ pub(super) fn sign_on(args: &SignOnArgs) -> anyhow::Result<SignOn> {
     let lapse = Duration::from_secs(args.lapse.seconds());
     let proxy = args.proxy.as_deref().map(secret).transpose()?.map(Arc::from);
     let roles = args.roles.iter().cloned().collect();
-    Ok(SignOn { provider: provider(args)?, proxy, roles, lapse })
+    Ok(SignOn { provider: provider(args)?, proxy, roles, lapse, audiences: args.audiences.clone() })
 }
 
 fn secret(file: &Path) -> anyhow::Result<String> {
