@@ -1,6 +1,7 @@
 //! What tests and measurements need beside a cluster of real nodes.
 
 mod dav;
+mod dovecot;
 mod load;
 mod mail;
 pub mod mocks;
@@ -17,6 +18,7 @@ pub use fasti_node::cluster::{
 };
 
 pub use dav::{Dav, DavAnswer};
+pub use dovecot::OAuthDovecot;
 pub use load::{Answered, Load};
 pub use mail::MailServers;
 pub use radicale::Radicale;

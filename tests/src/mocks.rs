@@ -2,12 +2,16 @@
 
 mod calendar;
 mod http;
+mod identity;
+mod oauth;
 mod smtp;
 mod webhook;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use calendar::{CalendarServer, Traffic};
+pub use identity::IdentityProvider;
+pub use oauth::TokenServer;
 pub use smtp::SmtpSink;
 pub use webhook::WebhookSink;
 

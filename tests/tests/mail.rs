@@ -1,6 +1,8 @@
 //! People who have nothing but a mailbox: events come as invitations, and what they answer is in the calendar.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod oauth;
+
 use std::time::Duration;
 
 use fasti_tests::{Cluster, MailServers, Node, fasti, fasti_with_faults, wait_for};

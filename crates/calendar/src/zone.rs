@@ -213,7 +213,7 @@ fn offset(text: &str) -> Option<Offset> {
         match digit {
             b':' => {}
             b'0'..=b'9' if count < 6 => {
-                (number, count) = (number * 10 + i32::from(digit - b'0'), count + 1)
+                (number, count) = (number * 10 + i32::from(digit - b'0'), count + 1);
             }
             _ => return None,
         }

@@ -513,6 +513,13 @@ requests! {
             /// The new setting.
             visibility: PrivateVisibility,
         } for Anyone;
+        /// Store the refresh token that an OAuth provider has issued in place of an earlier one.
+        SaveRefreshToken {
+            /// The token in the subscription's options.
+            configured: systems::Secret,
+            /// Its latest successor.
+            latest: systems::Secret,
+        } for Anyone;
         /// Owe a system nothing any more.
         Unsubscribe {
             /// The subscription's name or id.

@@ -15,6 +15,7 @@ use tokio::task::AbortHandle;
 use crate::error::{CalendarError, DeliveryError};
 use crate::mail::Mail;
 use crate::mirror::Importer;
+use crate::oauth::RefreshTokens;
 use crate::outcome::{Confirmation, outcome};
 use crate::reach::Reach;
 use crate::report::Report;
@@ -30,6 +31,7 @@ struct Inner {
     reach: Reach,
     disk: Arc<dyn Disk>,
     reports: mpsc::UnboundedSender<Report>,
+    refresh_tokens: RefreshTokens,
     systems: Mutex<BTreeMap<SubscriptionId, CachedSystem>>,
 }
 
@@ -93,7 +95,8 @@ impl Deliverer {
         let (reports, results) = mpsc::unbounded_channel();
         let systems = Mutex::default();
         let runtime = Handle::current();
-        (Self(Arc::new(Inner { runtime, reach, disk, reports, systems })), results)
+        let refresh_tokens = RefreshTokens::new(Arc::clone(&disk), reports.clone());
+        (Self(Arc::new(Inner { runtime, reach, disk, reports, refresh_tokens, systems })), results)
     }
 
     /// To which addresses it delivers.
@@ -164,7 +167,7 @@ impl Deliverer {
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
     pub async fn serves_calendar(&self, target: &Target) -> bool {
-        match System::new(target, self.0.reach, &self.0.disk) {
+        match System::new(target, self.0.reach, &self.0.disk, &self.0.refresh_tokens) {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
             _ => false,
         }
@@ -179,7 +182,7 @@ impl Deliverer {
         target: &Target,
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Result<SyncPreview, DeliveryError> {
-        match System::new(target, self.0.reach, &self.0.disk)? {
+        match System::new(target, self.0.reach, &self.0.disk, &self.0.refresh_tokens)? {
             System::Calendar(mirror) => mirror.preview(deliveries).await,
             _ => Err(CalendarError::NoPreview.into()),
         }
@@ -252,7 +255,8 @@ impl Deliverer {
             return Ok(Arc::clone(&known.system));
         }
         let (target, importer) = (target.clone(), None);
-        let system = Arc::new(System::new(&target, self.0.reach, &self.0.disk)?);
+        let system =
+            Arc::new(System::new(&target, self.0.reach, &self.0.disk, &self.0.refresh_tokens)?);
         // An attempt from before the subscription was changed leaves alone what came after it.
         if known.is_none() {
             systems.insert(*id, CachedSystem { target, system: Arc::clone(&system), importer });

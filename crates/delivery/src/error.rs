@@ -182,6 +182,10 @@ pub enum OAuthError {
     Signing,
     #[error("it refuses a new token; is its scope right? {0}")]
     Rejected(ResponseSummary),
+    #[error(
+        "the refresh token has expired or was revoked; give a new one with `fasti system edit --oauth` ({0})"
+    )]
+    RefreshToken(ResponseSummary),
 }
 
 /// An HTTP response's status, with an explanation or the start of its body.

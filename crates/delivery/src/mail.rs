@@ -6,6 +6,7 @@
 mod audience;
 mod content;
 mod invitation;
+mod login;
 mod outlook;
 mod plan;
 mod receipt;
@@ -21,7 +22,6 @@ use fasti_core::Disk;
 use fasti_core::outbox::{self, Attempt, Delivery, SubscriptionId, Target};
 use jiff::Timestamp;
 use lettre::message::{Mailbox, Mailboxes};
-use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{
     AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters,
 };
@@ -33,6 +33,7 @@ use tokio::sync::Semaphore;
 
 use self::audience::Audience;
 use self::invitation::Invitation;
+use self::login::Login;
 use self::plan::{Method, Plan};
 use self::receipt::Receipt;
 pub(crate) use self::replies::Replies;
@@ -40,7 +41,9 @@ pub(crate) use self::replies::Replies;
 pub use self::rsvp::apply_mail_reply;
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
+use crate::http::Http;
 use crate::import::Obstacle;
+use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::outcome::Confirmation;
 use crate::reach::Reach;
 use crate::target::{TIMEOUT_S, TargetError, timeout};
@@ -83,6 +86,8 @@ struct Options {
     daily: bool,
     /// The limit on concurrent connections to the server.
     connections: usize,
+    /// For the accounts whose URL has no password.
+    oauth: Option<Credentials>,
 }
 
 impl Default for Options {
@@ -97,6 +102,7 @@ impl Default for Options {
             notices: None,
             daily: false,
             connections: CONNECTIONS,
+            oauth: None,
         }
     }
 }
@@ -106,7 +112,7 @@ pub(crate) struct Mail {
     port: u16,
     /// From the first byte on; else it is asked for (STARTTLS).
     is_tls: bool,
-    login: Option<Credentials>,
+    login: Option<Login>,
     from: Mailbox,
     to: Vec<Mailbox>,
     notices: Vec<Mailbox>,
@@ -131,6 +137,7 @@ impl Mail {
         target: &Target,
         reach: Reach,
         disk: Arc<dyn Disk>,
+        refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         let options: Options = serde_json::from_str(&target.options)
             .map_err(|error| TargetError::new("options", error.to_string()))?;
@@ -161,11 +168,23 @@ impl Mail {
             .map_err(|_| TargetError::new("from", format!("{from:?} is no mail address")))?;
         let to = mailboxes(options.to.as_deref(), "to")?;
         let notices = mailboxes(options.notices.as_deref(), "notices")?;
+        let tokens = options.oauth.as_ref().map(|credentials| {
+            let http = Arc::new(Http::new(reach, options.ca.as_deref(), timeout)?);
+            Tokens::new(credentials, Service::Mail, http, refresh_tokens).map(Arc::new)
+        });
+        let tokens = tokens.transpose()?;
+        let login = Login::of(&address, tokens.as_ref());
         let source = options.replies.as_deref();
-        let source = source.map(|it| replies::Source::new(it, reach)).transpose()?;
+        let source =
+            source.map(|url| replies::Source::new(url, reach, tokens.as_ref())).transpose()?;
+        let mut logins = login.iter().chain(source.as_ref().and_then(replies::Source::login));
+        if tokens.is_some() && !logins.any(Login::uses_oauth) {
+            let problem = "expected a URL with a user and no password, such as smtp://calendar%40example.org@smtp.office365.com";
+            return Err(TargetError::new("oauth", problem));
+        }
         Ok(Self {
             tls: trusted(&host, options.ca.as_deref())?,
-            login: address.login.map(|(user, password)| Credentials::new(user, password)),
+            login,
             host,
             port,
             is_tls,
@@ -194,6 +213,7 @@ impl Mail {
             notices,
             daily,
             connections,
+            oauth,
         } = &self.options;
         let replies = self.source.as_ref().map(replies::Source::shown);
         json!({
@@ -206,6 +226,7 @@ impl Mail {
             "notices": notices,
             "daily": daily,
             "connections": connections,
+            "oauth": oauth.as_ref().map(Credentials::shown),
         })
     }
 
@@ -388,7 +409,7 @@ impl Mail {
             return Err(MailError::SmtpWithoutTls(there).into());
         }
         if let Some(login) = &self.login {
-            server.auth(DEFAULT_MECHANISMS, login).await.map_err(DeliveryError::transport)?;
+            login.smtp(&mut server).await?;
         }
         Ok(server)
     }

@@ -2,6 +2,7 @@
 //! what was read. Events go as iCalendar. Leaves to `mirror` what was agreed, and what follows from a change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
@@ -19,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::{CalendarError, DeliveryError, EventError, OAuthError};
 use crate::http::{self, Answer, Http};
-use crate::oauth::{Credentials, Tokens};
+use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::reach::Reach;
 use crate::target::{TIMEOUT_S, TargetError, timeout};
 
@@ -204,6 +205,8 @@ pub(crate) struct Options {
     pub(crate) direction: Direction,
     /// The mail address of the calendar's owner, in lowercase.
     pub(crate) address: Option<String>,
+    #[serde(skip)]
+    refresh_tokens: RefreshTokens,
 }
 
 impl Default for Options {
@@ -219,14 +222,16 @@ impl Default for Options {
             zone: None,
             direction: Direction::Both,
             address: None,
+            refresh_tokens: RefreshTokens::default(),
         }
     }
 }
 
 impl Options {
-    pub(crate) fn of(target: &Target) -> Result<Self, TargetError> {
+    pub(crate) fn of(target: &Target, refresh_tokens: &RefreshTokens) -> Result<Self, TargetError> {
         let mut options: Self = serde_json::from_str(&target.options)
             .map_err(|error| TargetError::new("options", error.to_string()))?;
+        options.refresh_tokens = refresh_tokens.clone();
         if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));
@@ -263,6 +268,7 @@ impl Options {
             zone: _,
             direction,
             address,
+            refresh_tokens: _,
         } = self;
         json!({
             "timeout_s": timeout_s, "ca": ca, "look_every_s": look_every_s, "calendar": calendar, "name": name,
@@ -274,7 +280,7 @@ impl Options {
 
 /// Asks a server as somebody whom it knows: by tokens if the options say how, else by a password.
 pub(crate) struct Client {
-    http: Http,
+    http: Arc<Http>,
     basic: Option<HeaderValue>,
     tokens: Option<Tokens>,
 }
@@ -286,7 +292,11 @@ impl Client {
         reach: Reach,
     ) -> Result<Self, TargetError> {
         let http = Http::new(reach, options.ca.as_deref(), timeout(options.timeout_s)?)?;
-        Ok(Self { http, basic, tokens: options.oauth.as_ref().map(Tokens::new).transpose()? })
+        let http = Arc::new(http);
+        let tokens = options.oauth.as_ref().map(|credentials| {
+            Tokens::new(credentials, Service::Calendar, Arc::clone(&http), &options.refresh_tokens)
+        });
+        Ok(Self { tokens: tokens.transpose()?, http, basic })
     }
 
     pub(crate) async fn send(
@@ -302,11 +312,12 @@ impl Client {
             self.http.send(request, bytes_max)
         };
         let Some(tokens) = &self.tokens else { return send(self.basic.clone()).await };
-        let token = tokens.header(&self.http, None).await?;
+        let token = tokens.header().await?;
         let mut answer = send(Some(token.clone())).await?;
         // A token may be revoked before its time.
         if answer.status == StatusCode::UNAUTHORIZED {
-            answer = send(Some(tokens.header(&self.http, Some(&token)).await?)).await?;
+            tokens.discard(&token).await;
+            answer = send(Some(tokens.header().await?)).await?;
         }
         match answer.status {
             StatusCode::UNAUTHORIZED => Err(OAuthError::Rejected(answer.summary()).into()),

@@ -16,6 +16,7 @@ use crate::error::DeliveryError;
 use crate::folder::{self, Folder};
 use crate::mail::{self, Mail, Replies};
 use crate::mirror::{self, Importer, Mirror};
+use crate::oauth::RefreshTokens;
 use crate::outcome::Confirmation;
 use crate::published::{self, Follower, Published};
 use crate::reach::Reach;
@@ -83,6 +84,7 @@ impl System {
         target: &Target,
         reach: Reach,
         disk: &Arc<dyn Disk>,
+        refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         let target = &without_private_option(target)?;
         let kind = Kind::of(target);
@@ -102,7 +104,7 @@ impl System {
             }
             Some(Kind::Broker) => Broker::new(target, reach).map(Self::Broker),
             Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
-                let (url, options) = (&target.url, Options::of(target)?);
+                let (url, options) = (&target.url, Options::of(target, refresh_tokens)?);
                 let remote: Box<dyn Remote> = match kind {
                     Kind::Google => {
                         Box::new(Cloud::new(Google::new(url, &options, reach)?, &options))
@@ -114,9 +116,8 @@ impl System {
                 };
                 Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
             }
-            Some(Kind::Mail) => {
-                Mail::new(target, reach, Arc::clone(disk)).map(|it| Self::Mail(Arc::new(it)))
-            }
+            Some(Kind::Mail) => Mail::new(target, reach, Arc::clone(disk), refresh_tokens)
+                .map(|it| Self::Mail(Arc::new(it))),
             Some(Kind::Folder) => Folder::new(target, reach).map(Self::Folder),
             None => Err(TargetError::url(format!(
                 "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), \
@@ -219,7 +220,7 @@ impl System {
 /// # Errors
 /// [`TargetError`]
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
-    System::new(target, reach, &no_disk()).map(drop)
+    System::new(target, reach, &no_disk(), &RefreshTokens::default()).map(drop)
 }
 
 /// Whether a target is only read, and wants no changes.
@@ -234,13 +235,15 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             ("text/calendar", mirror::written(delivery))
         }
         Some(Kind::Folder) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Mail) => match Mail::new(target, Reach::Any, no_disk()) {
-            Ok(mail) => match mail.preview(delivery) {
-                Some(calendar) => ("text/calendar", calendar),
-                None => ("text/plain", "nothing is sent for this event".into()),
-            },
-            Err(error) => ("text/plain", format!("nothing is sent: {error}")),
-        },
+        Some(Kind::Mail) => {
+            match Mail::new(target, Reach::Any, no_disk(), &RefreshTokens::default()) {
+                Ok(mail) => match mail.preview(delivery) {
+                    Some(calendar) => ("text/calendar", calendar),
+                    None => ("text/plain", "nothing is sent for this event".into()),
+                },
+                Err(error) => ("text/plain", format!("nothing is sent: {error}")),
+            }
+        }
         Some(Kind::Webhook | Kind::Broker) => {
             (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
         }
@@ -250,7 +253,8 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
 
 /// How a target is reached, without what is secret in that.
 pub fn shown(target: &Target) -> Value {
-    System::new(target, Reach::Any, &no_disk()).map_or(Value::Null, |it| it.shown())
+    System::new(target, Reach::Any, &no_disk(), &RefreshTokens::default())
+        .map_or(Value::Null, |it| it.shown())
 }
 
 fn no_disk() -> Arc<dyn Disk> {

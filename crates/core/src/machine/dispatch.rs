@@ -255,6 +255,10 @@ impl Dispatcher<'_> {
             Command::EditSubscription(request) => {
                 request.reply(|request| self.outbox.edit(now, &request.system, request.edit))
             }
+            Command::SaveRefreshToken(request) => request.reply(|request| {
+                self.outbox.save_refresh_token(&request.configured, request.latest);
+                Ok(())
+            }),
             Command::Unsubscribe(request) => {
                 request.reply(|request| self.outbox.unsubscribe(&request.system))
             }

@@ -123,7 +123,7 @@ impl Outbox {
         // Whatever is different, it is worth a new try.
         let anew = edit.target.is_some() || edit.paused == Some(false);
         it.name = edit.name.unwrap_or_else(|| it.name.clone());
-        it.target = edit.target.unwrap_or_else(|| it.target.clone());
+        let former = edit.target.map(|target| std::mem::replace(&mut it.target, target));
         let filter = edit.filter.unwrap_or_else(|| it.filter.clone());
         let told_anew = filter.approved != it.filter.approved || filter.room != it.filter.room;
         it.filter = filter.with_defaults_for(&it.target);
@@ -137,6 +137,9 @@ impl Outbox {
             it.rotation_ends = until;
         }
         self.writes.push(Row::Subscription(Box::new(it.clone())));
+        if let Some(former) = former {
+            self.release_refresh_token(&former);
+        }
         if told_anew {
             self.version_anew(now, id);
         }
@@ -169,7 +172,9 @@ impl Outbox {
 
     pub(crate) fn unsubscribe(&mut self, system: &str) -> Result<(), CommandError> {
         let id = self.find(system)?;
-        self.lines.remove(&id);
+        if let Some(line) = self.lines.remove(&id) {
+            self.release_refresh_token(&line.subscription.target);
+        }
         self.writes.push(Row::Unsubscribed(id));
         Ok(())
     }

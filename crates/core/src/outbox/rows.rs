@@ -7,7 +7,9 @@ use super::progress::Progress;
 use crate::codec::exactly;
 use crate::disk::{Disk, DiskError, Pages, Table, decoded, read};
 use crate::ids::LogId;
-use crate::systems::{Agreed, Confirmed, DeliveryState, Owed, Subscription, SubscriptionId};
+use crate::systems::{
+    Agreed, Confirmed, DeliveryState, Owed, Secret, Subscription, SubscriptionId,
+};
 
 /// The name in [`Table::Meta`] of the last version that a delivery was given.
 const VERSION: &str = "version";
@@ -28,6 +30,8 @@ pub(crate) enum Row {
     /// How far all offices are known to have held a log once.
     Held(LogId, u64),
     Version(u64),
+    /// By its key in [`Table::Meta`].
+    RefreshToken(Vec<u8>, Option<Secret>),
 }
 
 impl Row {
@@ -56,6 +60,8 @@ impl Row {
                 pages.put_as(Table::Held, &log, &seq);
             }
             Self::Version(version) => pages.put_as(Table::Meta, VERSION.as_bytes(), &version),
+            Self::RefreshToken(key, Some(token)) => pages.put_as(Table::Meta, &key, &token),
+            Self::RefreshToken(key, None) => pages.remove(Table::Meta, &key),
         }
     }
 }

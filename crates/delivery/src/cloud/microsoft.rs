@@ -18,6 +18,7 @@ use super::meeting::{Meeting, Person};
 use super::{Item, Service, Stored, outlook_uid, pattern, teams};
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
+use crate::oauth::Credentials;
 use crate::reach::Reach;
 use crate::remote::{ANSWERS_MAX, Changes, Identity, Options, hashed};
 use crate::target::TargetError;
@@ -260,7 +261,8 @@ impl Microsoft {
             }
             None => format!("v1.0/users/{}/calendar", part(rest)),
         };
-        let api = Api::new("https://graph.microsoft.com", path, Some(PREFER), options, reach)?;
+        let cloud = options.oauth.as_ref().map(Credentials::cloud).unwrap_or_default();
+        let api = Api::new(cloud.graph(), path, Some(PREFER), options, reach)?;
         let mailbox =
             percent_decode_str(rest.split('/').next().unwrap_or(rest)).decode_utf8_lossy();
         let address = options.address.clone().unwrap_or_else(|| mailbox.to_lowercase());

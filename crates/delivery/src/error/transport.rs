@@ -59,6 +59,10 @@ pub enum MailError {
     SmtpWithoutTls(String),
     #[error("{0}: without TLS answers are read on this machine alone: use imaps://")]
     ImapWithoutTls(String),
+    #[error(
+        "the {protocol} server refused the OAuth login of {user}; check that the application may use this mailbox: {cause}"
+    )]
+    OAuthLogin { protocol: &'static str, user: String, cause: Cause },
     #[error("the IMAP server sent no greeting")]
     NoGreeting,
     #[error("{address}: {cause}")]

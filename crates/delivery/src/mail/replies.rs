@@ -24,10 +24,12 @@ use tokio::sync::mpsc;
 use tokio_rustls::TlsConnector;
 
 use super::Mail;
+use super::login::Login;
 use super::rsvp::{Context, Reply};
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::{Refusal, import};
+use crate::oauth::Tokens;
 use crate::reach::Reach;
 use crate::{Report, TargetError, tls};
 
@@ -41,12 +43,16 @@ const READ_MESSAGES_AGE_MAX: Duration = Duration::from_secs(14 * 86_400);
 
 /// Where answers are.
 pub(super) enum Source {
-    Account { url: String, address: Address, is_tls: bool },
+    Account { url: String, address: Address, is_tls: bool, login: Login },
     Folder(PathBuf),
 }
 
 impl Source {
-    pub(super) fn new(url: &str, reach: Reach) -> Result<Self, TargetError> {
+    pub(super) fn new(
+        url: &str,
+        reach: Reach,
+        tokens: Option<&Arc<Tokens>>,
+    ) -> Result<Self, TargetError> {
         let wrong = |problem: String| TargetError::new("replies", problem);
         let expected = || wrong(format!("expected {EXAMPLE}"));
         match url.split_once("://") {
@@ -55,8 +61,10 @@ impl Source {
                 let port = if is_tls { TLS_PORT } else { PORT };
                 let address = Address::parse(url, port, EXAMPLE);
                 let address = address.map_err(|it| wrong(it.problem))?;
-                match (address.login.is_some(), &address.hosts[..]) {
-                    (true, [_]) => Ok(Self::Account { url: url.to_owned(), address, is_tls }),
+                match (Login::of(&address, tokens), &address.hosts[..]) {
+                    (Some(login), [_]) => {
+                        Ok(Self::Account { url: url.to_owned(), address, is_tls, login })
+                    }
                     _ => Err(expected()),
                 }
             }
@@ -67,6 +75,13 @@ impl Source {
                 }
             },
             _ => Err(expected()),
+        }
+    }
+
+    pub(super) fn login(&self) -> Option<&Login> {
+        match self {
+            Self::Account { login, .. } => Some(login),
+            Self::Folder(_) => None,
         }
     }
 
@@ -115,8 +130,8 @@ impl Replies {
         let Some(source) = &mail.source else { return };
         loop {
             let problem = match source {
-                Source::Account { address, is_tls, .. } => {
-                    mail.within(self.look_in_account(address, *is_tls)).await.err()
+                Source::Account { address, is_tls, login, .. } => {
+                    mail.within(self.look_in_account(address, *is_tls, login)).await.err()
                 }
                 Source::Folder(path) => self.look_in_folder(path).await.err(),
             };
@@ -177,6 +192,7 @@ impl Replies {
         &mut self,
         address: &Address,
         is_tls: bool,
+        login: &Login,
     ) -> Result<(), DeliveryError> {
         let mail = Arc::clone(&self.mail);
         let (host, port) = &address.hosts[0];
@@ -192,7 +208,7 @@ impl Replies {
             .map_err(|error| DeliveryError::connect(&server, error))?;
         if !is_tls {
             return match is_here {
-                true => self.look_in(stream, address).await,
+                true => self.look_in(stream, address, login).await,
                 false => Err(MailError::ImapWithoutTls(server).into()),
             };
         }
@@ -200,24 +216,30 @@ impl Replies {
         let name = ServerName::try_from(host.clone())
             .map_err(|error| DeliveryError::connect(&server, error))?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await;
-        self.look_in(stream.map_err(|error| DeliveryError::connect(&server, error))?, address).await
+        self.look_in(
+            stream.map_err(|error| DeliveryError::connect(&server, error))?,
+            address,
+            login,
+        )
+        .await
     }
 
-    async fn look_in<S>(&mut self, stream: S, address: &Address) -> Result<(), DeliveryError>
+    async fn look_in<S>(
+        &mut self,
+        stream: S,
+        address: &Address,
+        login: &Login,
+    ) -> Result<(), DeliveryError>
     where
         S: AsyncRead + AsyncWrite + Unpin + std::fmt::Debug + Send,
     {
-        let (user, password) = address.login.clone().unwrap_or_default();
         let mut client = Client::new(stream);
         client
             .read_response()
             .await
             .map_err(DeliveryError::transport)?
             .ok_or(MailError::NoGreeting)?;
-        let mut session = client
-            .login(user, password)
-            .await
-            .map_err(|(error, _)| DeliveryError::transport(error))?;
+        let mut session = login.imap(client).await?;
         let folder = if address.path.is_empty() { "INBOX" } else { &address.path };
         let validity = session
             .select(folder)

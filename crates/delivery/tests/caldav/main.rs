@@ -65,7 +65,7 @@ impl Node {
                 answer.send(Ok(Answer::TakenOver(true))).unwrap();
                 said
             }
-            tried @ Report::Tried(_) => panic!("{tried:?}"),
+            tried => panic!("{tried:?}"),
         }
     }
 
@@ -94,6 +94,7 @@ impl Node {
                     return tried.outcome;
                 }
                 Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
+                other @ Report::Rotated(..) => panic!("{other:?}"),
             }
         }
     }

@@ -169,7 +169,7 @@ impl Subscriber {
         let next = tokio::time::timeout(PATIENCE, self.results.recv()).await;
         match next.expect("an attempt ends").expect("the deliverer is there") {
             Report::Tried(tried) => tried,
-            read @ Report::Read(..) => panic!("nothing is to be read: {read:?}"),
+            read => panic!("nothing is to be read: {read:?}"),
         }
     }
 

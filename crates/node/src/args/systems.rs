@@ -26,7 +26,7 @@ pub struct FilterArgs {
     /// Trust the CA certificates in this PEM file instead of the operating system's
     #[arg(long, value_name = "FILE")]
     pub ca: Option<PathBuf>,
-    /// A JSON file with OAuth 2.0 credentials for a calendar, such as a Google service account key; see docs/systems.md
+    /// A JSON file with OAuth 2.0 credentials for a calendar or mail, such as a Google service account key; see docs/systems.md
     #[arg(long, value_name = "FILE")]
     pub oauth: Option<PathBuf>,
     /// Webhook body format: cloudevents (the default), or plain for one {"type", "payload"} call per publication

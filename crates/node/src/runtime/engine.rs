@@ -207,6 +207,7 @@ impl Engine {
             Wakeup::Report(Report::Read(said, reply)) => {
                 self.ask(Command::ImportEdit(said), reply);
             }
+            Wakeup::Report(Report::Rotated(token, reply)) => self.ask(token.into(), reply),
             Wakeup::Due => self.input(Input::Tick),
             Wakeup::Stop => return false,
         }

@@ -1,0 +1,55 @@
+//! The latest OAuth refresh tokens, for providers that issue a new one with each use.
+//!
+//! A row belongs to the token in a subscription's options, and lasts while any subscription has that one. So it survives
+//! other edits, is shared by subscriptions with the same credentials, and never overrides new credentials.
+
+use sha2::{Digest as _, Sha256};
+
+use super::{Outbox, Row};
+use crate::disk::{Disk, DiskError, Table, read};
+use crate::systems::{Secret, Target};
+
+/// Prefix of the rows in [`Table::Meta`]. Backups include them.
+const ROWS: &[u8] = b"refresh-token/";
+
+/// The latest successor of the refresh token in a subscription's options.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn rotated_refresh_token(
+    disk: &dyn Disk,
+    configured: &Secret,
+) -> Result<Option<Secret>, DiskError> {
+    read(disk, Table::Meta, &row(configured))
+}
+
+impl Outbox {
+    /// Stores nothing if no subscription has the configured token, as during a preview.
+    pub(crate) fn save_refresh_token(&mut self, configured: &Secret, latest: Secret) {
+        if self.has_refresh_token(configured) {
+            self.writes.push(Row::RefreshToken(row(configured), Some(latest)));
+        }
+    }
+
+    /// Deletes the successor of a former target's refresh token, unless it is still in use.
+    pub(super) fn release_refresh_token(&mut self, former: &Target) {
+        if let Some(token) = configured(former).filter(|token| !self.has_refresh_token(token)) {
+            self.writes.push(Row::RefreshToken(row(&token), None));
+        }
+    }
+
+    fn has_refresh_token(&self, token: &Secret) -> bool {
+        self.lines
+            .values()
+            .any(|line| configured(&line.subscription.target).as_ref() == Some(token))
+    }
+}
+
+fn configured(target: &Target) -> Option<Secret> {
+    let options: serde_json::Value = serde_json::from_str(&target.options).ok()?;
+    Some(Secret(options["oauth"]["refresh_token"].as_str()?.into()))
+}
+
+fn row(configured: &Secret) -> Vec<u8> {
+    [ROWS, &Sha256::digest(&configured.0)].concat()
+}

@@ -1,0 +1,160 @@
+//! The contents of an `--oauth` file, and the endpoints and scopes that follow from them.
+
+use hyper::Uri;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::http;
+use crate::target::TargetError;
+
+const GOOGLE_TOKENS: &str = "https://oauth2.googleapis.com/token";
+
+/// The field names are those of Google's files, whose other fields are ignored.
+#[derive(Clone, Deserialize)]
+pub(crate) struct Credentials {
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    token_uri: Option<String>,
+    /// For Microsoft 365, in place of `token_uri`.
+    tenant: Option<String>,
+    cloud: Option<Cloud>,
+    scope: Option<String>,
+    pub(super) client_id: Option<String>,
+    pub(super) client_secret: Option<String>,
+    pub(super) refresh_token: Option<String>,
+    pub(super) client_email: Option<String>,
+    pub(super) private_key: Option<String>,
+    /// In PEM. With `private_key`, it takes the place of `client_secret`.
+    pub(super) certificate: Option<String>,
+    /// The user that a service account acts for.
+    pub(super) subject: Option<String>,
+}
+
+/// What a token gives access to.
+#[derive(Clone, Copy)]
+pub(crate) enum Service {
+    Calendar,
+    Mail,
+}
+
+/// A deployment of Microsoft 365 (Microsoft Graph, "National cloud deployments").
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Cloud {
+    #[default]
+    Global,
+    /// Uses the global endpoints.
+    Gcc,
+    GccHigh,
+    Dod,
+}
+
+impl Cloud {
+    pub(crate) fn graph(self) -> &'static str {
+        match self {
+            Self::Global | Self::Gcc => "https://graph.microsoft.com",
+            Self::GccHigh => "https://graph.microsoft.us",
+            Self::Dod => "https://dod-graph.microsoft.us",
+        }
+    }
+
+    fn exchange(self) -> &'static str {
+        match self {
+            Self::Global | Self::Gcc => "https://outlook.office365.com",
+            Self::GccHigh => "https://outlook.office365.us",
+            Self::Dod => "https://outlook-dod.office365.us",
+        }
+    }
+
+    fn login(self) -> &'static str {
+        match self {
+            Self::Global | Self::Gcc => "https://login.microsoftonline.com",
+            Self::GccHigh | Self::Dod => "https://login.microsoftonline.us",
+        }
+    }
+}
+
+impl Credentials {
+    /// Without secrets.
+    pub(crate) fn shown(&self) -> Value {
+        let mut shown = json!({ "client": self.client_email.as_ref().or(self.client_id.as_ref()) });
+        if let Some(cloud) = self.cloud {
+            shown["cloud"] = json!(cloud);
+        }
+        shown
+    }
+
+    pub(crate) fn cloud(&self) -> Cloud {
+        self.cloud.unwrap_or_default()
+    }
+
+    pub(super) fn is_service_account(&self) -> bool {
+        self.private_key.is_some() && self.certificate.is_none()
+    }
+
+    pub(super) fn endpoint(&self) -> Result<Uri, TargetError> {
+        let uri = match (&self.token_uri, &self.tenant, self.kind.as_deref()) {
+            (Some(uri), ..) => uri.clone(),
+            (None, Some(tenant), _) => {
+                format!("{}/{}/oauth2/v2.0/token", self.cloud().login(), http::escaped(tenant))
+            }
+            (None, None, Some("authorized_user")) => GOOGLE_TOKENS.to_owned(),
+            (None, None, _) => {
+                return Err(invalid("expected token_uri, or tenant for Microsoft 365"));
+            }
+        };
+        Ok(http::parse(&uri).map_err(|_| invalid("token_uri is no URL"))?.0)
+    }
+
+    /// `None` leaves the scope to the provider.
+    pub(super) fn scope(&self, service: Service) -> Option<String> {
+        let google = || match service {
+            Service::Calendar => "https://www.googleapis.com/auth/calendar".to_owned(),
+            Service::Mail => "https://mail.google.com/".to_owned(),
+        };
+        let microsoft = || {
+            let resource = match service {
+                Service::Calendar => self.cloud().graph(),
+                Service::Mail => self.cloud().exchange(),
+            };
+            // Entra documents a new refresh token only for requests with this scope.
+            let offline = if self.refresh_token.is_some() { " offline_access" } else { "" };
+            format!("{resource}/.default{offline}")
+        };
+        let is_microsoft = self.tenant.is_some() || self.cloud.is_some();
+        let default =
+            || self.is_service_account().then(google).or_else(|| is_microsoft.then(microsoft));
+        self.scope.clone().or_else(default)
+    }
+}
+
+pub(super) fn invalid(problem: &str) -> TargetError {
+    TargetError::new("oauth", problem)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cloud_sets_the_login_host_the_api_and_both_scopes() {
+        for (cloud, login, graph, exchange) in [
+            (None, "com", "graph.microsoft.com", "outlook.office365.com"),
+            (Some("gcc"), "com", "graph.microsoft.com", "outlook.office365.com"),
+            (Some("gcc-high"), "us", "graph.microsoft.us", "outlook.office365.us"),
+            (Some("dod"), "us", "dod-graph.microsoft.us", "outlook-dod.office365.us"),
+        ] {
+            let file = json!({ "tenant": "t", "cloud": cloud });
+            let credentials: Credentials = serde_json::from_value(file).unwrap();
+            let endpoint = credentials.endpoint().unwrap().to_string();
+            assert_eq!(
+                endpoint,
+                format!("https://login.microsoftonline.{login}/t/oauth2/v2.0/token")
+            );
+            assert_eq!(credentials.cloud().graph(), format!("https://{graph}"));
+            for (service, host) in [(Service::Calendar, graph), (Service::Mail, exchange)] {
+                assert_eq!(credentials.scope(service).unwrap(), format!("https://{host}/.default"));
+            }
+        }
+    }
+}
