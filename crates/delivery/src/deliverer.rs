@@ -16,6 +16,7 @@ use tokio::task::AbortHandle;
 use crate::error::{CalendarError, DeliveryError};
 use crate::mail::Mail;
 use crate::mirror::Importer;
+use crate::oauth::RefreshTokens;
 use crate::outcome::{Confirmation, outcome};
 use crate::reach::Reach;
 use crate::report::Report;
@@ -32,6 +33,7 @@ struct Inner {
     proxy: Proxy,
     disk: Arc<dyn Disk>,
     reports: mpsc::UnboundedSender<Report>,
+    refresh_tokens: RefreshTokens,
     systems: Mutex<BTreeMap<SubscriptionId, CachedSystem>>,
 }
 
@@ -104,7 +106,11 @@ impl Deliverer {
         let (reports, results) = mpsc::unbounded_channel();
         let systems = Mutex::default();
         let runtime = Handle::current();
-        (Self(Arc::new(Inner { runtime, reach, proxy, disk, reports, systems })), results)
+        let refresh_tokens = RefreshTokens::new(Arc::clone(&disk), reports.clone());
+        (
+            Self(Arc::new(Inner { runtime, reach, proxy, disk, reports, refresh_tokens, systems })),
+            results,
+        )
     }
 
     /// To which addresses it delivers.
@@ -175,7 +181,8 @@ impl Deliverer {
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
     pub async fn serves_calendar(&self, target: &Target) -> bool {
-        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk) {
+        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk, &self.0.refresh_tokens)
+        {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
             _ => false,
         }
@@ -190,7 +197,13 @@ impl Deliverer {
         target: &Target,
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Result<SyncPreview, DeliveryError> {
-        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk)? {
+        match System::new(
+            target,
+            self.0.reach,
+            &self.0.proxy,
+            &self.0.disk,
+            &self.0.refresh_tokens,
+        )? {
             System::Calendar(mirror) => mirror.preview(deliveries).await,
             _ => Err(CalendarError::NoPreview.into()),
         }
@@ -263,7 +276,13 @@ impl Deliverer {
             return Ok(Arc::clone(&known.system));
         }
         let (target, importer) = (target.clone(), None);
-        let system = Arc::new(System::new(&target, self.0.reach, &self.0.proxy, &self.0.disk)?);
+        let system = Arc::new(System::new(
+            &target,
+            self.0.reach,
+            &self.0.proxy,
+            &self.0.disk,
+            &self.0.refresh_tokens,
+        )?);
         // An attempt from before the subscription was changed leaves alone what came after it.
         if known.is_none() {
             systems.insert(*id, CachedSystem { target, system: Arc::clone(&system), importer });

@@ -17,6 +17,7 @@ use crate::error::DeliveryError;
 use crate::folder::{self, Folder};
 use crate::mail::{self, Mail, Replies};
 use crate::mirror::{self, Importer, Mirror};
+use crate::oauth::RefreshTokens;
 use crate::outcome::Confirmation;
 use crate::published::{self, Follower, Published};
 use crate::reach::Reach;
@@ -85,6 +86,7 @@ impl System {
         reach: Reach,
         proxy: &Proxy,
         disk: &Arc<dyn Disk>,
+        refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         let target = &without_private_option(target)?;
         let kind = Kind::of(target);
@@ -104,7 +106,7 @@ impl System {
             }
             Some(Kind::Broker) => Broker::new(target, reach).map(Self::Broker),
             Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
-                let (url, mut options) = (&target.url, Options::of(target)?);
+                let (url, mut options) = (&target.url, Options::of(target, refresh_tokens)?);
                 options.proxy = proxy.clone();
                 let remote: Box<dyn Remote> = match kind {
                     Kind::Google => {
@@ -117,9 +119,8 @@ impl System {
                 };
                 Ok(Self::Calendar(Arc::new(Mirror::new(remote, options, Arc::clone(disk)))))
             }
-            Some(Kind::Mail) => {
-                Mail::new(target, reach, Arc::clone(disk)).map(|it| Self::Mail(Arc::new(it)))
-            }
+            Some(Kind::Mail) => Mail::new(target, reach, proxy, Arc::clone(disk), refresh_tokens)
+                .map(|it| Self::Mail(Arc::new(it))),
             Some(Kind::Folder) => Folder::new(target, reach).map(Self::Folder),
             None => Err(TargetError::url(format!(
                 "expected a URL such as https://crm.example.org/fasti (a webhook), {} (RabbitMQ), {} (NATS JetStream), {} \
@@ -225,7 +226,7 @@ impl System {
 /// # Errors
 /// [`TargetError`]
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
-    System::new(target, reach, &Proxy::default(), &no_disk()).map(drop)
+    System::new(target, reach, &Proxy::default(), &no_disk(), &RefreshTokens::default()).map(drop)
 }
 
 /// Whether a target is only read, and wants no changes.
@@ -240,13 +241,21 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             ("text/calendar", mirror::written(delivery))
         }
         Some(Kind::Folder) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Mail) => match Mail::new(target, Reach::Any, no_disk()) {
-            Ok(mail) => match mail.preview(delivery) {
-                Some(calendar) => ("text/calendar", calendar),
-                None => ("text/plain", "nothing is sent for this event".into()),
-            },
-            Err(error) => ("text/plain", format!("nothing is sent: {error}")),
-        },
+        Some(Kind::Mail) => {
+            match Mail::new(
+                target,
+                Reach::Any,
+                &Proxy::default(),
+                no_disk(),
+                &RefreshTokens::default(),
+            ) {
+                Ok(mail) => match mail.preview(delivery) {
+                    Some(calendar) => ("text/calendar", calendar),
+                    None => ("text/plain", "nothing is sent for this event".into()),
+                },
+                Err(error) => ("text/plain", format!("nothing is sent: {error}")),
+            }
+        }
         Some(Kind::Webhook | Kind::Broker) => {
             (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
         }
@@ -256,7 +265,7 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
 
 /// How a target is reached, without what is secret in that.
 pub fn shown(target: &Target) -> Value {
-    System::new(target, Reach::Any, &Proxy::default(), &no_disk())
+    System::new(target, Reach::Any, &Proxy::default(), &no_disk(), &RefreshTokens::default())
         .map_or(Value::Null, |it| it.shown())
 }
 
