@@ -280,6 +280,15 @@ impl Approvals {
             .any(|(at, _)| graph.is_ancestor(*at, parents))
     }
 
+    /// These offices' withdrawals and retractions, and whether each was taken as an approver's.
+    pub(crate) fn withdrawals_by(&self, offices: &BTreeSet<OfficeId>) -> Vec<(Index, bool)> {
+        let all = self.policies.values().flat_map(|policy| &policy.all);
+        all.filter(|(_, entry)| offices.contains(&entry.by))
+            .filter(|(_, entry)| matches!(entry.what, What::Withdrawn | What::TakenBack))
+            .map(|(at, entry)| (*at, matches!(entry.what, What::Withdrawn)))
+            .collect()
+    }
+
     /// Takes the next entry that says something.
     pub(crate) fn take(
         &mut self,

@@ -13,6 +13,9 @@ const OF_ONE_NODE: [&str; 2] = [INCARNATION, NUMBERING];
 /// In [`Table::Meta`]: present from a restore until the node has caught up.
 pub(crate) const CATCHING_UP: &[u8] = b"catching-up";
 
+/// The value of [`CATCHING_UP`] on a node that started without any entries.
+pub(crate) const REBUILDING: [u8; 1] = [2];
+
 /// A row as it is in a backup, which is how the node that is restored from that begins with it; none if it begins
 /// without.
 ///
@@ -54,6 +57,12 @@ pub fn has_own_log(disk: &dyn Disk) -> Result<bool, DiskError> {
 /// until it has caught up with its peers.
 pub fn require_catch_up() -> Write {
     Write { table: Table::Meta, key: CATCHING_UP.into(), value: Some(vec![1]) }
+}
+
+/// Like [`require_catch_up`], for the empty disk of an office that has only its key. The node also refuses writes
+/// until it has caught up.
+pub fn require_rebuild() -> Write {
+    Write { value: Some(REBUILDING.into()), ..require_catch_up() }
 }
 
 /// Whether the node of this disk was restored and has not caught up yet.

@@ -18,7 +18,7 @@ use crate::events::participant::Response;
 use crate::events::place::Place;
 use crate::events::policy::PolicyEvent;
 use crate::evidence::Evidence;
-use crate::ids::{EntryHash, NetworkId, ResourceId};
+use crate::ids::{EntryHash, NetworkId, OfficeId, ResourceId};
 use crate::level::Level;
 pub use crate::model::{
     Act, AgendaView, ApprovalStatus, ApprovalView, AsOf, Attendance, BookRequest, BookingState,
@@ -38,7 +38,7 @@ pub use crate::model::{
 pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome};
 pub use crate::person::{Person, PersonRole};
 use crate::receipt_proof::ReceiptProof;
-use crate::statement::{Admit, Invite, Remove, Succeed};
+use crate::statement::{Admit, Invite, Remove, Role, Succeed};
 use crate::systems::{self, NewSubscription, Subscription, SubscriptionEdit};
 
 /// Policies that are told of at a time: each takes the core some 50 µs, for which others wait.
@@ -488,6 +488,17 @@ requests! {
         Admit(Admit) for Office;
         /// End an office's membership, for ever; for admins, and for any other office that leaves.
         Remove(Remove) for Office;
+        /// Change an office's name or roles.
+        EditMember {
+            /// Any of the office's keys.
+            office: OfficeId,
+            /// The new name.
+            name: Option<String>,
+            /// The new role. Admin and office keep the approver role as it is; approver means office and approver.
+            role: Option<Role>,
+            /// Whether the office approves policies.
+            approver: Option<bool>,
+        } for Admin;
         /// Say how long a calendar is kept, or that something must not go.
         Keep(KeepEdit) for Admin;
         /// Say whether policies take four eyes: whether who wrote or proposed one may approve it as well.
@@ -686,6 +697,42 @@ impl Command {
     /// Whether it writes to the log, which takes a member.
     pub fn writes(&self) -> bool {
         self.right() != Right::Anyone
+    }
+
+    /// Whether it is known to change nothing, neither in the log nor in the node's own data.
+    pub fn is_query(&self) -> bool {
+        match self {
+            Self::By { command, .. } => command.is_query(),
+            other => matches!(
+                other,
+                Self::Agenda(_)
+                    | Self::Bookings(_)
+                    | Self::Conflicts(_)
+                    | Self::Deliveries(_)
+                    | Self::Delivery(_)
+                    | Self::Erasures(_)
+                    | Self::Event(_)
+                    | Self::Events(_)
+                    | Self::Evidence(_)
+                    | Self::FirstDeliveries(_)
+                    | Self::FormerMembers(_)
+                    | Self::Free(_)
+                    | Self::History(_)
+                    | Self::Members(_)
+                    | Self::PersonErasures(_)
+                    | Self::Policies(_)
+                    | Self::Policy(_)
+                    | Self::Reach(_)
+                    | Self::ReceiptProofQuery(_)
+                    | Self::RemoteUsers(_)
+                    | Self::Report(_)
+                    | Self::Resources(_)
+                    | Self::Status(_)
+                    | Self::Subscriptions(_)
+                    | Self::Target(_)
+                    | Self::Unconfirmed(_)
+            ),
+        }
     }
 
     /// The least role of a user who may ask for it. Readers can respond and keep personal data.

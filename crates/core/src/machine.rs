@@ -27,7 +27,7 @@ use self::topology::Topology;
 use self::upkeep::Upkeep;
 use self::write_gate::WriteGate;
 use crate::actor::Actor;
-use crate::command::{Command, Reply};
+use crate::command::{Command, CommandError, Reply};
 use crate::derive::{self, preview};
 use crate::disk::{Disk, DiskError, Pages, Table, Write};
 use crate::gossip::message::Message;
@@ -134,6 +134,7 @@ impl Core {
         if pages.read(Table::Meta, NUMBERING.as_bytes()).is_none() {
             pages.put_as(Table::Meta, NUMBERING.as_bytes(), &Rng(rng.0.rotate_left(32)).next());
         }
+        log.set_rebuilding(Recovery::is_rebuilding(&pages));
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
         pages.each(Table::Notices, &[], |_, row| {
             if let Ok(notice) = SignedNotice::decode(row)
@@ -247,6 +248,7 @@ impl Core {
         let Self { log, gossip, pages, notes, .. } = self;
         self.topology.update(log, gossip, pages, now, &mut effects, &mut notes.alarms);
         self.announcer.warn_of_clock(gossip, &mut notes.alarms);
+        self.announcer.warn_of_time_zones(log, gossip, &mut notes.alarms);
         if self.keys_expire <= now.monotonic && !gossip.clock_stops_writes() {
             self.keys_expire = idempotency::expire(pages, now);
         }
@@ -260,6 +262,18 @@ impl Core {
             self.pages.put(Table::Notices, &key, notice.encode());
         }
         Step { writes: self.take_writes(), effects }
+    }
+
+    /// Answers a [query](Command::is_query) without a step, for a node that cannot commit. `None` for other commands.
+    ///
+    /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
+    pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
+        command.is_query().then(|| self.dispatcher(now).execute(&Actor::NODE, command))
+    }
+
+    /// The error that all writes get for now, because the clock is wrong or the log is being rebuilt.
+    pub fn write_blocker(&self) -> Option<CommandError> {
+        dispatch::write_blocker(&self.log, &self.gossip)
     }
 
     /// When to give [`Input::Tick`] at the latest, and why.

@@ -2,6 +2,7 @@
 
 pub mod join;
 pub(crate) mod removal;
+mod roles;
 pub(crate) mod roster;
 pub mod ticket;
 
@@ -38,10 +39,10 @@ impl Membership {
         statement: Statement,
         counts: bool,
     ) -> Option<BTreeSet<OfficeId>> {
-        let is_removal = matches!(statement, Statement::Remove(_));
+        let is_decided = needs_decision(&statement) || self.roster.has_kept_last_admin;
         self.statements.push((at, statement));
-        if is_removal {
-            return Some(self.decide(context));
+        if is_decided {
+            return Some(self.decide(context, at));
         }
         if let (true, Some((_, statement))) = (counts, self.statements.last()) {
             self.roster.fold(
@@ -55,12 +56,12 @@ impl Membership {
     }
 
     /// Other removals may count than before.
-    fn decide(&mut self, context: &Context<'_>) -> BTreeSet<OfficeId> {
+    fn decide(&mut self, context: &Context<'_>, newest: Index) -> BTreeSet<OfficeId> {
         let roster = decide(context, &self.statements);
         let before = std::mem::replace(&mut self.roster, roster);
         self.roster.name_all(before.named());
         self.changed = true;
-        let is_same = |office: &&OfficeId| self.roster.is_same_of(&before, office);
+        let is_same = |office: &&OfficeId| self.roster.is_same_of(&before, office, newest);
         before.offices().chain(self.roster.offices()).filter(|it| !is_same(it)).copied().collect()
     }
 
@@ -72,7 +73,7 @@ impl Membership {
         counts: impl Fn(Index) -> bool,
     ) {
         let named: Vec<OfficeId> = self.roster.named().collect();
-        self.roster = match statements.iter().any(|it| matches!(it.1, Statement::Remove(_))) {
+        self.roster = match statements.iter().any(|(_, statement)| needs_decision(statement)) {
             true => decide(context, &statements),
             false => {
                 let mut roster = Roster::default();
@@ -94,8 +95,17 @@ impl Membership {
         &self.statements
     }
 
+    pub(crate) fn mark_changed(&mut self) {
+        self.changed = true;
+    }
+
     /// Whether members or tickets changed since this was asked last.
     pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }
+}
+
+/// Whether a statement can change which removals and demotions are effective.
+fn needs_decision(statement: &Statement) -> bool {
+    matches!(statement, Statement::Remove(_) | Statement::Amend(_))
 }

@@ -489,6 +489,9 @@ pub struct MemberView {
     pub addresses: Vec<String>,
     /// Its advertised program version.
     pub version: Option<String>,
+    /// The version of its time zone database, such as `2025b`. Null if it does not report one.
+    #[serde(default)]
+    pub tzdb: Option<String>,
     /// Whether another office joined with the same ticket during a partition. An admin should check both.
     pub shared_ticket: bool,
     /// The actions that the caller may take now. Absent if the request has no user.

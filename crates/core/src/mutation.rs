@@ -7,6 +7,8 @@
 pub enum Mutation {
     /// What a removed member wrote counts, whether whoever removed it knew it or not.
     KeepRemoved,
+    /// A demotion does not affect concurrent entries.
+    KeepDemoted,
     /// Of admins who remove each other the junior one stays.
     JuniorStays,
     /// Whom a removed member let in goes with it, whoever had invited him.

@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::codec::exactly;
 use crate::ids::{Digest, EntryHash, Incarnation, OfficeId};
+use crate::level::Level;
 use crate::log::entry::{Signature, Signer, Verifier};
 use crate::systems::Systems;
 
@@ -63,6 +64,27 @@ pub struct Presence {
     /// The program's version, tagged with the highest level that it supports: see [`crate::level::Level::tag`].
     pub version: String,
 }
+
+impl Presence {
+    /// Appends a time zone database version to a program version. Fasti 0.1 cannot decode additional fields, but
+    /// accepts any version text.
+    pub fn tag_tzdb(version: &str, tzdb: &str) -> String {
+        format!("{version}{TZDB_TAG}{tzdb}")
+    }
+
+    /// The program's version without tags.
+    pub fn program_version(&self) -> &str {
+        let version = Level::untag(&self.version).0;
+        version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version)
+    }
+
+    /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
+    pub fn tzdb(&self) -> Option<&str> {
+        Level::untag(&self.version).0.rsplit_once(TZDB_TAG).map(|(_, tzdb)| tzdb)
+    }
+}
+
+const TZDB_TAG: &str = "+tzdb.";
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 //! It shows that an admitted key signed for this content at a time that it claims. It has no ancestry, so it shows neither
 //! completeness, nor that the approval was valid and current, nor that the key was still a member.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -204,7 +204,7 @@ impl ReceiptProof {
         Ok(signed.into_values().collect())
     }
 
-    /// Follows invitations and key rotations from the founder.
+    /// Follows invitations, promotions and key rotations from the founder.
     fn admitted(&self, signed: &[Signed]) -> BTreeMap<OfficeId, Member> {
         let mut by_author: BTreeMap<OfficeId, Vec<&Statement>> = BTreeMap::new();
         let mut by_ticket: BTreeMap<TicketId, Vec<&Admit>> = BTreeMap::new();
@@ -221,7 +221,10 @@ impl ReceiptProof {
             }
         }
         let (mut members, mut removed) = (BTreeMap::<OfficeId, Member>::new(), Vec::new());
+        let (mut names, mut promoted) = (BTreeMap::new(), BTreeSet::new());
         while let Some((key, name, is_admin)) = queue.pop() {
+            let is_admin = is_admin || promoted.contains(&key);
+            names.insert(key, name);
             if members.get(&key).is_some_and(|member| member.is_admin || !is_admin) {
                 continue;
             }
@@ -235,6 +238,12 @@ impl ReceiptProof {
                     }
                     Statement::Succeed(new) if new.is_proved(&self.network, &key, &Ed25519) => {
                         queue.push((new.office, name, is_admin));
+                    }
+                    Statement::Amend(amend) if is_admin && amend.grant.contains(&Role::Admin) => {
+                        promoted.insert(amend.office);
+                        queue.extend(
+                            names.get(&amend.office).map(|name| (amend.office, *name, true)),
+                        );
                     }
                     Statement::Remove(remove) if is_admin => removed.push(remove.office),
                     _ => {}

@@ -37,7 +37,7 @@ use crate::membership::Membership;
 use crate::membership::removal::proposal;
 use crate::membership::roster::{Context, Proposal, Roster};
 use crate::statement::{
-    ACTIVATE, EDIT, Erase, GATED_KINDS, Role, Statement, is_erasable, is_replayed,
+    ACTIVATE, AMEND, EDIT, Erase, GATED_KINDS, Role, Statement, is_erasable, is_replayed,
 };
 
 /// A bundle with more new entries is applied in bulk mode: see [`Update::Validated`].
@@ -55,6 +55,8 @@ pub(crate) struct Replica {
     membership: Membership,
     levels: Levels,
     erasures: Erasures,
+    /// The node was recovered from its key, and is still fetching the log.
+    is_rebuilding: bool,
     alarms: Vec<String>,
 }
 
@@ -115,6 +117,7 @@ impl Replica {
             membership: Membership::default(),
             levels: Levels::new(limits.level, limits.gated_kinds),
             erasures: Erasures::default(),
+            is_rebuilding: false,
             alarms: Vec::new(),
         }
     }
@@ -278,9 +281,21 @@ impl Replica {
         self.roster().member(&self.office()).is_some()
     }
 
-    /// Whether this office has yet to receive the entry that admits it.
+    /// Whether this node still depends on its first peers: it lacks its own admission, or is rebuilding the log and
+    /// may lack theirs.
     pub(crate) fn is_newcomer(&self) -> bool {
-        !self.is_member() && !self.roster().removed().contains_key(&self.office())
+        (self.is_rebuilding || !self.is_member())
+            && !self.roster().removed().contains_key(&self.office())
+    }
+
+    pub(crate) fn is_rebuilding(&self) -> bool {
+        self.is_rebuilding
+    }
+
+    pub(crate) fn set_rebuilding(&mut self, is_rebuilding: bool) {
+        if std::mem::replace(&mut self.is_rebuilding, is_rebuilding) != is_rebuilding {
+            self.membership.mark_changed();
+        }
     }
 
     pub(crate) fn has_role(&self, role: Role) -> bool {
@@ -295,6 +310,11 @@ impl Replica {
     /// An office's name. Empty for an unknown key.
     pub(crate) fn name_of(&self, office: &OfficeId) -> String {
         self.roster().known(office).map(|member| member.name.clone()).unwrap_or_default()
+    }
+
+    /// The name in the calendar addresses of an office's users. Events store those, so renaming does not change it.
+    pub(crate) fn address_name_of(&self, office: &OfficeId) -> String {
+        self.roster().known(office).map(|member| member.original_name().into()).unwrap_or_default()
     }
 
     /// An office's name and the start of its key, because names need not be unique.
@@ -644,7 +664,7 @@ impl Replica {
         self.notify(state, Update::Validated { at, counter, statement, bulk });
     }
 
-    /// A removal can change the verdicts of earlier entries.
+    /// A removal or a demotion can change the verdicts of earlier entries.
     fn apply_to_roster(&mut self, state: &mut dyn StateMachine, at: Index, statement: Statement) {
         let is_accepted = self.is_accepted(at);
         let Self { graph, network, verifier, membership, .. } = self;
@@ -655,7 +675,7 @@ impl Replica {
         for entry in written.chain(of_roster).collect::<BTreeSet<Index>>() {
             self.revalidate(state, entry, at);
         }
-        self.notify(state, Update::RolesChanged(&offices));
+        self.notify(state, Update::RolesChanged { offices: &offices, cause: at });
     }
 
     fn revalidate(&mut self, state: &mut dyn StateMachine, at: Index, cause: Index) {
@@ -737,9 +757,9 @@ impl Replica {
         }
     }
 
-    /// All later entries depend on an activation, so a deferred one needs its body too.
+    /// Later entries depend on an activation or an amendment, so a deferred one needs its body too.
     fn request_activation_body(&mut self, state: &dyn StateMachine, at: Index, position: Position) {
-        if position.kind == ACTIVATE && self.levels.supported() > Level::BASE {
+        if matches!(position.kind, ACTIVATE | AMEND) && self.levels.supported() > Level::BASE {
             self.request_body(state, at, &position.about);
         }
     }

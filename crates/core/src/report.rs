@@ -33,6 +33,7 @@ use crate::report::dates::{Bounds, Writers};
 use crate::rules::history;
 use crate::rules::policies::{self, Subject};
 use crate::state::CalendarState;
+use crate::statement::Statement;
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
 /// gives us to check must not fill our memory.
@@ -179,15 +180,17 @@ fn look(
 }
 
 /// Whether these entries count for the same here as where nothing else is held. Else a removal cuts some of them off,
-/// or an office has another name.
+/// or an office has another name or role.
 fn stands_alone(log: &Replica, cut: &Cut) -> bool {
     let (graph, roster) = (log.graph(), log.roster());
     let has = |at: Index| cut.has(graph, at);
     let offices = roster.offices().filter_map(|office| roster.known(office));
-    offices.into_iter().all(|member| {
-        let admissions: BTreeSet<bool> = member.admissions().map(has).collect();
-        member.removals.values().all(|removal| has(removal.at)) && admissions.len() < 2
-    })
+    let mut statements = log.membership().statements().iter();
+    statements.all(|(at, statement)| !matches!(statement, Statement::Amend(_)) || has(*at))
+        && offices.into_iter().all(|member| {
+            let admissions: BTreeSet<bool> = member.admissions().map(has).collect();
+            member.removals.values().all(|removal| has(removal.at)) && admissions.len() < 2
+        })
 }
 
 /// With all policies, or with `some`: those after a uid, at most so many. With `legacy`, it is the report of Fasti 0.1

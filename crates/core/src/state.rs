@@ -356,6 +356,25 @@ impl CalendarState {
         }
     }
 
+    /// A withdrawal by an office that is not an approver ends only its own proposals.
+    fn recheck_withdrawals(
+        &mut self,
+        members: &Members<'_>,
+        offices: &BTreeSet<OfficeId>,
+        cause: Index,
+    ) {
+        let Members { graph, roster } = members;
+        for (at, was_approver) in self.approvals.withdrawals_by(offices) {
+            if roster.had_role(graph, at, Role::Approver) != was_approver
+                && let Some(Statement::Approval(approval @ Approval::Withdraw(_))) =
+                    Statement::read(graph, at)
+            {
+                self.add_approval(members, at, &approval);
+                self.reapply(members, at, Statement::Approval(approval), cause);
+            }
+        }
+    }
+
     fn rebuild_resource(&mut self, members: &Members<'_>, at: Index, reservation: &Reservation) {
         let defined = || ResourceId(members.graph.node(at).hash.0);
         let resource = reservation.resource().unwrap_or_else(defined);
@@ -477,7 +496,10 @@ impl StateMachine for CalendarState {
                     self.merge_queue.rebuild(&uid, cause);
                 }
             }
-            Update::RolesChanged(offices) => self.rebuild_resources_of(members, offices),
+            Update::RolesChanged { offices, cause } => {
+                self.rebuild_resources_of(members, offices);
+                self.recheck_withdrawals(members, offices, cause);
+            }
             Update::Loaded => {
                 // These changes were reported before the restart.
                 self.bookings.take_unfollowed();

@@ -1,10 +1,14 @@
 //! What an entry says: an edit of an event, a statement about who belongs to the network, or one about
 //! resources.
 
+mod amend;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+pub use self::amend::Amend;
+pub(crate) use self::amend::MEMBER_EDITS;
 use crate::approvals::{Approval, FourEyes, REJECTIONS};
 use crate::booking::resource::Reservation;
 use crate::codec;
@@ -32,6 +36,9 @@ pub enum Role {
     /// Has read-only access.
     Auditor,
 }
+
+/// The roles that may write to the calendar.
+pub(crate) const WRITERS: [Role; 3] = [Role::Admin, Role::Approver, Role::Office];
 
 impl std::str::FromStr for Role {
     type Err = String;
@@ -226,8 +233,11 @@ pub const RECEIPT: u16 = 24;
 /// The kind of [`SignOff`].
 pub const SIGN_OFF: u16 = 25;
 
+/// The kind of [`Amend`].
+pub(crate) const AMEND: u16 = 26;
+
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = SIGN_OFF;
+pub(crate) const NEWEST: u16 = AMEND;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
@@ -239,6 +249,7 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
     (23, REJECTIONS),
     (RECEIPT, RECEIPTS),
     (SIGN_OFF, SIGN_OFFS),
+    (AMEND, MEMBER_EDITS),
 ];
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
@@ -293,12 +304,14 @@ pub enum Statement {
     Receipt(Receipt),
     /// Kind 25.
     SignOff(SignOff),
+    /// Kind 26.
+    Amend(Amend),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
 /// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
 pub(crate) fn is_for_all(kind: u16) -> bool {
-    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE)
+    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND)
 }
 
 /// Why a body could not be read.
@@ -331,7 +344,17 @@ impl Statement {
             | Self::Activate(_)
             | Self::Receipt(_)
             | Self::SignOff(_)
+            | Self::Amend(_)
             | Self::Reservation(_) => None,
+        }
+    }
+
+    /// Whether it is a removal or a demotion.
+    pub(crate) fn revokes(&self) -> bool {
+        match self {
+            Self::Remove(_) => true,
+            Self::Amend(amend) => amend.is_demotion(),
+            _ => false,
         }
     }
 
@@ -378,6 +401,7 @@ impl Statement {
             Self::Cleanup(cleanup) => cleanup.is_sound(),
             Self::Receipt(receipt) => receipt.is_well_formed(),
             Self::SignOff(sign_off) => sign_off.is_well_formed(),
+            Self::Amend(amend) => amend.is_well_formed(),
             Self::Found(_)
             | Self::Invite(_)
             | Self::Admit(_)
@@ -400,6 +424,7 @@ impl Statement {
             | Self::Keep(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Amend(_)
             | Self::Cleanup(Cleanup::ErasePerson(_)) => &[Role::Admin],
             Self::Admit(_)
             | Self::Remove(_)
@@ -431,6 +456,7 @@ impl Statement {
             | Self::Invite(_)
             | Self::Admit(_)
             | Self::Remove(_)
+            | Self::Amend(_)
             | Self::Succeed(_) => true,
         }
     }
@@ -466,6 +492,7 @@ impl Statement {
             Self::Cleanup(Cleanup::PersonErased(result)) => (21, postcard::to_stdvec(result)),
             Self::Receipt(receipt) => (RECEIPT, postcard::to_stdvec(receipt)),
             Self::SignOff(sign_off) => (SIGN_OFF, postcard::to_stdvec(sign_off)),
+            Self::Amend(amend) => (AMEND, postcard::to_stdvec(amend)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -508,6 +535,7 @@ impl Statement {
             23 => exactly(body).map(Approval::Retract).map(Self::Approval),
             RECEIPT => exactly(body).map(Self::Receipt),
             SIGN_OFF => exactly(body).map(Self::SignOff),
+            AMEND => exactly(body).map(Self::Amend),
             _ => Err(Unreadable::Unknown),
         }
     }

@@ -29,7 +29,9 @@ use crate::state::private::Overlay;
 use crate::state::projection::Address;
 use crate::state::recent::Half;
 use crate::state::working_copy::WorkingCopy;
-use crate::statement::{Admit, Erase, EventEdit, Invite, Remove, Review, Statement, Succeed};
+use crate::statement::{
+    Admit, Amend, Erase, EventEdit, Invite, Remove, Review, Statement, Succeed,
+};
 
 /// The size of each entry when an event is written again after an erasure.
 const REWRITE_BYTES: usize = BODY_BYTES_MAX / 2;
@@ -67,6 +69,7 @@ macro_rules! records {
 records!(
     Activate,
     Admit,
+    Amend,
     Approval,
     Cleanup,
     Erase,

@@ -17,14 +17,13 @@ use crate::error::CommandError;
 use crate::events::parsed::Event;
 use crate::gossip::Gossip;
 use crate::ids::OfficeId;
-use crate::level::Level;
 use crate::log::graph::Index;
 use crate::membership::roster::Member;
 use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
     WrittenView,
 };
-use crate::notice::{Acknowledgement, SignedNotice, Topic};
+use crate::notice::{Acknowledgement, Presence, SignedNotice, Topic};
 use crate::person::PersonRole;
 use crate::present::{Audience, Presented, present};
 use crate::replica::Replica;
@@ -32,7 +31,7 @@ use crate::rules::effective;
 use crate::rules::{history, meetings, permissions};
 use crate::state::CalendarState;
 use crate::state::working_copy::utc;
-use crate::statement::{Role, Statement};
+use crate::statement::{MEMBER_EDITS, Role, Statement};
 
 /// Most events on one page.
 pub(crate) const PAGE_MAX: usize = 1000;
@@ -171,15 +170,21 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
             };
             let presence =
                 gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
-            let (addresses, version) = match presence {
-                Some(it) => (it.addresses, Some(Level::untag(&it.version).0.to_owned())),
-                None => (Vec::new(), None),
-            };
+            let version = presence.as_ref().map(|presence| presence.program_version().to_owned());
+            let tzdb = presence.as_ref().and_then(Presence::tzdb).map(str::to_owned);
+            let addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
             let is_admin = log.has_role(Role::Admin);
             let may = permissions::actions(
                 log,
                 actor,
-                [(Act::Remove, PersonRole::Operator, is_admin != this)],
+                [
+                    (Act::Remove, PersonRole::Operator, is_admin != this),
+                    (
+                        Act::Edit,
+                        PersonRole::Operator,
+                        is_admin && log.levels().active() >= MEMBER_EDITS.level,
+                    ),
+                ],
             );
             MemberView {
                 may,
@@ -195,6 +200,7 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                 last_seen: if this { Some(wall) } else { gossip.last_seen(office) },
                 addresses,
                 version,
+                tzdb,
                 shared_ticket: member.shared_ticket,
             }
         })

@@ -10,12 +10,17 @@ use common::history::{History, Places, places};
 use common::mallory::{Rng, shown};
 use common::{World, signer};
 use fasti_core::approval::{Approval, Approve, Propose, Withdraw, content};
-use fasti_core::command::{AsOf, FormerMembers, Members, Policies, ReportQuery, Reported};
+use fasti_core::command::{
+    ActivateLevel, AsOf, FormerMembers, Members, Policies, ReportQuery, Reported,
+};
 use fasti_core::entry::{Signature, Signer, Verifier};
 use fasti_core::event::Leaf;
+use fasti_core::level::Level;
 use fasti_core::message::Message;
 use fasti_core::row::{Rejection, Row, Verdict};
-use fasti_core::statement::{Admit, EventEdit, Invite, Remove, Review, Role, Statement, Succeed};
+use fasti_core::statement::{
+    Admit, Amend, EventEdit, Invite, Remove, Review, Role, Statement, Succeed,
+};
 use fasti_core::{Input, OfficeId, TicketId};
 use serde_json::{Value, json};
 
@@ -36,6 +41,8 @@ struct Worlds {
     base: World,
     founder: OfficeId,
     keys: Vec<Signer>,
+    /// Whether histories contain role changes.
+    amends: bool,
 }
 
 impl Worlds {
@@ -54,7 +61,13 @@ impl Worlds {
             base.offices.remove(&id);
         }
         base.publish(founder, "A", "2024-04-01");
-        Self { base, founder, keys: (0..=u8::MAX).map(signer).collect() }
+        Self { base, founder, keys: (0..=u8::MAX).map(signer).collect(), amends: false }
+    }
+
+    fn with_role_changes() -> Self {
+        let mut worlds = Self { amends: true, ..Self::new() };
+        worlds.base.ask(worlds.founder, ActivateLevel { level: Level(2), force: true }).unwrap();
+        worlds
     }
 
     fn office(&self, seed: u8) -> OfficeId {
@@ -77,6 +90,10 @@ impl Worlds {
                 }
             }
             let statement = match rng.roll(24) {
+                11..=16 if self.amends => {
+                    Statement::Amend(amendment(self.office(offices[rng.roll(offices.len())]), rng))
+                }
+                17..=20 if self.amends => Statement::Approval(approval(rng)),
                 0..=2 => {
                     let all = if rng.roll(2) == 0 { 3 } else { offices.len() };
                     Statement::Remove(Remove { office: self.office(offices[rng.roll(all)]) })
@@ -177,6 +194,23 @@ impl Worlds {
         world.settle_for(1);
         all_shown(world, observer, history)
     }
+}
+
+fn amendment(office: OfficeId, rng: &mut Rng) -> Amend {
+    use Role::{Admin, Approver, Office};
+    let changes: [(&[Role], &[Role]); 8] = [
+        (&[Admin], &[]),
+        (&[Admin, Approver], &[]),
+        (&[Office], &[]),
+        (&[], &[Admin]),
+        (&[], &[Approver]),
+        (&[Approver], &[Admin]),
+        (&[], &[Admin, Approver, Office]),
+        (&[], &[]),
+    ];
+    let (grant, revoke) = changes[rng.roll(changes.len())];
+    let name = (rng.roll(3) == 0).then(|| format!("Name {}", rng.roll(9)));
+    Amend { office, name, grant: grant.into(), revoke: revoke.into() }
 }
 
 fn edit(rng: &mut Rng, text: &str) -> EventEdit {
@@ -311,6 +345,31 @@ fn any_history_comes_to_the_same_in_any_order() {
     // That it happens at all.
     let least = seeds as usize;
     assert!(cut > least && conflicts > least && removed > least, "{cut} {conflicts} {removed}");
+}
+
+#[test]
+fn any_history_with_role_changes_comes_to_the_same_in_any_order() {
+    let worlds = Worlds::with_role_changes();
+    let seeds = std::env::var("FASTI_SEEDS").map_or(100, |seeds| seeds.parse().unwrap());
+    let mut auditors = 0;
+    for seed in 0..seeds {
+        let history = worlds.history(&mut Rng(seed));
+        let (first, mut world) = worlds.observe(&history, 1000 + seed);
+        let (second, _) = worlds.observe(&history, 1_000_000 + seed);
+        assert_same(&first, &second, &format!("seed {seed}, in another order"));
+        assert_same(
+            &first,
+            &worlds.anew(&history, &mut world),
+            &format!("seed {seed}, after a restart"),
+        );
+        let count = |role: &str| {
+            let members = first["members"].as_array().unwrap().iter();
+            members.filter(|member| member[2].as_array().unwrap().contains(&json!(role))).count()
+        };
+        assert!(count("admin") > 0, "seed {seed}");
+        auditors += count("auditor");
+    }
+    assert!(auditors > seeds as usize / 20, "only {auditors} demotions to auditor took effect");
 }
 
 /// Found by review: a removal of an office whose admission was cut off meanwhile took effect or not, by what had come first.

@@ -5,6 +5,7 @@ use fasti_core::command::ActivateLevel;
 use fasti_core::entry::{About, Erased, Link, Run};
 use fasti_core::level::{Activate, Level};
 use fasti_core::message::Message;
+use fasti_core::notice::Presence;
 use fasti_core::row::Verdict;
 use fasti_core::statement::{Remove, Role, Statement};
 use fasti_core::{CommandError, Input, OfficeId};
@@ -208,4 +209,22 @@ fn the_body_of_an_activation_is_fetched_if_a_relay_omits_it() {
         assert_eq!(active(&mut world, ids[1]), 2);
         world.assert_agreed();
     }
+}
+
+#[test]
+fn a_different_time_zone_database_causes_one_warning() {
+    let (mut world, ids) = World::of(3);
+    // The second office runs Fasti 0.1, which reports none.
+    for (office, tzdb, level) in
+        [(0, Some("2026b"), 2), (1, None, 1), (2, Some("2025a"), 2), (1, None, 2)]
+    {
+        world.version = tzdb.map_or("0.1.0".into(), |tzdb| Presence::tag_tzdb("0.2.0", tzdb));
+        install(&mut world, ids[office], level);
+    }
+    let [warning] = world.alarms(ids[0]) else { panic!("{:?}", world.alarms(ids[0])) };
+    assert!(warning.starts_with("Office 3") && warning.contains("2025a"), "{warning}");
+    assert!(world.alarms(ids[1]).is_empty());
+    let members = world.status(ids[0]).members;
+    let third = members.iter().find(|member| member.office == ids[2]).unwrap();
+    assert_eq!((third.version.as_deref(), third.tzdb.as_deref()), (Some("0.2.0"), Some("2025a")));
 }

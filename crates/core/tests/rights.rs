@@ -9,10 +9,10 @@ use common::{World, signer};
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject,
-    Discard, EditCalendar, EditResource, Erase, ErasePerson, FileImport, FileItem, FourEyes,
-    ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Propose, Put, PutObject, RIGHTS,
-    Reject, RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save, SchedulingContext,
-    SignOff, Undo, Withdraw,
+    Discard, EditCalendar, EditMember, EditResource, Erase, ErasePerson, FileImport, FileItem,
+    FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Propose, Put,
+    PutObject, RIGHTS, Reject, RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save,
+    SchedulingContext, SignOff, Undo, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -135,6 +135,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         RequestPersonErasure { names: ["Kim".into()].into() }.into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
+        EditMember { office: by, name: None, role: None, approver: None }.into(),
         Remove { office: key.office() }.into(),
         Succeed::new(&world.network, &key.office(), &key).into(),
     ]

@@ -118,11 +118,15 @@ fn computed() -> BTreeMap<String, String> {
 
     let names = HashedNames::new([9; 16], &["Kim Lee".into(), "kim@example.org".into()].into());
     let completion = Completion { request: row.hash, remaining: 300 };
+    let (grant, revoke) = (vec![Role::Approver], vec![Role::Admin]);
+    let amend =
+        fasti_core::statement::Amend { office: newcomer, name: Some("Reno".into()), grant, revoke };
     for (name, statement) in [
         ("activate", Statement::Activate(Activate { level: Level(2) })),
         ("expire", Statement::Cleanup(Cleanup::Expire(vec![edit.entry.link.about]))),
         ("erase_person", Statement::Cleanup(Cleanup::ErasePerson(names))),
         ("person_erased", Statement::Cleanup(Cleanup::PersonErased(completion))),
+        ("amend", Statement::Amend(amend)),
     ] {
         let (kind, body) = statement.encode();
         put(&format!("{name}.body"), format!("{kind} {}", hex::encode(body)));

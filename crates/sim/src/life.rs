@@ -13,6 +13,7 @@ pub(crate) mod members;
 pub(crate) mod operators;
 pub(crate) mod questions;
 pub(crate) mod requests;
+mod roles;
 pub(crate) mod setup;
 pub(crate) mod steps;
 
@@ -101,6 +102,7 @@ impl Life {
                 Ok(())
             }
             Happening::Remove => self.remove_someone(),
+            Happening::EditMember => self.edit_member(),
             Happening::Rotate => self.rotate(),
             Happening::TakeOver { old, new } => self.take_over(old, new),
             Happening::Compare => self.compare_some(),
@@ -140,9 +142,10 @@ impl Life {
                 self.oracles.check_destroyed(&mut self.world, at, &all)?;
             }
             (Asked::Activate, Ok(_)) => self.world.stats.activations += 1,
+            (Asked::EditMember, Ok(_)) => self.world.stats.member_edits += 1,
             (Asked::Remove, Ok(_)) => self.world.stats.removals += 1,
             // People ask for what was true when they looked.
-            (Asked::Remove | Asked::Activate, Err(_)) => {}
+            (Asked::Remove | Asked::Activate | Asked::EditMember, Err(_)) => {}
             (Asked::Succeed { old, new }, Ok(_)) => {
                 self.world.after(0, Happening::TakeOver { old, new });
             }

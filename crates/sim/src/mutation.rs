@@ -43,6 +43,9 @@ pub enum Mutation {
     /// What a removed member wrote counts where it came before the removal did (invariant 7).
     #[cfg(feature = "mutations")]
     KeepRemoved,
+    /// A demotion does not affect concurrent entries (invariant 7).
+    #[cfg(feature = "mutations")]
+    KeepDemoted,
     /// Of admins who remove each other, the junior one stays (invariant 7).
     #[cfg(feature = "mutations")]
     JuniorStays,
@@ -86,6 +89,7 @@ impl Mutation {
         use fasti_core::mutation::Mutation as Mistake;
         Some(match self {
             Self::KeepRemoved => Mistake::KeepRemoved,
+            Self::KeepDemoted => Mistake::KeepDemoted,
             Self::JuniorStays => Mistake::JuniorStays,
             Self::GuestsGo => Mistake::GuestsGo,
             Self::ForgetBeside => Mistake::ForgetBeside,

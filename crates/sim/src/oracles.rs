@@ -12,6 +12,7 @@ pub(crate) mod published;
 pub(crate) mod quiet;
 pub(crate) mod readers;
 pub(crate) mod receipts;
+pub(crate) mod roles;
 pub(crate) mod views;
 pub(crate) mod witness;
 

@@ -218,6 +218,8 @@ pub struct Faults {
     pub removals_max: u64,
     /// Admins activate the newest feature level right before they remove a member or are removed.
     pub activates: bool,
+    /// An admin changes an office's role or name, in milliseconds. Needs level 2 and removals.
+    pub edit_member_every_ms: u64,
     /// An office goes on under a new key.
     pub rotate_every_seconds: u64,
     /// Members at the start that lie; never the founder.
@@ -245,6 +247,7 @@ impl Default for Faults {
             remove_every_seconds: 0,
             removals_max: 3,
             activates: false,
+            edit_member_every_ms: 0,
             rotate_every_seconds: 0,
             liars: 0,
             lie_every_ms: 0,
@@ -256,6 +259,10 @@ impl Faults {
     /// Whether members may be removed.
     pub(crate) fn removes(&self) -> bool {
         self.remove_every_seconds > 0 || self.rotate_every_seconds > 0
+    }
+
+    pub(crate) fn edits_members(&self) -> bool {
+        self.edit_member_every_ms > 0
     }
 
     /// Whether an author may come to have two histories.

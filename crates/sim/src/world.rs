@@ -86,6 +86,8 @@ pub(crate) enum Happening {
     Drip { from: usize, to: usize, fetch: u32 },
     /// Somebody is removed.
     Remove,
+    /// An office's role or name changes.
+    EditMember,
     /// An office draws a new key.
     Rotate,
     /// It goes on under it, if others have heard of it.
@@ -187,6 +189,10 @@ pub struct Stats {
     pub rotated: u64,
     /// Successful requests to activate a feature level.
     pub activations: u64,
+    /// Successful requests to change an office's role or name.
+    pub member_edits: u64,
+    /// The most entries that one office rejected because their authors lacked a role.
+    pub lacked_role: u64,
     /// New sign-offs.
     pub signed_off: u64,
     /// Receipts in reports that were compared with what happened.

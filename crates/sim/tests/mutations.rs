@@ -63,6 +63,18 @@ fn what_a_removed_member_wrote_and_came_first_is_found_if_it_counts() {
 }
 
 #[test]
+fn an_entry_that_outlives_a_concurrent_demotion_is_found() {
+    let found = found("roles.toml", Mutation::KeepDemoted, 10);
+    assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
+}
+
+#[test]
+fn a_junior_admin_who_wins_a_mutual_demotion_is_found() {
+    let found = found("roles.toml", Mutation::JuniorStays, 40);
+    assert_eq!(found, Some(Invariant::RemovedCountsForNothing));
+}
+
+#[test]
 fn a_junior_admin_who_stays_is_found() {
     let found = found("members.toml", Mutation::JuniorStays, 40);
     assert_eq!(found, Some(Invariant::RemovedCountsForNothing));

@@ -77,6 +77,7 @@ scenarios! {
     partitions: 8,
     receipts: 10,
     rings: 10,
+    roles: 20,
     rooms: 6,
     slow_disks: 6,
 }

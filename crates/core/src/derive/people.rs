@@ -95,5 +95,5 @@ fn author(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Tag> {
     let graph = log.graph();
     let first = graph.index_by_prefix(&calendars.documents().created(graph, uid)?)?;
     let name = log.person_of(first).filter(|name| is_user_name(name))?;
-    Some(Tag::of(&address::of_person(&name, &log.name_of(&graph.author(first)))))
+    Some(Tag::of(&address::of_person(&name, &log.address_name_of(&graph.author(first)))))
 }

@@ -23,7 +23,8 @@ pub(crate) struct CatchUp {
 impl CatchUp {
     /// Records progress and returns whether the node has caught up.
     pub(crate) fn advance(&mut self, gossip: &Gossip, replica: &Replica, now: Instant) -> bool {
-        if replica.is_member() && replica.roster().members().len() == 1 {
+        if replica.is_member() && !replica.is_rebuilding() && replica.roster().members().len() == 1
+        {
             return true;
         }
         let mut is_fetching = false;

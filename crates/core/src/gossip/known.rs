@@ -8,7 +8,7 @@ use crate::log::graph::{Clock, Graph, Index};
 use crate::mutation::{Mutation, is};
 use crate::notice::{ACK_HEADS_MAX, Acknowledgement, SignedNotice, Topic};
 use crate::replica::Replica;
-use crate::statement::{Role, Statement};
+use crate::statement::Role;
 
 /// A removed admin that was heard of no more for so long won't object: milliseconds. What it then brings back is asked for.
 const OBJECTION: i64 = 30 * 86_400_000;
@@ -57,7 +57,7 @@ impl Gossip {
     ) -> BTreeMap<&'a OfficeId, BTreeSet<Index>> {
         let graph = replica.graph();
         let statements = replica.membership().statements().iter();
-        let removals = statements.filter(|it| matches!(it.1, Statement::Remove(_))).map(|it| it.0);
+        let removals = statements.filter(|it| it.1.revokes()).map(|it| it.0);
         let removals: Vec<Index> = removals.collect();
         let unaware = |office: &'a OfficeId, removals: &[Index]| {
             let known = self.known_to(graph, office);
@@ -67,7 +67,11 @@ impl Gossip {
         };
         let contenders = replica.roster().contenders();
         let contenders = contenders.filter(|it| it.1 > wall.saturating_sub(OBJECTION));
-        let members = others(replica).map(|office| unaware(office, &removals));
+        // An admin that was demoted to auditor may have demoted the eraser concurrently.
+        let keys = replica.roster().members().keys();
+        let demoted =
+            keys.filter(|key| **key != replica.office() && replica.roster().was_demoted(key));
+        let members = others(replica).chain(demoted).map(|office| unaware(office, &removals));
         members.chain(contenders.map(|it| unaware(it.0, &[]))).collect()
     }
 

@@ -40,7 +40,7 @@ pub(crate) fn put(
     let event = if object.has_attendees() {
         Upload {
             context: &scheduling,
-            office: &tx.log().name_of(&tx.log().office()),
+            office: &tx.log().address_name_of(&tx.log().office()),
             remote_users: tx.calendars().directory().remote(),
             calendar: &calendar,
             existing: occupant.as_ref().map(|view| &view.event),

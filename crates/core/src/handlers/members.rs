@@ -1,13 +1,14 @@
-//! Commands that invite, admit and remove offices, and rotate this office's key.
+//! Commands that invite, admit, edit and remove offices, and rotate this office's key.
 
 use std::collections::BTreeSet;
 
 use super::found::check_name;
+use crate::command::EditMember;
 use crate::error::{CommandError, Who, invalid, only};
 use crate::ids::{NetworkId, OfficeId};
 use crate::membership::roster::{TicketFault, is_sound};
 use crate::rules::permissions::check_admin;
-use crate::statement::{Admit, Invite, Remove, Role, Succeed};
+use crate::statement::{Admit, Amend, Invite, MEMBER_EDITS, Remove, Role, Succeed, WRITERS};
 use crate::transaction::Transaction;
 use crate::views;
 
@@ -39,6 +40,69 @@ pub(crate) fn admit(tx: &mut Transaction<'_>, admit: Admit) -> Result<(), Comman
         Err(TicketFault::Member) => Ok(()),
         Err(fault) => Err(CommandError::Ticket(fault.as_str())),
     }
+}
+
+/// Writes one amendment for each of the office's keys that differs from the request.
+pub(crate) fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), CommandError> {
+    let (log, roster) = (tx.log(), tx.log().roster());
+    check_admin(log, "change an office's role or name")?;
+    log.levels().require(log.graph(), MEMBER_EDITS)?;
+    edit.name.as_deref().map(check_name).transpose()?;
+    if roster.member(&edit.office).is_none() {
+        return Err(CommandError::UnknownMember(edit.office.to_string()));
+    }
+    let tips: Vec<_> = log.graph().tips().collect();
+    let keys = roster.keys(&roster.origin(log.graph(), edit.office, &tips));
+    let mut amendments = Vec::new();
+    for (office, member) in keys.iter().filter_map(|key| Some((*key, roster.member(key)?))) {
+        let (grant, revoke) = role_changes(&member.roles, &edit)?;
+        if keys.contains(&log.office()) && revoke.contains(&Role::Admin) {
+            return Err(CommandError::NotAllowed(
+                "an admin cannot give up its own admin role, because no admin might remain; \
+                 make another office an admin, and have that office change this one's role"
+                    .into(),
+            ));
+        }
+        let name = edit.name.clone().filter(|name| *name != member.name);
+        amendments.push(Amend { office, name, grant, revoke });
+    }
+    amendments.retain(|amend| !amend.is_empty());
+    amendments.into_iter().try_for_each(|amend| tx.append(amend).map(drop))
+}
+
+/// The roles to grant and to revoke.
+fn role_changes(
+    current: &[Role],
+    edit: &EditMember,
+) -> Result<(Vec<Role>, Vec<Role>), CommandError> {
+    let writes = current != [Role::Auditor];
+    let will_write = edit.role.map_or(writes, |role| role != Role::Auditor);
+    let approver = match (edit.role, edit.approver) {
+        (_, Some(true)) if !will_write => {
+            return Err(invalid("approver", "an auditor cannot approve; set the role to office"));
+        }
+        (Some(Role::Approver), Some(false)) => {
+            return Err(invalid("approver", "false contradicts the role approver; use office"));
+        }
+        (Some(Role::Approver), _) => Some(true),
+        (_, approver) => approver,
+    };
+    if !will_write {
+        return Ok((Vec::new(), if writes { WRITERS.to_vec() } else { Vec::new() }));
+    }
+    let (mut grant, mut revoke) = (Vec::new(), Vec::new());
+    let admin = edit.role.map(|role| role == Role::Admin);
+    for (role, wanted) in [(Role::Admin, admin), (Role::Approver, approver)] {
+        match (current.contains(&role), wanted) {
+            (false, Some(true)) => grant.push(role),
+            (true, Some(false)) => revoke.push(role),
+            _ => {}
+        }
+    }
+    if !writes {
+        grant.push(Role::Office);
+    }
+    Ok((grant, revoke))
 }
 
 pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), CommandError> {

@@ -109,7 +109,7 @@ pub(super) fn warn_of_remote_invitees(
     after: &Object,
     is_secret: bool,
 ) -> Option<String> {
-    let own_domain = address::of_person("_", &log.name_of(&log.office()));
+    let own_domain = address::of_person("_", &log.address_name_of(&log.office()));
     let is_remote = |address: &&str| {
         calendars.directory().remote().contains(*address)
             || address::is_of_network(address)

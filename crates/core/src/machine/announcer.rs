@@ -1,10 +1,13 @@
 //! Reports changes in the node's own condition to peers, operators and readers.
 
+use std::collections::BTreeSet;
+
 use crate::disk::{Pages, Table};
 use crate::error::{CommandError, apart};
 use crate::gossip::Gossip;
 use crate::level::Level;
 use crate::model::ClockView;
+use crate::notice::Topic;
 use crate::outbox::Outbox;
 use crate::replica::Replica;
 use crate::state::rows::{LEVEL, MAY_WRITE};
@@ -18,6 +21,10 @@ pub(super) struct Announcer {
     has_systems_news: bool,
     /// After a warning about the clock, whether it said that writes are blocked.
     clock_warning: Option<bool>,
+    /// The count of presence notices at the last comparison of time zone databases.
+    presences: u64,
+    /// The other time zone database versions that operators were warned about.
+    other_tzdbs: BTreeSet<String>,
     /// The write access that readers last got.
     may_write: Option<bool>,
     /// The feature level that readers last got.
@@ -30,6 +37,8 @@ impl Announcer {
             systems_due: now,
             has_systems_news: true,
             clock_warning: None,
+            presences: 0,
+            other_tzdbs: BTreeSet::new(),
             may_write: None,
             level: None,
         }
@@ -67,6 +76,36 @@ impl Announcer {
                 apart(ahead)
             )
         });
+    }
+
+    /// Warns operators once for each time zone database version that differs from this node's.
+    pub(super) fn warn_of_time_zones(
+        &mut self,
+        log: &Replica,
+        gossip: &Gossip,
+        alarms: &mut Vec<String>,
+    ) {
+        let presences = gossip.latest.presences();
+        if std::mem::replace(&mut self.presences, presences) == presences {
+            return;
+        }
+        let tzdb = |office| {
+            let presence = gossip.latest.about(office, Topic::Presence)?.presence()?;
+            presence.tzdb().map(str::to_owned)
+        };
+        let own_key = log.office();
+        let Some(own) = tzdb(&own_key) else { return };
+        let warned = std::mem::take(&mut self.other_tzdbs);
+        for office in log.roster().members().keys() {
+            let Some(other) = tzdb(office).filter(|other| *other != own) else { continue };
+            if self.other_tzdbs.insert(other.clone()) && !warned.contains(&other) {
+                alarms.push(format!(
+                    "{} has time zone database {other:?} and this node has {own:?}, so they may show different \
+                     times for the same event; run the same Fasti release at every office",
+                    log.label(office)
+                ));
+            }
+        }
     }
 
     /// Stores whether this office may write, and the feature level, for readers on other threads.

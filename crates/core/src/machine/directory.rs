@@ -34,7 +34,7 @@ impl DirectorySync {
         if versions[..2] == [0, 0] || std::mem::replace(&mut self.seen, inputs) == inputs {
             return;
         }
-        let (office, names) = (log.name_of(&log.office()), directory.names());
+        let (office, names) = (log.address_name_of(&log.office()), directory.names());
         let local: BTreeSet<String> =
             names.into_iter().flatten().map(|name| address::of_person(name, &office)).collect();
         let others = members.keys().filter(|office| **office != log.office());

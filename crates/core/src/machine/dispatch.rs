@@ -188,6 +188,7 @@ impl Dispatcher<'_> {
             Command::Remove(request) => {
                 self.write(actor, request, |tx, request| members::remove(tx, request.office))
             }
+            Command::EditMember(edit) => self.write(actor, edit, members::edit),
             Command::Succeed(succeed) => self.write(actor, succeed, members::rotate_key),
             Command::ActivateLevel(request) => {
                 self.write(actor, request, |tx, request| levels::activate(tx, gossip, request))
@@ -284,6 +285,7 @@ impl Dispatcher<'_> {
 
     pub(super) fn end_catch_up(&mut self) {
         if self.recovery.end(self.pages) {
+            self.log.set_rebuilding(false);
             erase_person::repeat_completed(&mut self.transaction(Actor::NODE));
         }
     }
@@ -291,6 +293,9 @@ impl Dispatcher<'_> {
     fn check_writable(&self) -> Result<(), CommandError> {
         if let Some(removal) = views::own_removal(self.log) {
             return Err(CommandError::NotAllowed(removal));
+        }
+        if self.log.is_rebuilding() {
+            return Err(rebuilding());
         }
         if !self.log.is_member() {
             let sponsor = self.sponsor.map_or_else(|| "its sponsor".into(), |key| key.to_string());
@@ -300,12 +305,7 @@ impl Dispatcher<'_> {
             let problem = "this office is an auditor: it reads, and writes nothing";
             return Err(CommandError::NotAllowed(problem.into()));
         }
-        match self.gossip.clocks.view() {
-            Some(ClockView { ahead, offices, stops: true, .. }) => {
-                Err(CommandError::Clock { ahead, offices })
-            }
-            _ => Ok(()),
-        }
+        write_blocker(self.log, self.gossip).map_or(Ok(()), Err)
     }
 
     /// Reads the last commit as the actor sees it.
@@ -414,4 +414,19 @@ impl Dispatcher<'_> {
         self.outbox.imported(edit, heads);
         Ok(true)
     }
+}
+
+pub(super) fn write_blocker(log: &Replica, gossip: &Gossip) -> Option<CommandError> {
+    match gossip.clocks.view() {
+        Some(ClockView { ahead, offices, stops: true, .. }) => {
+            Some(CommandError::Clock { ahead, offices })
+        }
+        _ => log.is_rebuilding().then(rebuilding),
+    }
+}
+
+/// A removal or a demotion based on part of the log would reject the rest of its target's entries.
+fn rebuilding() -> CommandError {
+    let problem = "it was recovered from its key and is still fetching the log; try again later";
+    CommandError::Unavailable(problem.into())
 }

@@ -1,6 +1,6 @@
 //! A restored node suspends deliveries, imports, grants and retention until it has caught up.
 
-use crate::backup::CATCHING_UP;
+use crate::backup::{CATCHING_UP, REBUILDING};
 use crate::disk::{Pages, Table};
 use crate::gossip::Gossip;
 use crate::gossip::catch_up::CatchUp;
@@ -21,6 +21,11 @@ impl Recovery {
             Some(_) => Self::CatchingUp(CatchUp::default()),
             None => Self::Normal,
         }
+    }
+
+    /// Whether the node was recovered from its key alone and has not caught up yet.
+    pub(super) fn is_rebuilding(pages: &Pages) -> bool {
+        pages.read(Table::Meta, CATCHING_UP).is_some_and(|value| *value == REBUILDING)
     }
 
     pub(super) fn is_catching_up(&self) -> bool {

@@ -141,7 +141,7 @@ impl Topology {
 
 /// Readers need the name for the calendar addresses of this office's users.
 fn store_office_name(log: &Replica, pages: &mut Pages) {
-    let (name, key) = (log.name_of(&log.office()), OFFICE_NAME.as_bytes());
+    let (name, key) = (log.address_name_of(&log.office()), OFFICE_NAME.as_bytes());
     if pages.read_as::<String>(Table::Meta, key).unwrap_or_default() != name {
         pages.put_as(Table::Meta, key, &name);
     }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec::exactly;
 use crate::ids::OfficeId;
 use crate::level::Level;
-use crate::statement::Admit;
+use crate::statement::{Admit, Role};
 
 /// What a newcomer sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +53,17 @@ impl From<JoinRequest> for JoinRequestV2 {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinAnswer(pub Result<BTreeMap<OfficeId, Vec<String>>, String>);
 
+/// The newcomer's membership as the sponsor sees it. It follows a successful [`JoinAnswer`] on `/fasti/join/2`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Admitted {
+    /// The office's name. It differs from the ticket's if the key was already a member.
+    pub name: String,
+    /// The office's roles.
+    pub roles: Vec<Role>,
+    /// Whether the key was a member before this request.
+    pub was_member: bool,
+}
+
 impl JoinRequest {
     /// As it goes over the wire.
     pub fn encode(&self) -> Vec<u8> {
@@ -69,6 +80,20 @@ impl JoinRequest {
 }
 
 impl JoinAnswer {
+    /// Encodes a response for `/fasti/join/2`.
+    pub fn encode_with(&self, admitted: &Admitted) -> Vec<u8> {
+        postcard::to_stdvec(&(self, admitted)).unwrap_or_default()
+    }
+
+    /// Decodes a response of either join protocol. Further bytes are ignored, so that later releases can append fields.
+    ///
+    /// # Errors
+    /// If the bytes do not start with a response.
+    pub fn decode_with(bytes: &[u8]) -> Result<(Self, Option<Admitted>), postcard::Error> {
+        let (answer, rest) = postcard::take_from_bytes(bytes)?;
+        Ok((answer, (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?))
+    }
+
     /// As it goes over the wire.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()

@@ -10,11 +10,14 @@
 //! So one admin always remains, however they remove each other: the one whose removal was decided last. His own
 //! would have been decided before, and then his last removal would have to be below it, and would have
 //! been decided before that. (No admin removes himself.)
+//!
+//! Demotions are decided in the same sequence, and `roles` applies them.
 
 use std::collections::BTreeSet;
 
 use crate::log::graph::{Index, Node};
-use crate::membership::roster::{Context, Proposal, Rank, Roster};
+use crate::membership::roles::Rank;
+use crate::membership::roster::{Context, Proposal, Roster};
 use crate::mutation::{Mutation, is};
 use crate::statement::Statement;
 
@@ -23,11 +26,15 @@ pub(crate) type Statements = [(Index, Statement)];
 
 /// The roster that all of it comes to.
 pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
-    let is_removal = |it: &&(Index, Statement)| matches!(it.1, Statement::Remove(_));
-    let removals: Vec<&(Index, Statement)> = statements.iter().filter(is_removal).collect();
+    let removals: Vec<&(Index, Statement)> =
+        statements.iter().filter(|(_, statement)| statement.revokes()).collect();
+    // An office can leave as a non-admin while, in another history, it is promoted and demotes the other admins.
+    // Without amendments the check is skipped, so that the result is that of Fasti 0.1.
+    let needs_admin_check =
+        statements.iter().any(|(_, statement)| matches!(statement, Statement::Amend(_)));
     let (mut counting, mut decided) = (BTreeSet::new(), BTreeSet::new());
+    let (mut roster, mut has_kept_last_admin) = (fold(context, statements, &counting), false);
     loop {
-        let roster = fold(context, statements, &counting);
         let open = removals.iter().filter(|(at, _)| !decided.contains(at));
         let open: Vec<((bool, Rank), Index)> = open
             .filter_map(|(at, statement)| Some((rank(context, &roster, *at, statement)?, *at)))
@@ -39,7 +46,10 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
                 if is(Mutation::JuniorStays) { of.max_by_key(order) } else { of.min_by_key(order) };
             found.map(|it| it.1)
         };
-        let Some(mut next) = first(&mut open.iter()) else { return roster };
+        let Some(mut next) = first(&mut open.iter()) else {
+            roster.has_kept_last_admin = has_kept_last_admin;
+            return roster;
+        };
         let is_below =
             |at: Index, next: Index| at != next && context.graph.is_ancestor(at, &[next]);
         while let Some(at) = first(&mut open.iter().filter(|it| is_below(it.1, next))) {
@@ -49,23 +59,33 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
         decided.extend(removals.iter().map(|it| it.0).filter(|at| is_below(*at, next)));
         decided.insert(next);
         counting.insert(next);
+        let result = fold(context, statements, &counting);
+        if needs_admin_check && !result.has_admin() {
+            counting.remove(&next);
+            has_kept_last_admin = true;
+        } else {
+            roster = result;
+        }
     }
 }
 
 /// The roster, as far as it was found which removals count.
 fn fold(context: &Context<'_>, statements: &Statements, counting: &BTreeSet<Index>) -> Roster {
     let mut roster = Roster::default();
-    for (at, statement) in statements {
-        if let (true, Statement::Remove(remove)) = (counting.contains(at), statement) {
-            roster.cut(remove.office, &context.graph.clock([*at]));
+    for (at, statement) in statements.iter().filter(|(at, _)| counting.contains(at)) {
+        match statement {
+            Statement::Remove(remove) => roster.cut(remove.office, &context.graph.clock([*at])),
+            Statement::Amend(amend) => roster.demote(amend, *at),
+            _ => {}
         }
     }
     for (at, statement) in statements {
         let node = context.graph.node(*at);
         let proposal = proposal(context, &node, statement);
-        let counts = match statement {
-            Statement::Remove(_) => counting.contains(at),
-            _ => roster.judge_held(context, &proposal, *at).is_ok(),
+        let counts = if statement.revokes() {
+            counting.contains(at)
+        } else {
+            roster.judge_held(context, &proposal, *at).is_ok()
         };
         if counts {
             roster.fold(context.graph, &proposal, *at);

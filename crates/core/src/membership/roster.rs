@@ -7,11 +7,9 @@ use crate::ids::{EntryHash, NetworkId, OfficeId, TicketId, is_name};
 use crate::log::entry::Verifier;
 use crate::log::graph::{Clock, Graph, Index};
 use crate::log::row::Rejection;
+use crate::membership::roles::{Grant, Rank, Roles, Viewpoint};
 use crate::mutation::{Mutation, is};
-use crate::statement::{Admit, Found, Invite, Remove, Role, Statement, Succeed};
-
-/// The roles of those who write.
-const WRITERS: [Role; 3] = [Role::Admin, Role::Approver, Role::Office];
+use crate::statement::{Admit, Amend, Found, Invite, Remove, Role, Statement, Succeed, WRITERS};
 
 /// Who is or was a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,6 +19,8 @@ pub(crate) struct Member {
     /// The entries that admitted it, by hash, with what each gives: more than one if two sponsors did so
     /// without knowing of each other.
     admissions: BTreeMap<EntryHash, Admission>,
+    /// New names, by their entries' depth and hash. The last one applies.
+    renames: BTreeMap<(u32, EntryHash), (Index, String)>,
     /// The entries that removed it.
     pub(crate) removals: BTreeMap<EntryHash, Removal>,
     pub(crate) shared_ticket: bool,
@@ -31,7 +31,6 @@ struct Admission {
     at: Index,
     name: String,
     roles: Vec<Role>,
-    rank: Rank,
     /// Whose key it succeeds.
     predecessor: Option<OfficeId>,
 }
@@ -44,29 +43,10 @@ pub(crate) struct Removal {
     pub(crate) time: i64,
 }
 
-/// Seniority, for admins who remove each other at once: how many invitations lie between the founder and
-/// the office, when the last of them was written, and its hash. All of it is said by who invited, who is
-/// senior itself, so that nobody can make himself more senior than he is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Rank {
-    depth: u32,
-    time: i64,
-    invite: EntryHash,
-}
-
 impl Member {
-    /// Adds an admission. What the member is for people is the sum of all, so that the order of arrival
-    /// decides nothing: the name of the first by hash, and every role that one gives.
-    fn add(&mut self, hash: EntryHash, admission: Admission) {
-        self.admissions.insert(hash, admission);
-        self.name =
-            self.admissions.values().next().map(|first| first.name.clone()).unwrap_or_default();
-        let roles: BTreeSet<Role> = self
-            .admissions
-            .values()
-            .flat_map(|admission| admission.roles.iter().copied())
-            .collect();
-        self.roles = roles.into_iter().collect();
+    /// The name under which it was admitted. Its users' calendar addresses keep this name.
+    pub(crate) fn original_name(&self) -> &str {
+        self.admissions.values().next().map_or("", |first| &first.name)
     }
 
     /// The first of the entries that removed it, as their authors' clocks have it.
@@ -103,10 +83,13 @@ pub(crate) struct Roster {
     removed: BTreeMap<OfficeId, Member>,
     /// What of those who were removed counts: what those knew who removed them.
     cuts: BTreeMap<OfficeId, Clock>,
+    roles: BTreeMap<OfficeId, Roles>,
     tickets: BTreeMap<TicketId, TicketState>,
     /// Everyone whom an entry that is held would admit, rightly or not. Entries of others are not taken
     /// from anybody, so that strangers can't fill our disk.
     named: BTreeSet<OfficeId>,
+    /// A removal was rejected because no admin would have remained. A later admission can reverse that.
+    pub(super) has_kept_last_admin: bool,
 }
 
 impl Roster {
@@ -147,10 +130,29 @@ impl Roster {
             && self.cuts.get(author).is_some_and(|known| !graph.is_in(at, known))
     }
 
-    /// Whether what an office writes counts for the same in both.
-    pub(crate) fn is_same_of(&self, other: &Self, office: &OfficeId) -> bool {
+    /// Applies an effective demotion, before any statement is folded.
+    pub(crate) fn demote(&mut self, amend: &Amend, at: Index) {
+        self.roles.entry(amend.office).or_default().revoke(at, &amend.revoke);
+    }
+
+    pub(crate) fn was_demoted(&self, office: &OfficeId) -> bool {
+        self.roles.get(office).is_some_and(Roles::was_demoted)
+    }
+
+    pub(crate) fn has_admin(&self) -> bool {
+        self.members.values().any(|member| member.roles.contains(&Role::Admin))
+    }
+
+    /// Whether an office's entries have the same verdicts in both rosters. `newest` is the entry that just arrived.
+    pub(crate) fn is_same_of(&self, other: &Self, office: &OfficeId, newest: Index) -> bool {
         let admissions = |roster: &Self| roster.known(office).map(|it| it.admissions.clone());
-        self.cuts.get(office) == other.cuts.get(office) && admissions(self) == admissions(other)
+        let has_same_roles = match (self.roles.get(office), other.roles.get(office)) {
+            (Some(ours), Some(theirs)) => ours.is_equivalent(theirs, newest),
+            (ours, theirs) => ours.is_none() && theirs.is_none(),
+        };
+        self.cuts.get(office) == other.cuts.get(office)
+            && admissions(self) == admissions(other)
+            && has_same_roles
     }
 
     /// All who are or were members.
@@ -276,9 +278,8 @@ impl Roster {
         context: &Context<'_>,
         proposal: &Proposal<'_>,
     ) -> Result<(), Rejection> {
-        let may = |roles: &[Role]| match self.ranks(context.graph, proposal, roles).next() {
-            Some(_) => Ok(()),
-            None => Err(Rejection::NotAllowed),
+        let may = |roles: &[Role]| {
+            self.rank_as(context.graph, proposal, roles).map(drop).ok_or(Rejection::NotAllowed)
         };
         match proposal.statement {
             // Its hash is the network's id: nothing else can be it, wherever it comes in the log.
@@ -289,7 +290,9 @@ impl Roster {
                 is_sound(invite).then_some(()).ok_or(Rejection::Malformed)
             }
             Statement::Admit(admit) => {
-                may(&WRITERS)?;
+                // The ticket proves the invitation, so the sponsor's concurrent demotion is irrelevant.
+                let view = Viewpoint { entry: None, ..proposal.viewpoint(context.graph) };
+                self.rank_of(&proposal.author, view, &WRITERS).ok_or(Rejection::NotAllowed)?;
                 self.check_admit(context, admit, proposal.parents, proposal.time)
                     .map_err(|_| Rejection::BadAdmission)
             }
@@ -305,43 +308,49 @@ impl Roster {
             // Decoding has checked the form of edits.
             Statement::Edit(_) => may(proposal.statement.authorized_roles()),
             other if !other.is_well_formed() => Err(Rejection::Malformed),
+            Statement::Amend(amend) => {
+                may(&[Role::Admin])?;
+                // Two admins that stepped down concurrently might leave none.
+                if amend.office == proposal.author && amend.revoke.contains(&Role::Admin) {
+                    return Err(Rejection::NotAllowed);
+                }
+                let is_known = self.is_known_under(context.graph, &amend.office, proposal.parents);
+                is_known.then_some(()).ok_or(Rejection::NoEffect)
+            }
             other => may(other.authorized_roles()),
         }
     }
 
-    /// How senior the author is by each of its admissions under the entry that gives one of these roles.
-    fn ranks(
-        &self,
-        graph: &Graph,
-        proposal: &Proposal<'_>,
-        roles: &[Role],
-    ) -> impl Iterator<Item = Rank> {
-        let admissions =
-            self.known(&proposal.author).into_iter().flat_map(|it| it.admissions.values());
-        let gives = |it: &&Admission| it.roles.iter().any(|role| roles.contains(role));
-        let under = |it: &&Admission| graph.is_ancestor(it.at, proposal.parents);
-        admissions.filter(gives).filter(under).map(|it| it.rank)
+    /// An office's seniority, if it has one of these roles.
+    fn rank_of(&self, office: &OfficeId, view: Viewpoint<'_>, roles: &[Role]) -> Option<Rank> {
+        self.roles.get(office)?.rank(view, roles)
+    }
+
+    /// The author's seniority, if it has one of these roles in this entry.
+    fn rank_as(&self, graph: &Graph, proposal: &Proposal<'_>, roles: &[Role]) -> Option<Rank> {
+        self.rank_of(&proposal.author, proposal.viewpoint(graph), roles)
+    }
+
+    fn roles_of(&self, office: &OfficeId, view: Viewpoint<'_>) -> Vec<Role> {
+        self.roles.get(office).map(|roles| roles.at(view)).unwrap_or_default()
     }
 
     /// Whether the author is an admin where it says this.
     pub(crate) fn is_admin(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
-        self.ranks(graph, proposal, &[Role::Admin]).next().is_some()
+        self.rank_as(graph, proposal, &[Role::Admin]).is_some()
     }
 
     /// Whether the author of an entry that is held had this role there.
     pub(crate) fn had_role(&self, graph: &Graph, at: Index, role: Role) -> bool {
-        let known = self.known(&graph.author(at)).into_iter();
-        let mut admissions = known.flat_map(|it| it.admissions.values());
         let node = graph.node(at);
-        let is_under = |it: &Admission| graph.is_ancestor(it.at, &node.parents);
-        admissions.any(|it| it.roles.contains(&role) && is_under(it))
+        let view = Viewpoint { graph, parents: &node.parents, entry: Some(&node.hash) };
+        self.rank_of(&graph.author(at), view, &[role]).is_some()
     }
 
-    /// How senior the author of a removal is: the most that an admission under it says.
+    /// The seniority of the author of a removal or a demotion.
     pub(crate) fn rank(&self, graph: &Graph, proposal: &Proposal<'_>) -> Option<Rank> {
-        self.ranks(graph, proposal, &[Role::Admin])
-            .min()
-            .or_else(|| self.ranks(graph, proposal, &WRITERS).min())
+        self.rank_as(graph, proposal, &[Role::Admin])
+            .or_else(|| self.rank_as(graph, proposal, &WRITERS))
     }
 
     fn check_remove(
@@ -359,9 +368,11 @@ impl Roster {
         let mut admissions = author.into_iter().flat_map(|it| it.admissions.values());
         // A new key may remove the old one, if all that the old one may is left to it.
         let of_old = self.known(&remove.office).into_iter().flat_map(|it| it.admissions.values());
+        let remaining = self.roles_of(&remove.office, proposal.viewpoint(graph));
         let roles: BTreeSet<Role> = of_old
             .filter(|it| graph.is_ancestor(it.at, proposal.parents))
             .flat_map(|it| it.roles.iter().copied())
+            .filter(|role| remaining.contains(role))
             .collect();
         let own = remove.office == proposal.author
             || admissions.any(|it| {
@@ -369,7 +380,7 @@ impl Roster {
                     && graph.is_ancestor(it.at, proposal.parents)
                     && roles.iter().all(|role| it.roles.contains(role))
             });
-        let writes = || self.ranks(graph, proposal, &WRITERS).next().is_some();
+        let writes = || self.rank_as(graph, proposal, &WRITERS).is_some();
         // Whether it is known isn't asked: what admitted it may count again, by a removal that is decided later.
         (is_admin || own && writes()).then_some(()).ok_or(Rejection::NotAllowed)
     }
@@ -430,6 +441,10 @@ impl Roster {
         if self.is_removed_under(graph, &promise.by, parents) {
             return Err(TicketFault::Revoked);
         }
+        let view = Viewpoint { graph, parents, entry: None };
+        if self.rank_of(&promise.by, view, &[Role::Admin]).is_none() {
+            return Err(TicketFault::InviterDemoted);
+        }
         if !admit.is_proved(context.network, context.verifier) {
             return Err(TicketFault::NotProved);
         }
@@ -448,18 +463,19 @@ impl Roster {
     /// Lets a statement that was found good take effect.
     pub(crate) fn fold(&mut self, graph: &Graph, proposal: &Proposal<'_>, at: Index) {
         match proposal.statement {
-            Statement::Found(found) => self.found(proposal, found, at),
+            Statement::Found(found) => self.found(graph, proposal, found, at),
             Statement::Invite(invite) => self.invite(graph, proposal, invite, at),
             Statement::Admit(admit) => self.admit(graph, proposal, admit, at),
             Statement::Remove(remove) => self.remove(proposal, remove, at),
             Statement::Succeed(succeed) => self.succeed(graph, proposal, succeed, at),
+            Statement::Amend(amend) => self.amend(graph, proposal, amend, at),
             _ => {}
         }
     }
 
     /// Whether the author is an approver where it says this.
     pub(crate) fn is_approver(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
-        self.ranks(graph, proposal, &[Role::Approver]).next().is_some()
+        self.rank_as(graph, proposal, &[Role::Approver]).is_some()
     }
 
     /// Notes whom statements would admit, even if they count for nothing.
@@ -470,14 +486,10 @@ impl Roster {
     /// Who was an admin and removed, and may object: of all who removed it none is as senior. Each with when that was, by the
     /// clock of who did it last.
     pub(crate) fn contenders(&self) -> impl Iterator<Item = (&OfficeId, i64)> {
-        let seniority = |it: &Member| {
-            let admissions = it.admissions.values();
-            admissions.filter(|it| it.roles.contains(&Role::Admin)).map(|it| it.rank).min()
-        };
+        let seniority = |office: &OfficeId| self.roles.get(office)?.best_admin_rank();
         self.removed.iter().filter_map(move |(office, member)| {
-            let own = seniority(member)?;
-            let is_as_senior =
-                |it: &Removal| self.known(&it.by).and_then(seniority).is_some_and(|by| by <= own);
+            let own = seniority(office)?;
+            let is_as_senior = |it: &Removal| seniority(&it.by).is_some_and(|by| by <= own);
             let stands = member.removals.values().any(is_as_senior);
             let last = member.removals.values().map(|it| it.time).max()?;
             (!stands).then_some((office, last))
@@ -489,9 +501,11 @@ impl Roster {
         self.named.iter().copied()
     }
 
-    /// Whether this entry is a removal that counts.
-    pub(crate) fn has_removal(&self, hash: &EntryHash) -> bool {
-        self.removed.values().any(|it| it.removals.contains_key(hash))
+    /// Whether this entry is an effective removal or demotion.
+    pub(crate) fn is_effective(&self, at: Index) -> bool {
+        let mut removals = self.removed.values().flat_map(|member| member.removals.values());
+        removals.any(|removal| removal.at == at)
+            || self.roles.values().any(|roles| roles.has_demotion(at))
     }
 
     fn office(&mut self, office: OfficeId) -> &mut Member {
@@ -501,17 +515,59 @@ impl Roster {
         }
     }
 
-    fn found(&mut self, proposal: &Proposal<'_>, found: &Found, at: Index) {
+    /// Recomputes a key's name and roles from all its entries, so that the order of arrival is irrelevant.
+    fn refresh(&mut self, graph: &Graph, office: OfficeId) {
+        let roles = self.roles.get(&office).map(|roles| roles.current(graph)).unwrap_or_default();
+        let member = self.office(office);
+        let renamed = member.renames.values().next_back().map(|(_, name)| name.as_str());
+        member.name = renamed.unwrap_or(member.original_name()).to_owned();
+        member.roles = roles;
+    }
+
+    fn add(&mut self, graph: &Graph, office: OfficeId, admission: Admission, rank: Rank) {
+        let grant = Grant { roles: admission.roles.clone(), rank, is_promotion: false };
+        self.roles.entry(office).or_default().grant(admission.at, grant);
+        self.office(office).admissions.insert(graph.node(admission.at).hash, admission);
+        self.refresh(graph, office);
+    }
+
+    fn rename(&mut self, graph: &Graph, office: OfficeId, name: String, at: Index) {
+        let node = graph.node(at);
+        self.office(office).renames.insert((node.depth, node.hash), (at, name));
+    }
+
+    /// The seniority that an admin's invitation or promotion confers.
+    fn rank_below(&self, graph: &Graph, proposal: &Proposal<'_>) -> Option<Rank> {
+        let admin = self.rank_as(graph, proposal, &[Role::Admin])?;
+        Some(Rank { depth: admin.depth + 1, time: proposal.time, entry: proposal.hash })
+    }
+
+    fn found(&mut self, graph: &Graph, proposal: &Proposal<'_>, found: &Found, at: Index) {
         self.named.insert(proposal.author);
-        let roles = vec![Role::Admin, Role::Approver, Role::Office];
-        let rank = Rank { depth: 0, time: proposal.time, invite: proposal.hash };
-        let admission = Admission { at, name: found.name.clone(), roles, rank, predecessor: None };
-        self.office(proposal.author).add(proposal.hash, admission);
+        let rank = Rank { depth: 0, time: proposal.time, entry: proposal.hash };
+        let (name, roles) = (found.name.clone(), WRITERS.to_vec());
+        self.add(graph, proposal.author, Admission { at, name, roles, predecessor: None }, rank);
+    }
+
+    fn amend(&mut self, graph: &Graph, proposal: &Proposal<'_>, amend: &Amend, at: Index) {
+        // A demotion stays effective even if a later decision voids an admission or a promotion that it relied on.
+        if !self.is_known_under(graph, &amend.office, proposal.parents) {
+            return;
+        }
+        if let Some(rank) = self.rank_below(graph, proposal) {
+            if !amend.grant.is_empty() {
+                let grant = Grant { roles: amend.grant.clone(), rank, is_promotion: true };
+                self.roles.entry(amend.office).or_default().grant(at, grant);
+            }
+            if let Some(name) = &amend.name {
+                self.rename(graph, amend.office, name.clone(), at);
+            }
+        }
+        self.refresh(graph, amend.office);
     }
 
     fn invite(&mut self, graph: &Graph, proposal: &Proposal<'_>, invite: &Invite, at: Index) {
-        let Some(inviter) = self.ranks(graph, proposal, &[Role::Admin]).min() else { return };
-        let rank = Rank { depth: inviter.depth + 1, time: proposal.time, invite: proposal.hash };
+        let Some(rank) = self.rank_below(graph, proposal) else { return };
         let promise = Promise { at, by: proposal.author, rank, invite: invite.clone() };
         self.tickets.entry(invite.ticket).or_default().invites.insert(proposal.hash, promise);
     }
@@ -523,9 +579,14 @@ impl Roster {
         ticket.used_at.push(at);
         let shared =
             if ticket.used_by.len() > 1 { ticket.used_by.clone() } else { BTreeSet::new() };
-        let Invite { name, roles, .. } = promise.invite;
-        let admission = Admission { at, name, roles, rank: promise.rank, predecessor: None };
-        self.office(admit.office).add(proposal.hash, admission);
+        let Invite { name, mut roles, .. } = promise.invite;
+        // Otherwise a demoted admin could backdate the use of its own ticket, and return as an admin under a new key.
+        let inviter = self.rank_of(&promise.by, proposal.viewpoint(graph), &[Role::Admin]);
+        if inviter.is_none() && roles != [Role::Auditor] {
+            roles = vec![Role::Office];
+        }
+        let admission = Admission { at, name, roles, predecessor: None };
+        self.add(graph, admit.office, admission, promise.rank);
         for office in shared {
             self.office(office).shared_ticket = true;
         }
@@ -542,16 +603,16 @@ impl Roster {
     fn succeed(&mut self, graph: &Graph, proposal: &Proposal<'_>, succeed: &Succeed, at: Index) {
         let Some(rank) = self.rank(graph, proposal) else { return };
         let Some(member) = self.known(&proposal.author) else { return };
-        let under: Vec<&Admission> = member
-            .admissions
-            .values()
-            .filter(|it| graph.is_ancestor(it.at, proposal.parents))
-            .collect();
-        let name = under.first().map(|first| first.name.clone()).unwrap_or_default();
-        let roles: BTreeSet<Role> = under.iter().flat_map(|it| it.roles.iter().copied()).collect();
-        let roles = roles.into_iter().collect();
-        let admission = Admission { at, name, roles, rank, predecessor: Some(proposal.author) };
-        self.office(succeed.office).add(proposal.hash, admission);
+        let is_ancestor = |at: Index| graph.is_ancestor(at, proposal.parents);
+        let first = member.admissions.values().find(|admission| is_ancestor(admission.at));
+        let name = first.map(|first| first.name.clone()).unwrap_or_default();
+        let renamed = member.renames.values().rfind(|(at, _)| is_ancestor(*at)).cloned();
+        let roles = self.roles_of(&proposal.author, proposal.viewpoint(graph));
+        if let Some((renamed_at, name)) = renamed {
+            self.rename(graph, succeed.office, name, renamed_at);
+        }
+        let admission = Admission { at, name, roles, predecessor: Some(proposal.author) };
+        self.add(graph, succeed.office, admission, rank);
     }
 
     // ---- Tickets ----
@@ -565,7 +626,10 @@ impl Roster {
     /// answer may have been lost.
     pub(crate) fn open_tickets(&self, now: i64) -> BTreeSet<TicketId> {
         let open = |promise: &Promise| {
-            promise.invite.expires >= now && !self.removed.contains_key(&promise.by)
+            promise.invite.expires >= now
+                && self
+                    .member(&promise.by)
+                    .is_some_and(|inviter| inviter.roles.contains(&Role::Admin))
         };
         self.tickets
             .iter()
@@ -590,6 +654,12 @@ pub(crate) struct Proposal<'a> {
     pub(crate) statement: &'a Statement,
 }
 
+impl Proposal<'_> {
+    fn viewpoint<'a>(&'a self, graph: &'a Graph) -> Viewpoint<'a> {
+        Viewpoint { graph, parents: self.parents, entry: Some(&self.hash) }
+    }
+}
+
 /// What judging a statement needs besides the roster.
 pub(crate) struct Context<'a> {
     pub(crate) graph: &'a Graph,
@@ -609,6 +679,7 @@ pub(crate) enum TicketFault {
     Expired,
     Used,
     Revoked,
+    InviterDemoted,
     NotProved,
     Member,
     Removed,
@@ -621,6 +692,7 @@ impl TicketFault {
             Self::Expired => "it has expired",
             Self::Used => "it has been used",
             Self::Revoked => "the admin who made it was removed since",
+            Self::InviterDemoted => "the office that issued it is no longer an admin",
             Self::Member => "its holder is a member already",
             Self::Removed => {
                 "its holder was removed from the network: to come back, join with a new folder, and so a new key"

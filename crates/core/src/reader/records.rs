@@ -234,6 +234,9 @@ fn words(statement: &Statement) -> Value {
         }
         Statement::Reservation(_) => json!({ "about": "resources" }),
         Statement::Invite(it) => json!({ "about": "members", "invited": it.name }),
+        Statement::Amend(amend) => {
+            json!({ "about": "members", "renamed": amend.name, "granted": amend.grant, "revoked": amend.revoke })
+        }
         Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
         Statement::Cleanup(_) | Statement::Erase(_) => json!({ "about": "retention" }),
         Statement::FourEyes(_) => json!({ "about": "approval" }),

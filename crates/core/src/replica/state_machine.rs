@@ -54,8 +54,8 @@ pub(crate) enum Update<'a> {
     ErasureAppended { at: Index, subjects: &'a [About] },
     /// An erasure of a subject took effect or became void.
     ErasureChanged { subject: About, cause: Index },
-    /// A removal changed the roles or the predecessors of these keys.
-    RolesChanged(&'a BTreeSet<OfficeId>),
+    /// A removal or a demotion changed the roles or the predecessors of these keys.
+    RolesChanged { offices: &'a BTreeSet<OfficeId>, cause: Index },
     /// The stored statements have been replayed at startup.
     Loaded,
 }

@@ -12,7 +12,7 @@ use crate::log::row::{Rejection, Verdict};
 use crate::membership::Membership;
 use crate::membership::removal::{decide, proposal};
 use crate::membership::roster::{Context, Proposal};
-use crate::statement::{ACTIVATE, EDIT, NEWEST, Role, Statement, Unreadable};
+use crate::statement::{ACTIVATE, AMEND, EDIT, NEWEST, Role, Statement, Unreadable};
 
 /// The header fields that classify an entry even when its body is erased.
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +61,14 @@ impl<'a> Validator<'a> {
             let is_valid = self.is_valid_activation(activate, author, position, parents);
             return is_valid.then_some(Ok(statement));
         }
+        if kind == AMEND {
+            // An erasure of the subject would destroy the body, and nodes would then disagree.
+            if position.about != About::NOTHING {
+                return Some(Err(Rejection::Malformed));
+            }
+            // The verdicts of its descendants depend on it, so they wait until the body has been fetched.
+            body.as_ref().ok()?;
+        }
         let Ok(body) = body else {
             return (kind <= NEWEST).then_some(Err(Rejection::Erased));
         };
@@ -69,7 +77,7 @@ impl<'a> Validator<'a> {
             return Some(Err(Rejection::Malformed));
         }
         match Statement::decode(kind, &body.statement) {
-            Ok(statement) if kind == EDIT && !statement.is_well_formed() => {
+            Ok(statement) if matches!(kind, EDIT | AMEND) && !statement.is_well_formed() => {
                 Some(Err(Rejection::Malformed))
             }
             Ok(statement) => Some(Ok(statement)),
@@ -137,10 +145,10 @@ impl<'a> Validator<'a> {
         }
         let statement = Statement::read(graph, at)?;
         let result = self.authorize(state, &proposal(&self.context, &node, &statement), Some(at));
-        let is_removal = matches!(statement, Statement::Remove(_));
+        let is_removal = statement.revokes();
         let verdict = match result {
             // The roster decides which removals count, even against a later removal of the author.
-            _ if is_removal && roster.has_removal(&node.hash) => Verdict::Accepted,
+            _ if is_removal && roster.is_effective(at) => Verdict::Accepted,
             Ok(()) if is_removal => Verdict::Rejected(Rejection::Removed),
             Ok(()) => Verdict::Accepted,
             Err(why) => Verdict::Rejected(why),

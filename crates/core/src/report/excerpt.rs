@@ -14,6 +14,7 @@ use crate::receipt_proof::{RECEIPT_PROOF_BYTES_MAX, ReceiptProof};
 use crate::receipts::{Claim, RECEIPTS};
 use crate::replica::Replica;
 use crate::state::CalendarState;
+use crate::statement::Statement;
 
 /// An upper bound on the encoded size of a link's fixed fields.
 const HEADER_BYTES: usize = 256;
@@ -51,7 +52,12 @@ pub(crate) fn receipt_proof(
     wanted.extend(claims);
     // A sign-off may name the draft that was then approved without changes.
     wanted.extend(version.signed_entries.iter().copied());
-    wanted.extend(log.membership().statements().iter().map(|(at, _)| *at));
+    // The verifier needs promotions, because a promoted admin can invite. It cannot tell which ones were rejected.
+    let is_needed = |(at, statement): &&(Index, Statement)| match statement {
+        Statement::Amend(_) => log.is_accepted(*at),
+        _ => true,
+    };
+    wanted.extend(log.membership().statements().iter().filter(is_needed).map(|(at, _)| *at));
     let runs = signed_runs(graph, log.network(), wanted)?;
     Ok(ReceiptProof { network: log.network(), uid, runs })
 }

@@ -60,7 +60,8 @@ fn cut_off_policies(log: &Replica, cut: &Cut) -> BTreeSet<String> {
         let entries = (0..*length).rev().filter_map(|nth| graph.nth(*branch, nth));
         // Some other kinds survive their author's removal.
         let plain = entries.filter(|at| matches!(graph.node(*at).kind, EDIT | RECEIPT));
-        plain.take_while(|at| !log.is_accepted(*at))
+        // The receipts of an office that was demoted to auditor stay accepted.
+        plain.take_while(|at| !log.is_accepted(*at) || graph.node(*at).kind == RECEIPT)
     });
     let published = |at| {
         let Statement::Edit(edit) = log.statement(at).filter(Statement::is_well_formed)? else {

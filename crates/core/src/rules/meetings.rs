@@ -34,7 +34,7 @@ pub(crate) enum Role {
 /// The user behind an actor. `None` for the node, its token and external systems.
 pub(crate) fn user(log: &Replica, actor: &Actor) -> Option<User> {
     let name = actor.user_name()?;
-    Some(User::new(name, address::of_person(name, &log.name_of(&log.office()))))
+    Some(User::new(name, address::of_person(name, &log.address_name_of(&log.office()))))
 }
 
 pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &User) -> Role {

@@ -21,8 +21,7 @@ pub(crate) fn below(log: &Replica, gossip: &Gossip, level: Level) -> Vec<OfficeL
         let presence = gossip.latest.about(&office, Topic::Presence);
         let (version, supported) = match presence.and_then(SignedNotice::presence) {
             Some(presence) => {
-                let (version, supported) = Level::untag(&presence.version);
-                (Some(version.to_owned()), supported)
+                (Some(presence.program_version().to_owned()), Level::untag(&presence.version).1)
             }
             // An office supports the level at which it joined or last wrote.
             None => {

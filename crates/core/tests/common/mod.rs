@@ -105,6 +105,8 @@ pub struct Office {
 
 pub struct World {
     pub network: NetworkId,
+    /// The program version of the offices that start next.
+    pub version: String,
     pub offices: BTreeMap<OfficeId, Office>,
     links: BTreeSet<(OfficeId, OfficeId)>,
     mail: VecDeque<(OfficeId, OfficeId, Vec<u8>)>,
@@ -146,6 +148,7 @@ impl World {
         let founder = signer(1);
         let (network, writes) = fasti_core::found(&founder, "Core", [7; 16], now.wall).unwrap();
         let mut world = Self {
+            version: env!("CARGO_PKG_VERSION").into(),
             network,
             offices: BTreeMap::new(),
             links: BTreeSet::new(),
@@ -193,6 +196,7 @@ impl World {
         random[1..9].copy_from_slice(&self.requests.to_le_bytes());
         let mut config = Config::new(self.network, signer.clone(), random);
         config.bootstrap = bootstrap;
+        config.version.clone_from(&self.version);
         config.verifier = self.verifier.clone();
         config.rules = self.rules;
         config.level = self.level;
@@ -230,6 +234,14 @@ impl World {
     pub fn restore(&mut self, id: OfficeId, disk: Disk) {
         self.offices.get_mut(&id).unwrap().disk = disk;
         self.restart(id);
+    }
+
+    /// Starts an office with only its key and one peer. It is not linked yet.
+    pub fn recover(&mut self, seed: u8, peer: OfficeId) -> OfficeId {
+        let disk = Disk::default();
+        disk.0.commit(&[backup::require_rebuild()]);
+        self.requests += 1;
+        self.open(seed, disk, BTreeMap::from([(peer, Vec::new())]))
     }
 
     pub fn invite(
@@ -291,6 +303,7 @@ impl World {
     /// A world of one office with another's disk, and none of its memory.
     pub fn copy_of(&self, id: OfficeId, seed: u8) -> Self {
         let mut world = Self {
+            version: env!("CARGO_PKG_VERSION").into(),
             network: self.network,
             offices: BTreeMap::new(),
             links: BTreeSet::new(),

@@ -39,6 +39,8 @@ impl Life {
             self.removals += 1;
             let whom = self.world.rng.below(self.world.offices.len() as u64) as usize;
             Statement::Remove(Remove { office: self.world.offices[whom].id })
+        } else if self.world.scenario.faults.edits_members() && self.world.rng.chance(0.4) {
+            self.forged_amendment(at)
         } else {
             self.world.marked_change(at)
         };

@@ -82,6 +82,8 @@ pub(crate) enum Asked {
     Remove,
     /// To activate a feature level.
     Activate,
+    /// To change an office's role or name.
+    EditMember,
     /// To be succeeded by a new key.
     Succeed { old: usize, new: usize },
 }

@@ -43,6 +43,7 @@ impl Oracles {
             format!("{} entries, {:?}", status.entries, status.frontier)
         });
         self.check_admins(at, &status.members)?;
+        self.check_roles(world, at, &status)?;
         self.check_believed(world, at, &status)?;
         self.check_told(world, at, &view)?;
         let small = world.offices.len() <= 64;

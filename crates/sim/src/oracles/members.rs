@@ -158,6 +158,9 @@ impl Oracles {
             let wrong = match row.verdict {
                 // Of removals it is decided one after the other: what counted first goes on counting.
                 _ if matches!(held.said(place), Some(Statement::Remove(_))) => None,
+                _ if matches!(held.said(place), Some(Statement::Amend(amend)) if !amend.revoke.is_empty()) => {
+                    None
+                }
                 Verdict::Accepted if misnumbered(place) => Some("count, which has a wrong number"),
                 Verdict::Accepted if cut.contains(&place) => {
                     Some("count, which a removal cuts off")
@@ -206,7 +209,10 @@ impl Oracles {
         for circle in world.circles() {
             let held = Held { rows: &world.offices[circle[0]].disk.rows, shelf: &world.shelf };
             self.check_removals(world, &circle, &held)?;
-            self.check_seniority(world, &circle, &held)?;
+            // With demotions, `roles` checks seniority.
+            if !world.scenario.faults.edits_members() {
+                self.check_seniority(world, &circle, &held)?;
+            }
             self.check_the_rest(world, &circle, &held)?;
             self.check_answered(world, &circle, &held)?;
             let cut = held.cut();
@@ -363,7 +369,9 @@ impl Oracles {
                 Verdict::Rejected(Rejection::NoEffect),
                 Verdict::Rejected(Rejection::Erased),
             ]
-            .contains(&row.verdict);
+            .contains(&row.verdict)
+            // `roles` checks these.
+            || world.scenario.faults.edits_members() && row.verdict == Verdict::Rejected(Rejection::NotAllowed);
             // One that was admitted again, as its first sponsor was removed, belongs from then on.
             let belongs = || {
                 let mut all = admissions.get(&author).into_iter().flatten();

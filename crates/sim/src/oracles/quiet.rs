@@ -89,6 +89,12 @@ impl Oracles {
             CommandError::Only { .. } | CommandError::NotAllowed(_) if is_named(world, at) => {
                 Ok(())
             }
+            // It may have lost the role.
+            CommandError::Only { .. } | CommandError::NotAllowed(_)
+                if world.scenario.faults.edits_members() =>
+            {
+                Ok(())
+            }
             CommandError::UnknownEvent(_)
             | CommandError::UnknownConflict(_)
             | CommandError::UnknownPolicy(_)
