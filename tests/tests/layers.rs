@@ -50,6 +50,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "behaviour",
             "driver",
             "start",
+            "contact",
         ],
     ),
     (
@@ -121,7 +122,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "api",
         &[
             "http services",
-            "node",
+            "node doctor",
             "handle",
             "batches piecewise",
             "listing",

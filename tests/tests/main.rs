@@ -17,6 +17,7 @@ mod damage;
 mod dav;
 mod deliveries;
 mod demo;
+mod doctor;
 #[path = "elsewhere/main.rs"]
 mod elsewhere;
 mod embed;
@@ -47,7 +48,9 @@ mod policy_model;
 mod private;
 mod publish_subscribe;
 mod published;
+mod recovery;
 mod restore;
+mod roles;
 mod secrets;
 mod sign_on;
 mod subscription_urls;

@@ -20,6 +20,7 @@
 mod access;
 mod batches;
 mod caldav;
+pub mod doctor;
 mod guard;
 mod handle;
 mod http;

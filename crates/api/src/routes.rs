@@ -18,10 +18,10 @@ use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
-    backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
-    idempotency, import, level, login, me, members, passwords, peer_addresses, person_erasures,
-    policies, privacy, probes, publish, records, report, retention, rsvp, sign_off, sign_on, split,
-    stream, subscriptions, undo, users,
+    backup, bookings, calendars, changes, conflicts, deliveries, doctor, erasures, events, faults,
+    feeds, idempotency, import, level, login, me, members, passwords, peer_addresses,
+    person_erasures, policies, privacy, probes, publish, records, report, retention, rsvp,
+    sign_off, sign_on, split, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -137,9 +137,11 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/members/former"               members::{former, FORMER};
         OPERATOR get    "/v1/members/{office}/addresses"   peer_addresses::{read, READ};
         OPERATOR put    "/v1/members/{office}/addresses"   peer_addresses::{set, SET};
+        OPERATOR patch  "/v1/members/{office}"             members::{edit, EDIT};
         OPERATOR delete "/v1/members/{office}"             members::{remove, REMOVE};
         OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
         OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};
+        OPERATOR get    "/v1/doctor"                       doctor::{diagnose, DIAGNOSE};
         OPERATOR put    "/v1/level"                        level::{activate, ACTIVATE};
         OPERATOR put    "/v1/privacy"                      privacy::{set, SET};
         OPERATOR get    "/v1/users"                        users::{list, LIST};

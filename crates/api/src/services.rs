@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 
 pub use audit::{AuditSink, Record};
 pub use backups::{BackupSource, Backups};
-pub use health::{Health, Metric, MetricKind};
+pub use health::{BackupRecord, Health, HostFacts, Metric, MetricKind};
 pub use peers::{PeerAddressError, PeerAddresses, StaticAddresses};
 pub use targets::{CheckStep, InvalidTarget, Targets};
 

@@ -320,6 +320,9 @@ fn members(tour: &mut Tour) {
     let boston = members.find(|it| it["name"] == "Boston").unwrap()["office"].as_str().unwrap();
     tour.ask(&format!("PUT /v1/members/{boston}/addresses"), json!({ "addresses": [] }));
     tour.get(&format!("/v1/members/{boston}/addresses"));
+    let change = json!({ "name": "Cambridge", "role": "admin", "approver": true });
+    tour.ask(&format!("PATCH /v1/members/{boston}"), change);
+    tour.get("/v1/doctor");
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
     let new = Signer::from_seed(&[1; 32]);

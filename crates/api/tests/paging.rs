@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 5] = [
+const NOT_LISTS: [&str; 6] = [
+    "/v1/doctor",
     "/v1/status",
     "/v1/members/{office}/addresses",
     "/v1/me",

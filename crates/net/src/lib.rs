@@ -36,6 +36,7 @@
 //! | `transport` | encryption, dead connections |
 //! | `sockets`, `websocket`, `endpoint`, `proxy` | TCP and WebSocket connections, direct or through a proxy |
 //! | `join` | both ends of `/fasti/join/1` and `/fasti/join/2` |
+//! | `contact` | a temporary link for an office that recovers from its key |
 //! | `counters` | numbers for `/metrics` |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -44,6 +45,7 @@ mod addresses;
 mod admission;
 mod behaviour;
 mod config;
+mod contact;
 mod counters;
 mod driver;
 mod endpoint;
@@ -70,6 +72,7 @@ mod wire;
 
 pub use addresses::{is_local, is_loopback};
 pub use config::{Config, Limits};
+pub use contact::contact;
 pub use counters::{Counters, LaneCounters};
 pub use endpoint::{InvalidAddress, parse_address};
 pub use event::{DownReason, Event, Lane};

@@ -35,7 +35,7 @@ pub use folder::NodeFile;
 
 use args::{Call, Cli, KeyCall, ReportCall, Secret, config};
 use cli::client::Client;
-use cli::print::{self, clean};
+use cli::print;
 use cli::{ask, calls, errors};
 
 /// Does what the command line asks: status 0 on success, 1 on failure, 2 on wrong usage.
@@ -108,18 +108,15 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         }
         Call::Join { ticket: Secret(ticket), proxy, .. } => {
             let ticket = Ticket::from_text(&if ticket == "-" { ask::line()? } else { ticket })?;
-            let proxy = proxy.settings(|message| eprintln!("warning: {message}"));
-            block_on(embed::join_with_proxy(&dir, &ticket, proxy))??;
-            let (name, network) = (&ticket.name, ticket.network.to_string());
-            Ok(if json {
-                print::pretty(&serde_json::json!({ "network": network, "name": name }))
-            } else {
-                let (name, dir) = (clean(name), dir.display());
-                format!(
-                    "{name} is now a member of network {network}\nstart its node: fasti run --dir {dir}\n"
-                )
-            })
+            let joined = block_on(through(&proxy, embed::join_and_report(&dir, &ticket)))??;
+            Ok(calls::join::joined(&dir, &ticket, &joined, json))
         }
+        Call::Recover(args) => {
+            let recovery = embed::recover(&dir, &args.address, args.network);
+            let recovered = block_on(through(&args.proxy, recovery))??;
+            Ok(calls::join::recovered(&dir, &recovered, json))
+        }
+        Call::Doctor => calls::doctor::doctor(&dir, json),
         Call::Member { call } => calls::member::call(&client()?, call, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
         Call::Run(args) => daemon::run(&dir, *args, calls::login::greet).map(|()| String::new()),
@@ -132,6 +129,11 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Completions { shell } => calls::man::completions(shell),
         Call::Man(args) => calls::man::man(&args, json),
     }
+}
+
+/// Makes an attempt's connections use the proxy that the options or the environment name.
+async fn through<T>(proxy: &args::ProxyArgs, attempt: impl Future<Output = T>) -> T {
+    fasti_net::with_proxy(proxy.settings(|message| eprintln!("warning: {message}")), attempt).await
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> std::io::Result<T> {

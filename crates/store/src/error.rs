@@ -48,7 +48,7 @@ pub enum OpenError {
     },
     /// The bytes are not those that were written.
     #[error(
-        "{} is damaged ({what}): restore the data directory from a backup, or move it away and join again as a new office; other \
+        "{} is damaged ({what}): restore the data directory from a backup, or move it away and run `fasti recover` with its office.key; other \
          offices still have everything that was replicated",
         path.display()
     )]
@@ -137,8 +137,8 @@ pub enum CommitError {
 pub enum ReadError {
     /// Something that is lost or unreadable.
     #[error(
-        "the database is damaged ({what}): restore the data directory from a backup, or move it away and join again as a new \
-         office"
+        "the database is damaged ({what}): restore the data directory from a backup, or move it away and run `fasti recover` \
+         with its office.key"
     )]
     Damaged {
         /// What, and how.

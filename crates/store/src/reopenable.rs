@@ -259,6 +259,10 @@ impl Reopenable {
         });
     }
 
+    pub(crate) fn has_failed(&self) -> bool {
+        self.writer().as_ref().is_some_and(|open| open.failed)
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

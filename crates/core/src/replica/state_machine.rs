@@ -54,8 +54,8 @@ pub(crate) enum Update<'a> {
     ErasureAppended { at: Index, subjects: &'a [About] },
     /// An erasure of a subject took effect or became void.
     ErasureChanged { subject: About, cause: Index },
-    /// A removal changed the roles or the predecessors of these keys.
-    RolesChanged(&'a BTreeSet<OfficeId>),
+    /// A removal or a demotion changed the roles or the predecessors of these keys.
+    RolesChanged { offices: &'a BTreeSet<OfficeId>, cause: Index },
     /// An older release wrote to the log. The stored results of reservations are void, and all are replayed next.
     Reindexing,
     /// The stored statements have been replayed at startup.

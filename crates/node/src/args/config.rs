@@ -15,7 +15,7 @@ use super::{Cli, help};
 /// Where packages put it: how the node is run that is this machine's service.
 const FILE: &str = "/etc/fasti/fasti.toml";
 
-/// The options that `fasti join` reads from the file too.
+/// The options that `fasti join` and `fasti recover` read from the file too.
 const JOIN_OPTIONS: [&str; 2] = ["proxy", "no-proxy"];
 
 /// The command line, and for `fasti run` what else the configuration says.
@@ -37,7 +37,7 @@ pub(crate) fn dir() -> Option<PathBuf> {
 fn parse_with(mut args: Vec<OsString>, usual: &Path) -> Result<Cli, clap::Error> {
     // What is wrong here is said below, where all is there.
     let given = Cli::command().ignore_errors(true).try_get_matches_from(&args);
-    if let Some((name @ ("run" | "join"), run)) =
+    if let Some((name @ ("run" | "join" | "recover"), run)) =
         given.as_ref().ok().and_then(ArgMatches::subcommand)
     {
         let named = run.get_one::<PathBuf>("config").map(PathBuf::as_path);

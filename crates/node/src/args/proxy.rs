@@ -1,4 +1,4 @@
-//! The options for an outbound proxy, which `fasti run` and `fasti join` share.
+//! The options for an outbound proxy, which `fasti run`, `join` and `recover` share.
 
 use std::ffi::OsStr;
 

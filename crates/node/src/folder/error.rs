@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub enum DirectoryError {
     /// The directory holds no node.
     #[error(
-        "{} contains no node: run `fasti init --office NAME` or `fasti join TICKET`, or choose another directory with --dir",
+        "{} contains no node: run `fasti init --office NAME` or `fasti join TICKET`, or choose another directory with --dir; with a saved office.key, use `fasti recover ADDRESS`",
         .0.display()
     )]
     NotInitialized(PathBuf),

@@ -37,7 +37,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     let Some(key) = contents.key else {
         bail!(
             "{name} contains no key because it was not created by `fasti backup`; create a backup with that command, or put the \
-             office's key into an empty directory and join again"
+             office's key into an empty directory and run `fasti recover`"
         );
     };
     if args.check {
