@@ -10,6 +10,7 @@ mod collections;
 mod data;
 mod event;
 mod filter;
+mod free_busy;
 mod if_header;
 mod inbox;
 mod multistatus;
@@ -26,8 +27,6 @@ mod token;
 mod view;
 mod xml;
 
-use std::sync::Arc;
-
 use axum::body::{Body, Bytes};
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
@@ -37,9 +36,10 @@ use fasti_core::command::{PersonRole, RemoteUsers, Resources};
 use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::Wanted;
+pub(crate) use self::free_busy::{FREE_BUSY, free_busy};
 use self::multistatus::error;
 use self::path::Target;
-use self::request::{Asked, Refusal, prefers};
+use self::request::{Asked, Refusal};
 use self::xml::{CALDAV, DAV, Element, Name};
 use crate::guard::audit::Took;
 use crate::guard::auth::Caller;
@@ -156,21 +156,7 @@ async fn answer(
     if method == Method::OPTIONS {
         return Ok(().into_response());
     }
-    let mut asked = Asked {
-        handle: app.handle.clone(),
-        person: if caller.name.is_empty() { OPERATOR } else { &caller.name }.to_owned(),
-        role: caller.role,
-        hidden: Arc::new(app.people.hidden(&caller.name)),
-        dismissed: Arc::new(app.people.dismissed(&caller.name)),
-        resources: Arc::default(),
-        people: app.people.names(),
-        remote_users: Arc::default(),
-        only_mine: app.people.syncs_only_mine(&caller.name),
-        is_minimal: prefers(&headers, "return=minimal")
-            || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
-        wanted: None,
-        zone: app.zone.clone(),
-    };
+    let mut asked = Asked::new(app, caller, &headers);
     let is_new = matches!(method.as_str(), "MKCALENDAR" | "MKCOL");
     // Read before anything is refused: a connection with an unread body is closed, and with it goes the client's next request.
     let bytes = match method.as_str() {

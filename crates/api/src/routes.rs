@@ -17,6 +17,7 @@ use crate::http::operation::{Doc, Input as _, Operation, Output, Success, descri
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::AppState;
+use crate::v1::people;
 use crate::v1::{
     backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
     idempotency, import, level, login, me, members, passwords, person_erasures, policies, privacy,
@@ -114,6 +115,7 @@ fn routes() -> Vec<Route> {
         EDITOR   post   "/v1/policies/{id}/sign-off"       sign_off::{sign_off, SIGN_OFF};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
         READER   get    "/v1/report"                       report::{report, REPORT};
+        READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};
 
         READER   get    "/v1/resources"                    bookings::{resources, RESOURCES};
         EDITOR   post   "/v1/resources"                    bookings::{add, ADD};
@@ -123,6 +125,8 @@ fn routes() -> Vec<Route> {
         EDITOR   post   "/v1/bookings"                     bookings::{book, BOOK};
         EDITOR   delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
 
+        READER   get    "/v1/people"                       people::{list, LIST};
+        READER   get    "/v1/people/busy"                  caldav::{free_busy, FREE_BUSY};
         READER   get    "/v1/me"                           me::{read, READ};
         READER   patch  "/v1/me"                           me::{edit, EDIT};
         READER   post   "/v1/me/feed"                      me::{add_feed, ADD_FEED};
@@ -144,6 +148,7 @@ fn routes() -> Vec<Route> {
         OPERATOR post   "/v1/users"                        users::{add, ADD};
         OPERATOR patch  "/v1/users/{name}"                 users::{edit, EDIT};
         OPERATOR delete "/v1/users/{name}"                 users::{remove, REMOVE};
+        OPERATOR post   "/v1/users/{name}/password"        users::{reset_password, RESET_PASSWORD};
         OPERATOR post   "/v1/session/link"                 login::{link, LINK};
         OPERATOR get    "/v1/feeds"                        feeds::{list, LIST};
         OPERATOR post   "/v1/feeds"                        feeds::{add, ADD};

@@ -18,6 +18,7 @@ pub(crate) mod login;
 pub(crate) mod me;
 pub(crate) mod members;
 pub(crate) mod passwords;
+pub(crate) mod people;
 pub(crate) mod person_erasures;
 pub(crate) mod policies;
 pub(crate) mod privacy;

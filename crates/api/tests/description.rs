@@ -200,6 +200,7 @@ fn evidence(tour: &mut Tour) {
     tour.ask("PATCH /v1/events/policy-YSP-2025", json!({ "title": "Youth" }));
     tour.ask("POST /v1/policies/YSP-2025/reject", json!({ "reason": "The title is too vague" }));
     tour.get("/v1/report?policy=YSP-2025");
+    tour.get("/v1/report/overview");
 }
 
 fn bookings(tour: &mut Tour) {
@@ -240,6 +241,10 @@ fn systems(tour: &mut Tour) {
 fn callers(tour: &mut Tour) {
     tour.ask("POST /v1/users", json!({ "name": "ann", "role": "approver" }));
     tour.get("/v1/users");
+    tour.get("/v1/people?words=ann");
+    let range = "from=2024-04-01T00:00:00Z&to=2024-04-02T00:00:00Z";
+    tour.get(&format!("/v1/people/busy?addresses=ann@example.org&{range}"));
+    tour.ask("POST /v1/users/ann/password", Value::Null);
     tour.ask("PATCH /v1/users/ann", json!({ "role": "reader" }));
     tour.ask("DELETE /v1/users/ann", Value::Null);
 

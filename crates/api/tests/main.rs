@@ -9,6 +9,8 @@ mod description;
 mod guard;
 mod import;
 mod long_lists;
+mod overview;
+mod people;
 mod report;
 mod retries;
 mod sessions;

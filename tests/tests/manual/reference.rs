@@ -15,7 +15,7 @@ const AREAS: [(&str, &str); 9] = [
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
     ("Feeds", "feeds"),
-    ("Users and sessions", "users me privacy passwords session sign-on"),
+    ("Users and sessions", "users people me privacy passwords session sign-on"),
     ("Offices", "members invite successor level"),
     ("Retention and erasure", "retention erasures records"),
     ("Node", "status healthz readyz metrics openapi.json backup restore faults"),

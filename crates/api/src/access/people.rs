@@ -223,6 +223,19 @@ impl People {
         Ok(())
     }
 
+    /// Replaces all of a user's passwords with a new one. Returns it, and the user's role.
+    pub(crate) fn reset_password(
+        &self,
+        name: &str,
+    ) -> Result<(Zeroizing<String>, PersonRole), PeopleError> {
+        let mut users = self.users();
+        let user = users.get(name).ok_or(PeopleError::Unknown)?.clone();
+        let (role, (password, kept)) = (user.role, new_password(String::new())?);
+        self.insert(&mut users, name, User { passwords: vec![kept], ..user })?;
+        self.removed.send_replace(());
+        Ok((password, role))
+    }
+
     /// Takes a person's passwords back, at once.
     pub(crate) fn remove(&self, name: &str) -> Result<(), PeopleError> {
         let mut users = self.users();
@@ -476,7 +489,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Exists => (
                 StatusCode::CONFLICT,
                 "exists",
-                "there is a user with this name; for a new password remove them first: fasti user remove NAME".into(),
+                "there is a user with this name; choose another name, or reset their password in Settings".into(),
             ),
             PeopleError::Unknown => (
                 StatusCode::NOT_FOUND,

@@ -22,7 +22,7 @@ use super::view::View;
 use super::xml::Xml;
 
 /// Most attendees of one question: more than fit on a screen.
-const ATTENDEES_MAX: usize = 100;
+pub(super) const ATTENDEES_MAX: usize = 100;
 
 /// Who asks is known by their password. The ORGANIZER isn't held against that: nothing is sent in its name, and some apps put
 /// their mail account there.
@@ -43,7 +43,7 @@ pub(crate) async fn post(asked: &Asked, body: &[u8]) -> Result<Response, Refusal
     }
     asked
         .read(move |view| {
-            busy.extend(of_people(view, &addresses, &range)?);
+            busy.extend(of_people(view, &addresses, &range, None)?);
             Ok(answer(&question, &range, &busy))
         })
         .await
@@ -73,11 +73,12 @@ fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
     gaps.filter(|(from, to)| from < to).map(|(from, to)| (false, from, to)).collect()
 }
 
-/// A user is busy with their own appointments, and with the meetings that they have not declined.
-fn of_people(
+/// A user is busy with their own appointments, and with the meetings that they have not declined, `except` one.
+pub(super) fn of_people(
     view: &View<'_>,
     addresses: &[String],
     range: &TimeRange,
+    except: Option<&str>,
 ) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
     let local: BTreeMap<String, &String> =
         view.asked.people.iter().map(|name| (view.address(name), name)).collect();
@@ -101,7 +102,10 @@ fn of_people(
                 |own| own.response() != domain::Response::Declined,
             )
         };
-        let Commitments { meetings, appointments } = commitments;
+        let Commitments { mut meetings, mut appointments } = commitments;
+        for uids in [&mut meetings, &mut appointments] {
+            uids.retain(|uid| Some(uid.as_str()) != except);
+        }
         let mut busy = busy::taken(&view, &Target::Home, meetings, range, takes_part)?;
         busy.extend(busy::taken(&view, &Target::Home, appointments, range, |_| true)?);
         Ok(((*person).to_owned(), busy))

@@ -13,7 +13,9 @@ use super::data::Wanted;
 use super::multistatus;
 use super::xml::{DAV, Element, Name};
 use crate::Handle;
+use crate::guard::auth::Caller;
 use crate::http::problem::Problem;
+use crate::state::AppState;
 
 /// Most properties of a request: each is answered for each event. No app asks for more than some fifty.
 const NAMES_MAX: usize = 1000;
@@ -103,6 +105,24 @@ pub(crate) struct Asked {
 }
 
 impl Asked {
+    pub(crate) fn new(app: &AppState, caller: &Caller, headers: &HeaderMap) -> Self {
+        Self {
+            handle: app.handle.clone(),
+            person: if caller.name.is_empty() { super::OPERATOR } else { &caller.name }.to_owned(),
+            role: caller.role,
+            hidden: Arc::new(app.people.hidden(&caller.name)),
+            dismissed: Arc::new(app.people.dismissed(&caller.name)),
+            resources: Arc::default(),
+            people: app.people.names(),
+            remote_users: Arc::default(),
+            only_mine: app.people.syncs_only_mine(&caller.name),
+            is_minimal: prefers(headers, "return=minimal")
+                || headers.get("brief").is_some_and(|it| it.as_bytes().eq_ignore_ascii_case(b"t")),
+            wanted: None,
+            zone: app.zone.clone(),
+        }
+    }
+
     /// The properties that a report asks for.
     pub(crate) fn names_in(&self, body: &Element) -> Result<Vec<Name>, Refusal> {
         match body.child(DAV, "prop") {

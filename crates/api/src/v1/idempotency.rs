@@ -17,9 +17,10 @@ use crate::http::problem::Problem;
 use crate::state::AppState;
 
 /// POST routes that return a secret which the node cannot show again: see [`at_most_once`].
-pub(crate) const SECRET_ROUTES: [&str; 6] = [
+pub(crate) const SECRET_ROUTES: [&str; 7] = [
     "/v1/invite",
     "/v1/users",
+    "/v1/users/{name}/password",
     "/v1/feeds",
     "/v1/me/feed",
     "/v1/passwords",

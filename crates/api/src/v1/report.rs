@@ -3,6 +3,7 @@
 mod csv;
 mod evidence;
 mod html;
+mod overview;
 mod schedule;
 mod text;
 mod wording;
@@ -14,6 +15,7 @@ use fasti_core::EntryHash;
 use fasti_core::command::{
     AsOf, EvidenceQuery, POLICIES_AT_ONCE, ReceiptProofQuery, ReportQuery, ReportView, Reported,
 };
+use fasti_core::proof::Evidence;
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
@@ -22,6 +24,7 @@ use serde::Deserialize;
 
 use self::csv::csv;
 use self::html::{CSP, html};
+pub(crate) use self::overview::{OVERVIEW, overview};
 pub use self::text::text;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
@@ -111,6 +114,13 @@ pub(crate) async fn report(
     })
 }
 
+async fn from_evidence(app: &AppState, evidence: Box<Evidence>) -> Result<ReportView, Problem> {
+    app.handle.report(evidence).await.map_err(|error| {
+        let detail = format!("the report could not be made: {error}");
+        Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
+    })
+}
+
 /// Asks for some policies at a time, so that others get their turn.
 async fn whole(app: &AppState, mut query: ReportQuery) -> Result<ReportView, Problem> {
     let mut whole: Option<ReportView> = None;
@@ -123,12 +133,7 @@ async fn whole(app: &AppState, mut query: ReportQuery) -> Result<ReportView, Pro
                 continue;
             }
             // What is held besides may have changed what those entries count for.
-            Reported::Evidence(evidence) => {
-                return app.handle.report(evidence).await.map_err(|error| {
-                    let detail = format!("the report could not be made: {error}");
-                    Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
-                });
-            }
+            Reported::Evidence(evidence) => return from_evidence(app, evidence).await,
         };
         let next = some.policies.last().filter(|_| some.policies.len() == POLICIES_AT_ONCE);
         query.after = next.map(|last| (some.heads.clone(), last.policy.uid.clone()));

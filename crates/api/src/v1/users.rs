@@ -112,6 +112,22 @@ pub(crate) async fn edit(
     Ok((done, Json(edited.await?)))
 }
 
+pub(crate) const RESET_PASSWORD: Doc = Doc::new("resetPassword", "Reset a user's password")
+    .details("The new password is shown only in this response. The old ones, and their sessions, stop working immediately.")
+    .errors(&[404]);
+
+pub(crate) async fn reset_password(
+    State(app): State<AppState>,
+    Id(name): Id,
+) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
+    let done = audit::did(format!("reset the password of user {name:?}"));
+    let reset = app.people.change(move |people| {
+        let (password, role) = people.reset_password(&name)?;
+        Ok(AddedUser { name, role, password })
+    });
+    Ok((done, Created(Json(reset.await?))))
+}
+
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct RemovedUser {
     name: String,

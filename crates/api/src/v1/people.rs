@@ -1,0 +1,95 @@
+//! The directory of users at all offices, for inviting them to meetings.
+
+use std::collections::BTreeMap;
+
+use axum::Json;
+use axum::extract::State;
+use fasti_core::address;
+use fasti_core::command::{Members, RemoteUsers};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+const RESULTS_MAX: usize = 50;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PeopleQuery {
+    /// Only people whose name, address or office contains each of these words, in any case.
+    #[serde(default)]
+    words: String,
+}
+
+/// A user at any office.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Colleague {
+    /// The address by which meetings invite the user.
+    address: String,
+    /// The user name. Null at other offices, which share only addresses.
+    name: Option<String>,
+    /// The office's name. Null if the user is at another office and has an email address.
+    office: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ColleagueList {
+    /// At most 50, sorted by address.
+    people: Vec<Colleague>,
+    /// Whether more people match.
+    more: bool,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listPeople", "Find users at all offices")
+    .details("Other offices' users are listed once every office supports feature level 2.");
+
+pub(crate) async fn list(
+    State(app): State<AppState>,
+    Query(PeopleQuery { words }): Query<PeopleQuery>,
+) -> Result<Json<ColleagueList>, Problem> {
+    let members = app.handle.ask(Members).await?;
+    let here = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
+    let office_by_domain: BTreeMap<String, &String> = (members.iter())
+        .map(|member| (domain(&address::of_person("user", &member.name)).to_owned(), &member.name))
+        .collect();
+    let names = app.people.names();
+    let local = names.iter().map(|name| Colleague {
+        address: address::of_person(name, &here),
+        name: Some(name.clone()),
+        office: Some(here.clone()),
+    });
+    let remote = app.handle.ask(RemoteUsers).await?.into_iter().map(|address| Colleague {
+        office: office_by_domain.get(domain(&address)).map(|name| (*name).clone()),
+        name: None,
+        address,
+    });
+    let words = words.to_lowercase();
+    let mut people: Vec<Colleague> =
+        local.chain(remote).filter(|person| person.matches(&words)).collect();
+    people.sort_by(|a, b| a.address.cmp(&b.address));
+    people.dedup_by(|a, b| a.address == b.address);
+    let more = people.len() > RESULTS_MAX;
+    people.truncate(RESULTS_MAX);
+    Ok(Json(ColleagueList { people, more }))
+}
+
+impl Colleague {
+    /// `words` is in lowercase.
+    fn matches(&self, words: &str) -> bool {
+        // Every internal address has this suffix, so it would match "a", "in" and "al".
+        let address = match words.contains('@') {
+            true => &self.address,
+            false => self.address.trim_end_matches(".fasti.invalid"),
+        };
+        let parts = [Some(address), self.name.as_deref(), self.office.as_deref()];
+        let text = parts.map(Option::unwrap_or_default).join(" ").to_lowercase();
+        words.split_whitespace().all(|word| text.contains(word))
+    }
+}
+
+fn domain(address: &str) -> &str {
+    address.rsplit('@').next().unwrap_or_default()
+}

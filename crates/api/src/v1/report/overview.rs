@@ -1,0 +1,197 @@
+//! A compact, paged summary of the report: one row for each policy, with each office's progress.
+
+use std::collections::BTreeMap;
+
+use axum::Json;
+use axum::extract::State;
+use data_encoding::BASE64URL_NOPAD;
+use fasti_core::command::{
+    AsOf, EvidenceView, OfficeEvidence, POLICIES_AT_ONCE, PolicyReport, PolicyState, ReportQuery,
+    Reported,
+};
+use fasti_core::domain::{Policy, Status};
+use fasti_core::{EntryHash, OfficeId};
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::wording::{content, reported};
+use super::{ENTRIES_MAX, as_of, from_evidence};
+use crate::http::extract::Query;
+use crate::http::operation::Doc;
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+const PAGE_DEFAULT: usize = 500;
+const PAGE_MAX: usize = 1000;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OverviewQuery {
+    /// The end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is now.
+    #[schemars(example = &"2024-04-01")]
+    as_of: Option<String>,
+    /// The `next` value of the previous page. All pages describe the same state.
+    after: Option<String>,
+    /// Up to 1,000 policies (500 by default). As of a time before an office's removal, one page has them all.
+    #[schemars(range(min = 1, max = PAGE_MAX))]
+    limit: Option<usize>,
+}
+
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct Overview {
+    /// The offices that this page's policies apply to.
+    offices: Vec<OverviewOffice>,
+    /// Sorted by UID.
+    policies: Vec<OverviewPolicy>,
+    /// The `after` value for the next page. Null on the last page.
+    next: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OverviewOffice {
+    office: OfficeId,
+    name: String,
+    /// Auditors do not sign off.
+    auditor: bool,
+}
+
+/// The version in effect, or else the newest one. The lists of offices contain indexes into the page's `offices`.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OverviewPolicy {
+    policy: String,
+    title: String,
+    state: PolicyState,
+    /// Whether a change is pending.
+    changed: bool,
+    disputed: bool,
+    canceled: bool,
+    /// The effective date.
+    start: Option<String>,
+    /// The last day.
+    end: Option<String>,
+    /// The day by which offices must sign off.
+    implement_by: Option<String>,
+    /// Days by name.
+    deadlines: BTreeMap<String, String>,
+    applies_to: Vec<usize>,
+    received: Vec<usize>,
+    confirmed: Vec<usize>,
+    signed_off: Vec<usize>,
+    overdue: Vec<usize>,
+}
+
+pub(crate) const OVERVIEW: Doc =
+    Doc::new("reportOverview", "List policies with each office's receipt and sign-off")
+        .details("Omits former members and voided evidence. The full report has both.")
+        .errors(&[422]);
+
+pub(crate) async fn overview(
+    State(app): State<AppState>,
+    Query(query): Query<OverviewQuery>,
+) -> Result<Json<Overview>, Problem> {
+    let as_of = query.as_of.as_deref().map_or(Ok(AsOf::Now), as_of)?;
+    let limit = query.limit.unwrap_or(PAGE_DEFAULT);
+    if !(1..=PAGE_MAX).contains(&limit) {
+        return Err(Problem::malformed(format!("limit is a number from 1 to {PAGE_MAX}")));
+    }
+    let mut cursor = query.after.as_deref().map(decode_cursor).transpose()?;
+    let mut page = Overview::default();
+    loop {
+        let query = ReportQuery { policy: None, as_of: as_of.clone(), after: cursor.clone() };
+        let batch = match app.handle.ask(query).await? {
+            Reported::Report(batch) => batch,
+            // This report can only be built whole, so paging it would repeat the work.
+            Reported::Evidence(evidence) => {
+                let after = cursor.map(|(_, uid)| uid).unwrap_or_default();
+                let all = from_evidence(&app, evidence).await?.policies;
+                let rest = all.iter().filter(|policy| policy.policy.uid > after);
+                rest.for_each(|policy| page.push(policy));
+                return Ok(Json(page));
+            }
+        };
+        let count = batch.policies.len();
+        let taken = &batch.policies[..count.min(limit - page.policies.len())];
+        taken.iter().for_each(|policy| page.push(policy));
+        let has_more = taken.len() < count || count == POLICIES_AT_ONCE;
+        cursor =
+            taken.last().filter(|_| has_more).map(|last| (batch.heads, last.policy.uid.clone()));
+        if cursor.is_none() || page.policies.len() == limit {
+            page.next = cursor.map(|(heads, uid)| encode_cursor(&heads, &uid));
+            return Ok(Json(page));
+        }
+    }
+}
+
+impl Overview {
+    fn push(&mut self, report: &PolicyReport) {
+        let versions = &report.versions;
+        let version = versions.iter().find(|version| version.current).or(versions.last());
+        let members = version.iter().flat_map(|version| &version.offices);
+        let members: Vec<(usize, &OfficeEvidence)> = members
+            .filter(|office| !office.removed)
+            .map(|office| (self.index_of(office), office))
+            .collect();
+        let select = |has: fn(&OfficeEvidence) -> bool| {
+            members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
+        };
+        let (view, event) = (&report.policy, reported(report));
+        let terms = Policy::of(event);
+        let day = |pick: fn(&Policy) -> Option<Date>| Some(pick(terms.as_ref()?)?.to_string());
+        let deadlines = event.get("fasti:policy").and_then(|terms| terms["deadlines"].as_object());
+        let deadline = |(name, day): (&String, &Value)| {
+            Some((name.clone(), day.as_str()?.parse::<Date>().ok()?.to_string()))
+        };
+        self.policies.push(OverviewPolicy {
+            policy: view.policy.clone(),
+            title: content(report, "title").to_owned(),
+            state: view.state,
+            changed: view.changed,
+            disputed: view.disputed,
+            canceled: Status::of(event) == Status::Canceled,
+            start: day(Policy::start),
+            end: day(Policy::end),
+            implement_by: day(Policy::implement_by),
+            deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
+            applies_to: select(|_| true),
+            received: select(|office| is_valid(office.received.as_ref())),
+            confirmed: select(|office| is_valid(office.confirmed.as_ref())),
+            signed_off: select(|office| is_valid(office.signed_off.as_ref())),
+            overdue: select(|office| office.overdue),
+        });
+    }
+
+    fn index_of(&mut self, evidence: &OfficeEvidence) -> usize {
+        let OfficeEvidence { office, name, auditor, .. } = evidence;
+        self.offices.iter().position(|known| known.office == *office).unwrap_or_else(|| {
+            self.offices.push(OverviewOffice {
+                office: *office,
+                name: name.clone(),
+                auditor: *auditor,
+            });
+            self.offices.len() - 1
+        })
+    }
+}
+
+fn is_valid(evidence: Option<&EvidenceView>) -> bool {
+    evidence.is_some_and(|evidence| !evidence.cut_off)
+}
+
+/// The report's heads, a dot and the last UID.
+fn encode_cursor(heads: &[EntryHash], uid: &str) -> String {
+    let bytes: Vec<u8> = heads.iter().flat_map(|head| head.0).collect();
+    format!("{}.{uid}", BASE64URL_NOPAD.encode(&bytes))
+}
+
+fn decode_cursor(text: &str) -> Result<(Vec<EntryHash>, String), Problem> {
+    let decode = || {
+        let (heads, uid) = text.split_once('.')?;
+        let bytes = BASE64URL_NOPAD.decode(heads.as_bytes()).ok()?;
+        let (heads, rest) = bytes.as_chunks::<32>();
+        (rest.is_empty() && (1..=ENTRIES_MAX).contains(&heads.len()))
+            .then(|| (heads.iter().copied().map(EntryHash).collect(), uid.to_owned()))
+    };
+    decode().ok_or_else(|| Problem::malformed("after must be the next value of the previous page"))
+}
