@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fasti_tests::{Cluster, Node, fasti, fasti_with_faults};
+use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti, fasti_with_faults};
 use serde_json::{Value, json};
 
 fn page() -> PathBuf {
@@ -85,6 +85,48 @@ fn people_use_the_page_at_two_offices() {
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn policies_are_scheduled_decided_and_signed_off() {
     tell("chromium", "policies", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_user_is_added_invited_and_responds() {
+    tell("chromium", "tour", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_of_a_compliance_officer() {
+    tell("chromium", "overview", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_of_organizers_and_attendees() {
+    tell("chromium", "meetings", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_in_the_calendar() {
+    tell("chromium", "calendar", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_of_an_administrator() {
+    tell("chromium", "settings", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Python and Chromium: .ci/test installs them"]
+fn tasks_that_connect_other_calendars() {
+    let tmp = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let [microsoft, google] = [Service::Microsoft, Service::Google]
+        .map(|service| StandIn::start(service, 50, tmp).unwrap());
+    let home = tempfile::tempdir().unwrap();
+    let radicale = Radicale::start(home.path(), tmp).unwrap();
+    let servers = json!({ "microsoft": microsoft.origin, "google": google.origin, "caldav": radicale.target() });
+    run_with_nodes(tests("integrations").env("FASTI_SERVERS", servers.to_string()), &["Core"]);
 }
 
 #[test]

@@ -1,22 +1,36 @@
 import { svelte } from '@sveltejs/vite-plugin-svelte';
-import { defineConfig } from 'vite';
+import { defineConfig, type Plugin } from 'vite';
 
-// What is built is committed, so it must come out the same on every machine: names without hashes, one file of
-// each kind, no time or path in it. Nothing may be inline: the node forbids that to its page.
+/** Names the lazy scripts in the page, so that the service worker caches them for offline use. */
+const listLazyScripts: Plugin = {
+  name: 'list-lazy-scripts',
+  transformIndexHtml: (_, { bundle = {} }) =>
+    Object.values(bundle)
+      .filter((file) => file.type === 'chunk' && file.isDynamicEntry)
+      .map((file) => file.fileName)
+      .sort()
+      .map((name) => ({ tag: 'meta', attrs: { name: 'fasti-script', content: `/${name}` }, injectTo: 'head' })),
+};
+
+// The build is committed, so it must be reproducible: no hashes, times or paths. src/page.rs in the API crate lists its
+// files and adds their version. The Content-Security-Policy forbids inline code.
 export default defineConfig({
-  plugins: [svelte()],
+  plugins: [svelte(), listLazyScripts],
   build: {
     target: 'es2022',
     outDir: process.env.FASTI_PAGE_OUT ?? 'dist',
     emptyOutDir: true,
-    modulePreload: { polyfill: false },
+    modulePreload: false,
     assetsInlineLimit: 0,
     cssCodeSplit: false,
     rollupOptions: {
       output: {
-        entryFileNames: 'assets/page.js',
+        // The entry only imports the group below, so Vite omits it.
+        entryFileNames: 'assets/entry.js',
+        chunkFileNames: ({ name }) => `assets/${name.toLowerCase()}.js`,
         assetFileNames: 'assets/page[extname]',
-        codeSplitting: false,
+        // The first load is one script, so it takes one round trip.
+        codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] },
       },
     },
   },

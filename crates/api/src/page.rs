@@ -41,6 +41,15 @@ const INDEX: File = file!("index.html", "text/html; charset=utf-8");
 /// The service worker, by which browsers open the page without a connection.
 const WORKER: File = file!("assets/worker.js", "text/javascript; charset=utf-8");
 
+/// Scripts that the page loads on demand: translations, and views other than the calendar.
+const LAZY: [File; 5] = [
+    file!("assets/de.js", "text/javascript; charset=utf-8"),
+    file!("assets/es.js", "text/javascript; charset=utf-8"),
+    file!("assets/fr.js", "text/javascript; charset=utf-8"),
+    file!("assets/policies.js", "text/javascript; charset=utf-8"),
+    file!("assets/settings.js", "text/javascript; charset=utf-8"),
+];
+
 const ASSETS: [File; 5] = [
     WORKER,
     file!("assets/page.js", "text/javascript; charset=utf-8"),
@@ -58,16 +67,28 @@ struct Sent {
     etag: String,
 }
 
-static PAGE: LazyLock<io::Result<Vec<Sent>>> = LazyLock::new(|| {
-    let assets = ASSETS.into_iter().map(|it| Sent::new(it, it.bytes.to_vec()));
-    let mut files = assets.collect::<io::Result<Vec<_>>>()?;
-    let mut index = String::from_utf8_lossy(INDEX.bytes).into_owned();
-    for Sent { file, etag, .. } in &files {
-        index = index.replace(&format!("{}\"", file.name), &format!("{}?v={etag}\"", file.name));
-    }
-    files.push(Sent::new(INDEX, index.into_bytes())?);
-    Ok(files)
+/// One version for all files, because scripts import each other.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    let digest = files().fold(Sha256::new(), |digest, file| digest.chain_update(file.bytes));
+    hex::encode(&digest.finalize()[..8])
 });
+
+static PAGE: LazyLock<io::Result<Vec<Sent>>> =
+    LazyLock::new(|| files().map(|file| Sent::new(file, with_versions(file))).collect());
+
+fn files() -> impl Iterator<Item = File> {
+    [INDEX].into_iter().chain(ASSETS).chain(LAZY)
+}
+
+/// Adds the version to a file's references to other files.
+fn with_versions(file: File) -> Vec<u8> {
+    let prefix = if file.name == INDEX.name { "/assets/" } else { "./" };
+    let mut text = String::from_utf8_lossy(file.bytes).into_owned();
+    for name in files().filter_map(|other| other.name.strip_prefix("assets/")) {
+        text = text.replace(&format!("{prefix}{name}"), &format!("{prefix}{name}?v={}", *VERSION));
+    }
+    text.into_bytes()
+}
 
 impl Sent {
     fn new(file: File, bytes: Vec<u8>) -> io::Result<Self> {
@@ -98,8 +119,14 @@ fn sent(name: &str, version: Option<&str>, asked: &HeaderMap) -> Result<Response
         let detail = format!("the page has no file {name}");
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail));
     };
+    let version = version.and_then(|query| query.strip_prefix("v="));
+    let is_for_good = version == Some(VERSION.as_str());
+    // In a page from before an upgrade, this script would start a second copy of the application.
+    if version.is_some() && !is_for_good && LAZY.iter().any(|lazy| lazy.name == name) {
+        let detail = format!("{name} belongs to another version of the page; reload the page");
+        return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-path", detail));
+    }
     let mut headers = HeaderMap::from_iter(conditions::etag(etag)?);
-    let is_for_good = version.and_then(|it| it.strip_prefix("v=")) == Some(etag);
     // Else it is kept, but asked for each time.
     let kept = if is_for_good { "max-age=31536000, immutable" } else { "no-cache" };
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(kept));
@@ -140,16 +167,30 @@ mod tests {
             files.map(|it| format!("{folder}{}", it.file_name().to_str().unwrap())).collect()
         };
         let mut built = [names(""), names("assets/")].concat();
-        let mut listed: Vec<&str> = [INDEX].iter().chain(&ASSETS).map(|file| file.name).collect();
+        let mut listed: Vec<&str> = files().map(|file| file.name).collect();
         built.sort();
         listed.sort_unstable();
         assert_eq!(built, listed);
     }
 
     #[test]
-    fn the_page_is_small() {
-        let page = PAGE.as_ref().unwrap();
-        let bytes: usize = page.iter().map(|sent| sent.packed.len()).sum();
+    fn the_first_load_is_small() {
+        let is_lazy = |sent: &&Sent| LAZY.iter().any(|lazy| lazy.name == sent.file.name);
+        let (lazy, eager): (Vec<&Sent>, Vec<&Sent>) =
+            PAGE.as_ref().unwrap().iter().partition(is_lazy);
+        let largest_lazy = lazy.iter().map(|sent| sent.packed.len()).max().unwrap();
+        let bytes = eager.iter().map(|sent| sent.packed.len()).sum::<usize>() + largest_lazy;
         assert!(bytes < 150_000, "{bytes} bytes, compressed");
+    }
+
+    #[test]
+    fn lazy_scripts_load_only_into_their_own_version() {
+        let main = String::from_utf8(with_versions(ASSETS[1])).unwrap();
+        let current = format!("v={}", *VERSION);
+        for File { name, .. } in LAZY {
+            assert!(main.contains(&format!("{}?{current}", name.replace("assets", "."))), "{name}");
+            assert!(sent(name, Some(&current), &HeaderMap::new()).is_ok());
+            assert!(sent(name, Some("v=older"), &HeaderMap::new()).is_err());
+        }
     }
 }

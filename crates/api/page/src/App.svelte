@@ -9,7 +9,9 @@
   import { explain } from './lib/api';
   import Dialog from './lib/Dialog.svelte';
   import { directory } from './lib/directory.svelte';
+  import Icon from './lib/Icon.svelte';
   import { isShortcut, isUndo } from './lib/keys';
+  import Lazy from './lib/Lazy.svelte';
   import { live } from './lib/live.svelte';
   import { notices } from './lib/notices.svelte';
   import NoticeList from './lib/NoticeList.svelte';
@@ -18,20 +20,18 @@
   import { login } from './lib/session.svelte';
   import { sendsByItself, shortcuts } from './lib/settings';
   import { LANGUAGES, speak, t } from './lib/texts';
-  import Policies from './policies/Policies.svelte';
-  import PolicyPage from './policies/PolicyPage.svelte';
+  import { THEMES, setTheme, theme } from './lib/theme.svelte';
   import Today from './today/Today.svelte';
   import { Waiting } from './today/waiting.svelte';
-  import Apps from './views/Apps.svelte';
   import Login from './views/Login.svelte';
-  import Network from './views/Network.svelte';
-  import Report from './views/Report.svelte';
-  import Start from './views/Start.svelte';
-  import Systems from './views/Systems.svelte';
 
   const MAIN = ['today', 'calendar', 'policies', 'rooms'] as const;
-  const OFFICE = ['report', 'systems', 'network'] as const;
-  const isNamed = (view: string): view is keyof typeof t.menu & string => view in t.menu;
+  const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door' } as const;
+  const POLICY_VIEWS = ['policies', 'compliance', 'timeline', 'report'];
+  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'import', 'network', 'systems', 'health', 'start'];
+  const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
+  const loadPolicies = () => import('./policies/Policies.svelte');
+  const loadSettings = () => import('./settings/Settings.svelte');
 
   directory.read();
   const waiting = new Waiting();
@@ -73,7 +73,7 @@
     return () => clearInterval(timer);
   });
 
-  const view = $derived(String(isNamed(route.view) ? t.menu[route.view] : t.menu.today));
+  const view = $derived(section === 'settings' ? String(t.menu[route.view as keyof typeof t.menu]) : t.menu[section]);
   $effect(() => {
     const count = waiting.needs.length > 0 ? `(${waiting.needs.length}) ` : '';
     document.title = count + [login.isKnown ? view : '', office, 'Fasti'].filter((part) => part !== '').join(' – ');
@@ -115,7 +115,7 @@
     await login.end().catch(notices.fail);
   }
 
-  const current = (view: string) => (route.view === view ? ('page' as const) : undefined);
+  const current = (view: string) => (section === view ? ('page' as const) : undefined);
   const closeMenu = () => document.querySelector<HTMLElement>('.menu:popover-open')?.hidePopover();
   const person = $derived(login.now?.name ?? t.menu.operator);
 </script>
@@ -129,30 +129,29 @@
 {:else if login.now}
   <a class="skip" href={href(...route.parts)} onclick={(event) => (event.preventDefault(), main?.focus())}>{t.menu.skip}</a>
   <header class="top">
-    <a class="home" href={href('today')}><img src="/assets/icon.svg" alt="" width="22" height="22" /> <span>{office || 'Fasti'}</span></a>
+    <a class="home" href={href()}><img src="/assets/icon.svg" alt="" width="22" height="22" /> <span>{office || 'Fasti'}</span></a>
     <nav aria-label={t.menu.views}>
       {#each MAIN as view (view)}
         <a href={href(view)} aria-current={current(view)}>
-          {t.menu[view]}
+          <Icon name={ICONS[view]} />{t.menu[view]}
           {#if view === 'today' && waiting.needs.length > 0}
             <span class="count" aria-label={t.menu.waiting(waiting.needs.length)}>{waiting.needs.length}</span>
           {/if}
         </a>
       {/each}
     </nav>
-    <button type="button" class="plain" onclick={() => (isSearching = true)} aria-keyshortcuts="/">{t.search.label} <kbd aria-hidden="true">/</kbd></button>
-    <button type="button" class="plain" popovertarget="office-menu">{t.network.office} <span aria-hidden="true">▾</span></button>
-    <div id="office-menu" popover class="menu">
-      {#each [...OFFICE, ...(login.isOperator ? (['start'] as const) : [])] as view (view)}
-        <a href={href(view)} aria-current={current(view)} onclick={closeMenu}>{t.menu[view]}</a>
-      {/each}
-    </div>
+    <button type="button" class="plain find" onclick={() => (isSearching = true)} aria-keyshortcuts="/"><Icon name="search" /> <span>{t.search.label}</span> <kbd aria-hidden="true">/</kbd></button>
+    <a class="to-settings" href={href('settings')} aria-current={current('settings')}>{t.menu.settings}</a>
     <button type="button" class="person" popovertarget="person-menu" aria-label={person} title={person}>{[...person][0]}</button>
     <div id="person-menu" popover class="menu">
-      <strong>{person}</strong>
-      <a href={href('apps')} aria-current={current('apps')} onclick={closeMenu}>{t.menu.apps}</a>
+      <strong>{[person, office].filter(Boolean).join(' · ')}</strong>
+      <a href={href('settings')} onclick={closeMenu}>{t.menu.settings}</a>
+      <a href={href('apps')} onclick={closeMenu}>{t.menu.apps}</a>
       <button type="button" class="plain" onclick={() => (closeMenu(), (showsKeys = true))}>{t.menu.keys} <kbd>?</kbd></button>
       <p>{#each Object.entries(LANGUAGES) as [lang, name] (lang)}<button type="button" class="plain" {lang} aria-pressed={lang === document.documentElement.lang} onclick={() => speak(lang)}>{name}</button>{/each}</p>
+      <div class="themes" role="group" aria-label={t.menu.theme}>
+        {#each THEMES as name (name)}<button type="button" class="plain" aria-pressed={name === theme.current} onclick={() => setTheme(name)}>{t.menu.themes[name]}</button>{/each}
+      </div>
       {#if login.now.by !== 'proxy'}<button type="button" class="plain" onclick={logOut}>{t.menu.logOut}</button>{/if}
     </div>
   </header>
@@ -170,14 +169,8 @@
   <main aria-label={view} bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
     {#if route.view === 'calendar'}<CalendarView />
     {:else if route.view === 'rooms'}<RoomsView />
-    {:else if route.view === 'policies' && route.parts[1]}
-      {#key route.parts[1]}<PolicyPage id={route.parts[1]} />{/key}
-    {:else if route.view === 'policies'}<Policies />
-    {:else if route.view === 'systems'}<Systems />
-    {:else if route.view === 'network'}<Network />
-    {:else if route.view === 'report'}<Report />
-    {:else if route.view === 'apps'}<Apps />
-    {:else if route.view === 'start' && login.isOperator}<Start />
+    {:else if section === 'policies'}<Lazy load={loadPolicies} />
+    {:else if section === 'settings'}<Lazy load={loadSettings} />
     {:else}<Today {waiting} />
     {/if}
   </main>

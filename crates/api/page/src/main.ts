@@ -1,6 +1,9 @@
 import { mount } from 'svelte';
 import App from './App.svelte';
 import './style.css';
+import './calendar/card.css';
+import './policies/overview.css';
+import './settings/settings.css';
 
 /** Not while somebody waits for the page. */
 const WORKER_MS = 3000;

@@ -1,9 +1,8 @@
 // For everyone: axe finds nothing against WCAG 2.2 AA in any view, in both schemes, nor do the rules of pa11y. Pictures of every view are
 // saved if FASTI_PAGE_PICTURES names a directory: at three widths, and with empty, full and failing data.
 
-import AxeBuilder from '@axe-core/playwright';
-import { readFileSync } from 'node:fs';
-import { expect, test, type Browser, type Page } from '@playwright/test';
+import { expect, test, type Browser } from '@playwright/test';
+import { look } from './look';
 import { Office, dayFromToday, nodes } from './office';
 
 /** Still to come, at whatever hour this runs. */
@@ -16,61 +15,21 @@ const SHOWS: Record<string, string> = {
   'policies/YSP-2029': 'of 1 offices',
   [`rooms/${DAY}`]: 'Hall',
   systems: 'CRM',
-  network: 'this office',
+  network: 'This office',
   report: 'YSP-2029',
 };
 /** And what it says without. */
 const EMPTY = {
-  today: 'Nothing waits for you',
-  'calendar/list': 'Nothing takes place',
+  today: 'all caught up',
+  'calendar/list': 'No events',
   'calendar/week': '9 AM',
   'calendar/month': '15',
-  policies: 'no policies yet',
-  rooms: 'Nothing can be booked yet',
+  policies: 'No policies yet',
+  rooms: 'No rooms yet',
   report: 'No policy',
-  systems: 'No other program',
+  systems: 'No integrations',
 };
 const CALENDARS = ['Month', 'Week', 'Day', 'List'] as const;
-const WIDTHS = [320, 800, 1280];
-const WCAG = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
-const PICTURES = process.env.FASTI_PAGE_PICTURES;
-
-/** What pa11y calls errors. It would bring a browser of its own: so its rules run in ours, where somebody is logged in. */
-async function errorsOfPa11y(page: Page): Promise<string[]> {
-  await page.evaluate(readFileSync('node_modules/@pa11y/html_codesniffer/build/HTMLCS.js', 'utf8'));
-  return page.evaluate(async () => {
-    const { HTMLCS } = window as any;
-    await new Promise((done, failed) => HTMLCS.process('WCAG2AA', document, done, failed, 'en'));
-    // It takes the addresses of views for anchors.
-    const isMeant = ({ code, element }: any) => code.endsWith('NoSuchID') && element.hash.startsWith('#/');
-    const errors = HTMLCS.getMessages().filter((it: any) => it.type === HTMLCS.ERROR && !isMeant(it));
-    return errors.map((it: any) => `${it.code}: ${it.element.outerHTML?.slice(0, 160)}`);
-  });
-}
-
-/** Looks at what is shown, at each width and in both schemes. */
-async function look(page: Page, name: string, asksRules = false) {
-  for (const width of WIDTHS) {
-    await page.setViewportSize({ width, height: 760 });
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme });
-      // Let the new size and scheme render before anything is checked.
-      await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
-      if (PICTURES) await page.screenshot({ path: `${PICTURES}/${name.replaceAll('/', '-')}-${colorScheme}-${width}.png`, fullPage: true });
-      // Colours don't depend on the width, and what is there at all differs between the narrowest and the widest.
-      if (!asksRules || !(width === 1280 || (width === 320 && colorScheme === 'light'))) continue;
-      const { violations } = await new AxeBuilder({ page }).setLegacyMode().options({ rules: { 'target-size': { enabled: true } } }).analyze();
-      // An event's size is its time; the list has each in full size.
-      for (const it of violations) if (it.id === 'target-size') it.nodes = it.nodes.filter(({ html }) => !html.includes('class="block'));
-      const faults = violations.filter((it) => it.nodes.length > 0).filter((it) => it.tags.some((tag) => WCAG.includes(tag)) || it.impact === 'serious' || it.impact === 'critical');
-      expect.soft(faults.map((it) => `${name} ${width} ${colorScheme}: ${it.id}: ${it.nodes.map((node) => node.target.join(' ')).join('; ')}`)).toEqual([]);
-    }
-    // What is wide scrolls in itself.
-    const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    expect.soft(overflow, `${name} is wider than ${width} pixels`).toBeLessThanOrEqual(0);
-  }
-  if (asksRules) expect.soft(await errorsOfPa11y(page), name).toEqual([]);
-}
 
 // It looks at every element of every view; how fast the page is, speed.spec.ts says.
 test.setTimeout(400_000);
@@ -150,7 +109,7 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   await fill(core);
   const check = (name: string) => look(page, `full-${name}`, true);
   await page.goto('/');
-  await page.getByLabel('App password').waitFor();
+  await page.getByLabel('Password').waitFor();
   await check('login');
   await core.logIn();
   // Whoever runs a network of one office is shown around first.
@@ -175,9 +134,11 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
     await check(`calendar-${view.toLowerCase()}`);
   }
   // What its colour and its mark say is said in words as well.
-  await expect(core.event('Chess')).toContainText('Hall is taken · hall');
+  await expect(core.event('Chess')).toContainText('Hall is unavailable · hall');
   await core.event('Chess').click();
-  await expect(core.panel).toContainText('taken');
+  await expect(core.panel).toContainText('unavailable');
+  await check('event-card');
+  await core.panel.getByRole('button', { name: 'Edit' }).click();
   await check('event');
   await page.getByRole('button', { name: 'Close' }).click();
   await page.getByRole('button', { name: 'New event' }).click();
@@ -209,6 +170,8 @@ test('on a phone nothing covers what has the focus', async ({ browser }) => {
   await walk();
   await core.calendar('List', DAY);
   await core.event('Chess').click();
+  await walk();
+  await core.panel.getByRole('button', { name: 'Edit' }).click();
   await walk();
   await core.close();
 });

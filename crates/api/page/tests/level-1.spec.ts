@@ -17,11 +17,11 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await core.go('policies/FIRST');
   await page.getByRole('button', { name: 'Decline' }).click();
   await core.doItNow();
-  await expect(page.getByText('withdrawn', { exact: true })).toBeVisible();
+  await expect(page.getByText('Withdrawn', { exact: true })).toBeVisible();
   expect((await core.get('/v1/events/policy-FIRST?version=effective')).status).toBe('cancelled');
 
   await core.go('policies/SECOND');
-  const drop = page.getByRole('button', { name: 'Drop the change' });
+  const drop = page.getByRole('button', { name: 'Discard change' });
   await expect(drop).toBeVisible();
   await expect(page.getByRole('button', { name: /Reject|Sign off/ })).toHaveCount(0);
   await drop.click();
@@ -31,8 +31,8 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await expect(page.getByText('activate feature level 2')).toBeVisible();
   await expect(page.getByLabel('Recurring meeting')).toHaveCount(0);
   await page.getByLabel('Text').fill('Still editable.');
-  await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await page.getByRole('button', { name: 'Save and request approval' }).click();
   await core.doItNow();
-  await expect(page.getByRole('region', { name: 'Changed since it was approved' })).toContainText('Still editable.');
+  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText('Still editable.');
   await core.close();
 });

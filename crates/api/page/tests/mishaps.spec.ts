@@ -26,15 +26,15 @@ test('the page opens without its node, and what is done meanwhile is sent later,
   await core.calendar('Day', dayFromToday(1));
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   line.is('down');
-  await core.event('Audit').click();
-  await panel.getByLabel('Notes').pressSequentially('Bring the books');
+  await core.event('Audit').dblclick();
+  await panel.getByLabel('Description').pressSequentially('Bring the books');
   await panel.getByRole('button', { name: 'Close' }).click();
   const quick = page.getByLabel('Add an event');
   await quick.fill('Debrief tomorrow 12:00');
   await quick.press('Enter');
   await quick.fill('Half a thou');
   await page.reload();
-  await expect(page.getByText('No connection.')).toBeVisible();
+  await expect(page.getByText('You’re offline.')).toBeVisible();
   await expect(page.getByText('Not saved yet:').getByRole('link')).toHaveText(['Audit', 'Debrief']);
   await expect(core.event('Audit')).toBeVisible();
   await expect(quick).toHaveValue('Half a thou');
@@ -60,12 +60,12 @@ test('what arrived while its answer was lost is there once, and can be taken bac
   await expect(page.getByText('“Once” was added.')).toBeVisible();
   expect(await found('once')).toMatchObject([{ event: { priority: 1 } }]);
 
-  await core.event('Once').and(page.locator(':not(.draft)')).click();
+  await core.event('Once').and(page.locator(':not(.draft)')).dblclick();
   line.is('loses answers');
   await core.enter('Title', 'Once more');
   await expect(panel.getByRole('alert')).toContainText('Not saved yet');
   line.is('up');
-  await core.undo('“Once more” was changed.');
+  await core.undo('“Once more” was updated.');
   await expect(panel.getByLabel('Title')).toHaveValue('Once');
 });
 
@@ -73,42 +73,42 @@ test('on a slow line, field after field is saved, and the panel goes along with 
   const { page, panel } = core;
   await core.post('/v1/events', event('Quick', 3, '10:00', { uid: 'quick' }));
   await core.calendar('Day', dayFromToday(3));
-  await core.event('Quick').click();
+  await core.event('Quick').dblclick();
   await slow(core);
   await core.enter('Title', 'Quicker');
-  await core.enter('Where', 'Yard');
-  await core.enter('Begins', dayFromToday(33));
-  await panel.getByLabel('Notes').pressSequentially('Typed all the while', { delay: 60 });
+  await core.enter('Location', 'Yard');
+  await core.enter('Start date', dayFromToday(33));
+  await panel.getByLabel('Description').pressSequentially('Typed all the while', { delay: 60 });
   await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
   await page.keyboard.press('Escape');
   await saved('quick').toMatchObject({ title: 'Quicker', start: at(33, '10:00'), locations: { 1: { name: 'Yard' } }, description: 'Typed all the while' });
   // An address from before leads to where it is now.
   await core.go(`calendar/day/${dayFromToday(3)}/quick`);
   await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
-  await expect(panel.getByLabel('Title')).toHaveValue('Quicker');
+  await expect(panel.getByRole('heading')).toHaveText('Quicker');
 });
 
 test('undo takes back nothing that others did, and a date that was left out comes back', async () => {
   const { page, panel } = core;
   await core.post('/v1/events', event('Round', 40, '09:00', { uid: 'round', ...daily(4) }));
   await core.calendar('List', dayFromToday(40));
-  await core.event('Round').first().click();
+  await core.event('Round').first().dblclick();
   await core.enter('Title', 'Round one');
-  await expect(page.getByText('“Round one” was changed.')).toBeVisible();
+  await expect(page.getByText('“Round one” was updated.')).toBeVisible();
   const theirs = { [at(42, '09:00')]: { excluded: true } };
   await core.patch('round', { recurrenceOverrides: theirs });
   await page.keyboard.press('Control+z');
   await expect.poll(async () => (await core.get('/v1/events/round')).recurrenceOverrides).toEqual(theirs);
-  await panel.getByText('Dates left out').click();
-  await panel.getByRole('button', { name: 'Bring it back' }).click();
+  await panel.getByText('Skipped dates').click();
+  await panel.getByRole('button', { name: 'Restore' }).click();
   await expect(core.event('Round')).toHaveCount(4);
 
-  await panel.getByLabel('all', { exact: true }).check();
+  await panel.getByLabel('All events').check();
   await core.enter('Title', 'Ours');
   await saved('round').toMatchObject({ title: 'Ours' });
   await core.patch('round', { title: 'Theirs' });
-  await core.undo('“Ours” was changed.');
-  await expect(page.getByText('so it was not taken back')).toBeVisible();
+  await core.undo('“Ours” was updated.');
+  await expect(page.getByText('Couldn’t undo')).toBeVisible();
   await saved('round').toMatchObject({ title: 'Theirs' });
 });
 
@@ -118,27 +118,27 @@ test('a series keeps its room when it is changed from some day on, and when that
   const booked = async () =>
     (await core.get('/v1/bookings')).bookings.filter((it: any) => it.state !== 'cancelled').map((it: any) => `${it.title} ${it.state}`).sort();
   await core.calendar('List', dayFromToday(50));
-  await core.event('Yoga').nth(2).click();
-  await core.panel.getByLabel('this and following').check();
+  await core.event('Yoga').nth(2).dblclick();
+  await core.panel.getByLabel('This and following events').check();
   await core.enter('Title', 'Pilates');
-  await expect(core.page.getByText('“Pilates” was changed.')).toBeVisible();
+  await expect(core.page.getByText('“Pilates” was updated.')).toBeVisible();
   expect(await booked()).toEqual(['Pilates settled', 'Pilates settled', 'Yoga settled', 'Yoga settled']);
-  await core.undo('“Pilates” was changed.');
+  await core.undo('“Pilates” was updated.');
   await expect.poll(booked).toEqual(Array(4).fill('Yoga settled'));
 
   // One of it goes into another room.
   await core.post('/v1/resources', { name: 'Lawn' });
   const rooms = async () => (await core.get('/v1/bookings?state=settled')).bookings.map((it: any) => it.resource_name).sort();
   await core.calendar('List', dayFromToday(50));
-  await core.event('Yoga').nth(1).click();
-  await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — free' });
+  await core.event('Yoga').nth(1).dblclick();
+  await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
   await expect.poll(rooms).toEqual(['Gym', 'Gym', 'Gym', 'Lawn']);
   await expect(core.event('Yoga')).toHaveText([/Gym/, /Lawn/, /Gym/, /Gym/]);
   await core.page.keyboard.press('Control+z');
   await expect.poll(rooms).toEqual(Array(4).fill('Gym'));
 
   // One is deleted, and comes back with its room.
-  await core.event('Yoga').last().click();
+  await core.event('Yoga').last().dblclick();
   await core.panel.getByRole('button', { name: 'Delete' }).click();
   await expect.poll(rooms).toHaveLength(3);
   await core.page.keyboard.press('Control+z');
@@ -149,13 +149,14 @@ test('who changes one of a series and then says "all" is asked, and gets all', a
   await core.post('/v1/events', event('Swim', 170, '09:00', { uid: 'swim', ...daily(3) }));
   // An address that names a day and a series opens that day's.
   await core.go(`calendar/list/${dayFromToday(171)}/swim`);
-  await expect(core.panel.getByLabel('Begins', { exact: true })).toHaveValue(dayFromToday(171));
+  await core.panel.getByRole('button', { name: 'Edit' }).click();
+  await expect(core.panel.getByLabel('Start date', { exact: true })).toHaveValue(dayFromToday(171));
   await core.calendar('List', dayFromToday(170));
-  await core.event('Swim').nth(1).click();
-  await core.enter('Begins at', '10:00');
+  await core.event('Swim').nth(1).dblclick();
+  await core.enter('Start time', '10:00');
   await core.panel.getByLabel('Title').pressSequentially('!');
-  await core.panel.getByLabel('all', { exact: true }).check();
-  await core.panel.getByRole('button', { name: 'Change the others too' }).click();
+  await core.panel.getByLabel('All events').check();
+  await core.panel.getByRole('button', { name: 'Apply to the others too' }).click();
   await expect(core.event('Swim')).toHaveText(Array(3).fill(/^10:00.*!/));
 });
 
@@ -163,20 +164,20 @@ test('what others do to a series while somebody types in it makes no double, and
   const { panel } = core;
   await core.post('/v1/events', event('Drill', 90, '09:00', { uid: 'drill', ...daily(4) }));
   await core.calendar('List', dayFromToday(90));
-  await core.event('Drill').nth(1).click();
+  await core.event('Drill').nth(1).dblclick();
   await panel.getByLabel('Title').fill('Drill, outside');
   await core.patch('drill', { start: at(90, '11:00') });
   await panel.getByLabel('Title').press('Enter');
   await expect(core.event('Drill')).toHaveText([/^11:00/, /^11:00.*outside/, /^11:00/, /^11:00/]);
 
-  await core.event('Drill').nth(2).click();
-  await panel.getByLabel('this and following').check();
+  await core.event('Drill').nth(2).dblclick();
+  await panel.getByLabel('This and following events').check();
   await panel.getByLabel('Title').fill('Drill, later');
   await core.patch('drill', { description: 'With helmets' });
   line.is('loses answers');
   await panel.getByLabel('Title').press('Enter');
   await expect(panel.getByRole('alert')).toBeVisible();
-  await core.enter('Where', 'Roof');
+  await core.enter('Location', 'Roof');
   line.is('up');
   await expect.poll(() => found('drill+later')).toMatchObject([{ event: { description: 'With helmets', locations: { 1: { name: 'Roof' } } } }]);
   await expect(core.event('Drill')).toHaveText([/Drill/, /outside/, /later/, /later/]);
@@ -189,8 +190,8 @@ test('this and following keeps the count in a crowded calendar, also when the re
   // 300 events with 40 occurrences each crowd the series out of a 10,000-occurrence agenda.
   await core.post('/v1/events', Array.from({ length: 300 }, () => event('Filler', 400, '07:00', daily(40))));
   await core.calendar('List', dayFromToday(400 + 40 * 7));
-  await core.event('Review').first().click();
-  await panel.getByLabel('this and following').check();
+  await core.event('Review').first().dblclick();
+  await panel.getByLabel('This and following events').check();
   await page.evaluate(() => {
     const send = window.fetch;
     window.fetch = async (path, options) => {
@@ -203,7 +204,7 @@ test('this and following keeps the count in a crowded calendar, also when the re
   await core.enter('Title', 'Retrospective');
   await expect(panel.getByRole('alert')).toBeVisible();
   await expect.poll(() => found('retrospective')).toMatchObject([{ event: { recurrenceRules: [{ count: 12 }] } }]);
-  await core.enter('Where', 'Annex');
+  await core.enter('Location', 'Annex');
   await expect.poll(() => found('retrospective')).toMatchObject([{ event: { locations: { 1: { name: 'Annex' } }, recurrenceRules: [{ count: 12 }] } }]);
 });
 
@@ -213,15 +214,15 @@ test('a series keeps its exceptions when it is moved, and its weekday in another
   const weekly = { '@type': 'RecurrenceRule', frequency: 'weekly' };
   await core.post('/v1/events', event('Tokyo', 135, '08:00', { uid: 'tokyo', timeZone: 'Asia/Tokyo', recurrenceRules: [weekly] }));
   await core.calendar('List', dayFromToday(130));
-  await core.event('Watch').first().click();
-  await core.panel.getByLabel('all', { exact: true }).check();
-  await core.enter('Begins', dayFromToday(131));
+  await core.event('Watch').first().dblclick();
+  await core.panel.getByLabel('All events').check();
+  await core.enter('Start date', dayFromToday(131));
   const moved = { [at(132, '09:00')]: { title: 'Watch, long' }, [at(133, '09:00')]: { excluded: true } };
   await saved('watch').toEqual(expect.objectContaining({ recurrenceOverrides: moved }));
 
-  await core.event('Tokyo').first().click();
-  await core.panel.getByLabel('all', { exact: true }).check();
-  await core.enter('Repeats until', dayFromToday(150));
+  await core.event('Tokyo').first().dblclick();
+  await core.panel.getByLabel('All events').check();
+  await core.enter('Repeat until', dayFromToday(150));
   await saved('tokyo').toEqual(expect.objectContaining({ recurrenceRules: [{ ...weekly, until: `${dayFromToday(150)}T23:59:59` }] }));
 });
 
@@ -235,9 +236,9 @@ test('a calendar is added, given a colour and hidden; the colour is taken back',
   await expect(page.getByRole('checkbox', { name: 'Park Staff' })).toBeVisible({ timeout: 30_000 });
   await core.add('Mowing 9.30 #PARK');
   await expect(core.event('Mowing')).toHaveAccessibleName(/9:30.*Park Staff/);
-  await page.getByLabel('Colour of Park Staff').fill('#ff0000');
+  await page.getByLabel('Color of Park Staff').fill('#ff0000');
   await expect(core.event('Mowing')).toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
-  await core.undo('“Park Staff” has a new colour');
+  await core.undo('“Park Staff” has a new color');
   await expect(core.event('Mowing')).not.toHaveCSS('border-left-color', 'rgb(255, 0, 0)');
   await page.getByRole('checkbox', { name: 'Park Staff' }).uncheck();
   await expect(core.event('Mowing')).toBeHidden();
@@ -251,7 +252,7 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   await page.getByLabel('Text').fill('On a short leash.');
   await core.patch('policy-DOGS', { title: 'Dogs in parks' });
   await page.reload();
-  await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await page.getByRole('button', { name: 'Save and request approval' }).click();
   await core.doItNow();
   await saved('policy-DOGS').toMatchObject({ title: 'Dogs in parks', description: 'On a short leash.' });
 
@@ -259,11 +260,11 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   await page.getByRole('button', { name: 'New policy' }).click();
   await page.getByLabel('Number').fill('DOGS');
   await page.getByLabel('Title').fill('Cats');
-  await page.getByLabel('First day').fill(dayFromToday(0));
+  await page.getByLabel('Effective date').fill(dayFromToday(0));
   await page.reload();
   await page.getByRole('button', { name: 'New policy' }).click();
   await page.getByRole('button', { name: 'Publish' }).click();
-  await expect(page.getByRole('alert')).toContainText('There is a policy DOGS already');
+  await expect(page.getByRole('alert')).toContainText('Policy DOGS already exists');
 });
 
 test('an approver is shown all that a signature covers, can stop it, and signs nothing that came meanwhile', async () => {
@@ -272,20 +273,20 @@ test('an approver is shown all that a signature covers, can stop it, and signs n
   await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { end: 'when we say so' } });
   await core.calendar('Week');
   await page.getByLabel('Add an event').fill('For nobody else');
-  await page.getByRole('button', { name: 'Operator' }).click();
-  await page.getByRole('button', { name: 'Log out' }).click();
+  await page.getByRole('button', { name: 'Administrator' }).click();
+  await page.getByRole('button', { name: 'Sign out' }).click();
   await core.logInAs('Lee', 'approver');
   await expect(page.getByLabel('Add an event')).toHaveValue('');
 
   await core.go('policies/FEES');
   for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
-  const sign = page.getByRole('button', { name: 'Approve and sign' });
+  const sign = page.getByRole('button', { name: 'Approve', exact: true });
   await sign.click();
-  await core.undo('Signing “FEES”');
+  await core.undo('Approving “FEES”');
   await sign.click();
   await core.patch('policy-FEES', { description: 'Fees triple.' });
   await core.doItNow();
-  await expect(page.getByRole('log')).toContainText('read it again');
+  await expect(page.getByRole('log')).toContainText('Review it again');
   expect((await core.get('/v1/policies/FEES')).approved).toEqual([]);
   await expect(sign).toBeHidden();
 });

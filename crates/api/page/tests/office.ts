@@ -1,6 +1,7 @@
 // An office as a test sees it: its page in a browser, and its node's API beside that.
 
-import { expect, request, test, type APIRequestContext, type Browser, type BrowserContext, type Page } from '@playwright/test';
+import { readFileSync } from 'node:fs';
+import { expect, request, test, type APIRequestContext, type Browser, type BrowserContext, type Page, type Route } from '@playwright/test';
 
 export interface Node {
   name: string;
@@ -32,9 +33,16 @@ function keepColours(browser: Browser) {
 /** "Tomorrow" has to be the same day from a story's first line to its last. */
 async function notAtMidnight() {
   const MINUTE = 60_000;
-  if (dayFromToday(0) === dayFromToday(MINUTE / 86_400_000)) return;
+  if (dayAt(Date.now()) === dayAt(Date.now() + MINUTE)) return;
   test.setTimeout(test.info().timeout + MINUTE);
   await new Promise((done) => setTimeout(done, MINUTE));
+}
+
+/** Scripts must import each other with the page's version, as they do when the node serves them. */
+function serveFrom(dist: string, route: Route) {
+  const { pathname, search } = new URL(route.request().url());
+  const body = readFileSync(dist + pathname, 'utf8').replace(/\.\/\w+\.js/g, (name) => name + search);
+  return route.fulfill({ body, contentType: pathname.endsWith('.css') ? 'text/css' : 'text/javascript' });
 }
 
 export class Office {
@@ -54,7 +62,7 @@ export class Office {
     const context = await browser.newContext({ baseURL: node.http, ...options });
     // Whoever works on the page tries what was built just now, in nodes that have it from before.
     const built = process.env.FASTI_PAGE_DIST;
-    if (built) await context.route('**/assets/page.*', (route) => route.fulfill({ path: built + new URL(route.request().url()).pathname }));
+    if (built) await context.route(/\/assets\/(?!worker)\w+\.(js|css)/, (route) => serveFrom(built, route));
     const page = await context.newPage();
     const api = await request.newContext({
       baseURL: node.http,
@@ -85,9 +93,22 @@ export class Office {
   /** As somebody new, in the form that is shown. */
   async logInAs(name: string, role: string) {
     const { password } = await this.post('/v1/users', { name, role });
-    await this.page.getByLabel('App password').fill(password);
-    await this.page.getByLabel('Name').fill(name);
-    await this.page.getByRole('button', { name: 'Log in', exact: true }).click();
+    await this.page.getByLabel('Password').fill(password);
+    await this.page.getByLabel('Username').fill(name);
+    await this.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  }
+
+  /** Opens another browser at this office, signed in as a new user. */
+  async user(name: string, role = 'editor', options: Parameters<Browser['newContext']>[0] = {}): Promise<Office> {
+    const session = await Office.open(this.context.browser()!, this.node, options);
+    await session.page.goto('/');
+    await session.logInAs(name, role);
+    await session.page.getByRole('navigation', { name: 'Views' }).waitFor();
+    return session;
+  }
+
+  button(name: string) {
+    return this.page.getByRole('button', { name, exact: true });
   }
 
   async go(view: string) {
@@ -136,7 +157,7 @@ export class Office {
 
   /** Doesn't wait for what is held. */
   async doItNow() {
-    await this.page.getByRole('button', { name: 'Do it now' }).click();
+    await this.page.getByRole('button', { name: 'Send now' }).click();
   }
 
   async patch(uid: string, data: object) {
@@ -178,11 +199,10 @@ export class Office {
   }
 }
 
-/** A day of this month or the next that is in the month view, as ISO. */
-export const dayFromToday = (days: number): string => {
-  const at = new Date(Date.now() + days * 86_400_000);
-  return new Intl.DateTimeFormat('en-CA', { timeZone: 'America/Denver' }).format(at);
-};
+const dayAt = (time: number): string => new Intl.DateTimeFormat('en-CA', { timeZone: 'America/Denver' }).format(time);
+
+/** An ISO date. It counts calendar days, because days that change the clocks do not have 24 hours. */
+export const dayFromToday = (days: number): string => new Date(Date.parse(dayAt(Date.now())) + days * 86_400_000).toISOString().slice(0, 10);
 
 export const at = (day: number, hour: string) => `${dayFromToday(day)}T${hour}:00`;
 export const event = (title: string, day: number, hour: string, more = {}) => ({

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync, rmSync } from 'node:fs';
-import { test } from '@playwright/test';
+import { expect, test } from '@playwright/test';
 import { Office, dayFromToday } from './office';
 
 const env = { ...process.env, TZ: 'America/Denver' };
@@ -22,12 +22,21 @@ test('the demo’s week', async ({ browser }) => {
   const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
   await core.logIn();
-  for (const name of ['Budget round', 'Equipment Grants']) await core.page.getByRole('article', { name }).waitFor();
+  for (const name of ['Budget review', 'Equipment Grants']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
   if (folder) await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 560 } });
+  await core.go('policies');
+  // Every office signed off on this one, and all but the core platform have a working integration.
+  await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off Confirmed by integrations' })).toHaveCount(4);
+  await expect(core.page.getByRole('rowheader')).toHaveCount(7);
+  if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
   await core.calendar('Week', dayFromToday(1));
-  await core.event('is taken').waitFor();
+  await core.event('is unavailable').waitFor();
   await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();
   if (folder) await core.page.screenshot({ path: `${folder}/week.png` });
+  // The demo has exited, and its integrations still work.
+  const denver = await Office.open(browser, nodeIn('denver'));
+  expect(await denver.post('/v1/subscriptions/Scheduling/test', {})).toMatchObject({ delivered: true });
+  await denver.close();
   await core.close();
 });

@@ -1,6 +1,6 @@
 // Policies at three offices: effective versions in calendars, terms, rejections, sign-offs and the report.
 
-import { expect, test, type Browser, type Locator } from '@playwright/test';
+import { expect, test, type Locator } from '@playwright/test';
 import { lineTo } from './line';
 import { Office, at, dayFromToday, event, nodes } from './office';
 
@@ -29,18 +29,10 @@ const publish = (policy_id: string, fields = {}, office = core) =>
 const policyAt = (office: Office, id: string) => expect.poll(async () => (await office.api.get(`/v1/policies/${id}`)).json());
 const workingCopy = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
 const button = (office: Office, name: string) => office.page.getByRole('button', { name, exact: true });
-const changesAt = (office: Office) => office.page.getByRole('region', { name: 'Changed since it was approved' });
+const changesAt = (office: Office) => office.page.getByRole('region', { name: 'Changes since approval' });
 /** Events, flags and links in the calendar. */
 const shownAt = (office: Office, title: RegExp) => office.shown.locator('a, [data-entry]').filter({ hasText: title });
 const detail = (office: Office, name: string) => office.page.locator('.parts div', { has: office.page.getByText(name, { exact: true }) }).locator('dd');
-
-async function user(browser: Browser, office: Office, name: string, role: string) {
-  const session = await Office.open(browser, office.node);
-  await session.page.goto('/');
-  await session.logInAs(name, role);
-  await session.page.getByRole('navigation', { name: 'Views' }).waitFor();
-  return session;
-}
 
 /** An hour is 64 pixels high. */
 async function dragDown(block: Locator, hours: number) {
@@ -53,15 +45,15 @@ async function dragDown(block: Locator, hours: number) {
   await mouse.up();
 }
 
-test('the form sets a meeting, deadlines, audience and due date, and calendars follow approvals', async ({ browser }) => {
+test('the form sets a meeting, deadlines, audience and due date, and calendars follow approvals', async () => {
   const { page } = denver;
   await denver.post('/v1/resources', { name: 'Gym', capacity: 1 });
   await denver.go('policies');
   await button(denver, 'New policy').click();
   await page.getByLabel('Number').fill('CAMPS');
   await page.getByLabel('Title').fill('Camps');
-  await page.getByLabel('First day').fill(FIRST);
-  await page.getByLabel('Last day').fill(LAST);
+  await page.getByLabel('Effective date').fill(FIRST);
+  await page.getByLabel('End date').fill(LAST);
   await page.getByLabel('Recurring meeting').check();
   await button(denver, 'Mon').click();
   await button(denver, 'Sat').click();
@@ -81,7 +73,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('Denver', { exact: true }).check();
   await button(denver, 'Publish').click();
   await denver.doItNow();
-  await button(denver, 'Ask for approval').click();
+  await button(denver, 'Request approval').click();
   await denver.doItNow();
   await policyAt(core, 'CAMPS').toMatchObject({
     state: 'proposed',
@@ -91,11 +83,11 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   const meeting = denver.shown.locator('.block', { hasText: 'Camps' });
   await expect(meeting).toHaveAccessibleName(/^\[Proposed\] Camps, Mon, Mar 3, 9:00.AM – 10:00.AM/);
 
-  const kim = await user(browser, core, 'Kim', 'approver');
+  const kim = await core.user('Kim', 'approver');
   await kim.go('policies/CAMPS');
   await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
   await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
-  await button(kim, 'Approve and sign').click();
+  await button(kim, 'Approve').click();
   await kim.doItNow();
   await expect(meeting).toHaveAccessibleName(/^Camps, Mon, Mar 3, 9:00/);
   await core.calendar('Week', MONDAY);
@@ -115,14 +107,14 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('Length (minutes)').fill('90');
   await page.getByLabel('All offices').check();
   await button(denver, 'Remove deadline 1').click();
-  await button(denver, 'Save and ask for approval').click();
+  await button(denver, 'Save and request approval').click();
   await denver.doItNow();
   await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031']);
   await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none']);
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
-  await button(kim, 'I have read it again').click();
-  await button(kim, 'Approve and sign').click();
+  await button(kim, 'I’ve reviewed the update').click();
+  await button(kim, 'Approve').click();
   await kim.doItNow();
   for (const office of [core, denver]) {
     // Until the approval arrives, the removed deadline matches too.
@@ -147,7 +139,7 @@ test('rules are described in words, and the form keeps one that it cannot edit',
     await expect(detail(core, 'Recurring meeting')).toHaveText(words);
   }
   const save = async () => {
-    await button(core, 'Save and ask for approval').click();
+    await button(core, 'Save and request approval').click();
     await core.doItNow();
   };
   await button(core, 'Propose a change').click();
@@ -155,7 +147,7 @@ test('rules are described in words, and the form keeps one that it cannot edit',
   await save();
   await workingCopy('policy-RULES').toMatchObject({ 'fasti:policy': { meetings: [{ time: '10:00', rule: 'FREQ=MONTHLY;BYMONTHDAY=15;COUNT=3', except: ['2031-04-15'] }] } });
   await button(core, 'Propose a change').click();
-  await core.page.getByLabel('Repeats').selectOption('Monthly');
+  await core.page.getByLabel('Repeat', { exact: true }).selectOption('Monthly');
   await core.page.getByLabel('Week of the month').selectOption('second');
   await core.page.getByLabel('Day of the week').selectOption('Tuesday');
   await save();
@@ -186,7 +178,7 @@ test('Today, rooms and search show approved meetings while a change is pending',
   await core.approve('ROLL');
   await publish('ROLL', { ...fields, title: 'Attendance renamed', 'fasti:meeting': null });
   await core.go('today');
-  await expect(core.page.getByRole('link', { name: 'Attendance begins' })).toBeVisible();
+  await expect(core.page.getByRole('link', { name: 'Attendance starts' })).toBeVisible();
   await core.page.getByRole('button', { name: /9:00.*Roll call/ }).click();
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
   await core.go(`rooms/${dayFromToday(1)}`);
@@ -210,7 +202,7 @@ test('the calendar reads every page of bookings, and fetches only the policies t
   await page.route('**/v1/bookings?*', (route) => route.continue({ url: `${route.request().url()}&limit=1` }));
   await denver.calendar('Day', day);
   await expect(denver.event('Chess')).toContainText('North');
-  await expect(denver.event('Drama')).toContainText('South is taken');
+  await expect(denver.event('Drama')).toContainText('South is unavailable');
 
   const lists: string[] = [];
   page.on('request', (request) => request.url().includes('/v1/policies?approved') && lists.push(request.url()));
@@ -232,11 +224,11 @@ test('dragging or deleting an approved series is a pending change that can be un
   const block = core.event('Drill');
   const drag = async (hours: number) => {
     await dragDown(block, hours);
-    await expect(button(core, 'this and following')).toHaveCount(0);
-    await button(core, 'all').click();
+    await expect(button(core, 'This and following events')).toHaveCount(0);
+    await button(core, 'All events').click();
     await workingCopy(uid).toMatchObject({ start: `2031-06-02T${9 + hours}:00:00` });
     await expect(core.page.getByText('Your change to “Drill” is pending approval.')).toBeVisible();
-    await expect(block).toHaveAccessibleName(/9:00.AM – 10:00.AM.*change pending/);
+    await expect(block).toHaveAccessibleName(/9:00.AM – 10:00.AM.*Change pending/);
   };
   await drag(2);
   await denver.go('policies/DRILL');
@@ -246,17 +238,17 @@ test('dragging or deleting an approved series is a pending change that can be un
   await workingCopy(uid).toMatchObject({ start: '2031-06-02T11:00:00' });
   await core.page.keyboard.press('Control+z');
   await policyAt(core, 'DRILL').toMatchObject({ state: 'approved', changed: false });
-  await expect(block).not.toHaveAccessibleName(/change pending/);
+  await expect(block).not.toHaveAccessibleName(/Change pending/);
 
-  await block.click();
+  await block.dblclick();
   await expect(core.panel).toContainText('This event is approved.');
-  await core.panel.getByLabel('all', { exact: true }).check();
+  await core.panel.getByLabel('All events').check();
   await core.enter('Title', 'Fire drill');
   await expect(core.panel).toContainText('A change is pending approval.');
   await expect(core.panel.getByLabel('Title')).toHaveValue('Drill');
-  await expect(core.panel.getByLabel('Notes')).toHaveValue('Meet outside.');
-  await core.panel.getByLabel('Notes').fill('Meet inside.');
-  await core.panel.getByLabel('Notes').blur();
+  await expect(core.panel.getByLabel('Description')).toHaveValue('Meet outside.');
+  await core.panel.getByLabel('Description').fill('Meet inside.');
+  await core.panel.getByLabel('Description').blur();
   await workingCopy(uid).toMatchObject({ title: 'Fire drill', description: 'Meet inside.' });
 
   await button(core, 'Delete').click();
@@ -270,15 +262,15 @@ test('editing a proposed event never stores its label, note or tentative status'
   await core.post('/v1/events', event('Hearing', 3, '10:00', { uid: 'hearing', description: 'Room 4.' }));
   await core.post('/v1/policies/hearing/propose', {});
   await core.calendar('Day', dayFromToday(3));
-  await core.event('[Proposed] Hearing').click();
+  await core.event('[Proposed] Hearing').dblclick();
   await expect(core.panel.getByLabel('Title')).toHaveValue('Hearing');
   await core.enter('Title', 'Public hearing');
   await expect(core.event('[Proposed] Public hearing')).toBeVisible();
-  await core.panel.getByLabel('Notes').press('Control+End');
+  await core.panel.getByLabel('Description').press('Control+End');
   await core.page.keyboard.type(' Bring ID.');
-  await core.panel.getByLabel('Notes').blur();
+  await core.panel.getByLabel('Description').blur();
   await workingCopy('hearing').toMatchObject({ title: 'Public hearing', description: 'Room 4. Bring ID.' });
-  await core.undo('“Public hearing” was changed.');
+  await core.undo('“Public hearing” was updated.');
   await core.page.keyboard.press('Control+z');
   await workingCopy('hearing').toMatchObject({ title: 'Hearing', description: 'Room 4.' });
   expect(await core.get('/v1/events/hearing')).not.toHaveProperty('status');
@@ -292,8 +284,8 @@ test('an offline edit of an approved event is sent later, and keeps another pend
   await core.calendar('Day', dayFromToday(4));
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   line.is('down');
-  await core.event('Audit').click();
-  await panel.getByLabel('Notes').press('Control+End');
+  await core.event('Audit').dblclick();
+  await panel.getByLabel('Description').press('Control+End');
   await page.keyboard.type(' Bring the books.');
   await panel.getByRole('button', { name: 'Close' }).click();
   await page.reload();
@@ -307,8 +299,8 @@ test('an offline edit of an approved event is sent later, and keeps another pend
   await workingCopy('audit').toMatchObject({ title: 'Audit, renamed', start: at(4, '14:00'), description: 'Annual.' });
 });
 
-test('approvers reject a proposal and a pending change with a reason', async ({ browser }) => {
-  const [kim, dan] = [await user(browser, core, 'Lee', 'approver'), await user(browser, denver, 'Dan', 'editor')];
+test('approvers reject a proposal and a pending change with a reason', async () => {
+  const [kim, dan] = [await core.user('Lee', 'approver'), await denver.user('Dan', 'editor')];
   const reject = async (reason: string) => {
     await button(kim, 'Reject…').click();
     await kim.page.getByLabel('Reason').fill(' ');
@@ -326,19 +318,19 @@ test('approvers reject a proposal and a pending change with a reason', async ({ 
   await expect(button(kim, 'Reject…')).toBeVisible();
   await expect(kim.page.getByRole('button', { name: /Decline|Withdraw/ })).toHaveCount(0);
   await reject('<b>No</b> budget');
-  await expect(dan.page.getByText('rejected', { exact: true })).toBeVisible();
+  await expect(dan.page.getByText('Rejected', { exact: true })).toBeVisible();
   await expect(dan.page.locator('.rejection')).toContainText(/Rejected by Core \(Lee\).*<b>No<\/b> budget/);
   await expect(shownAt(denver, /PARKS/)).toHaveCount(0);
 
   await core.approve('PARKS');
-  await expect(dan.page.getByText('approved', { exact: true })).toBeVisible();
+  await expect(dan.page.getByText('Approved', { exact: true })).toBeVisible();
   await button(dan, 'Propose a change').click();
   await dan.page.getByLabel('Title').fill('Gardens');
-  await button(dan, 'Save and ask for approval').click();
+  await button(dan, 'Save and request approval').click();
   await dan.doItNow();
   await expect(changesAt(kim)).toContainText('Pending change by Denver (Dan)');
-  await expect(kim.page.getByText('Denver (Dan) asked for approval').first()).toBeVisible();
-  await button(kim, 'I have read it again').click();
+  await expect(kim.page.getByText('Denver (Dan) requested approval').first()).toBeVisible();
+  await button(kim, 'I’ve reviewed the update').click();
   await reject('Keep the name');
   await expect(dan.page.locator('.rejection')).toContainText(/Change rejected by Core \(Lee\).*Keep the name/);
   await expect(dan.page.getByRole('heading', { level: 1 })).toHaveText('PARKS');
@@ -355,7 +347,7 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await button(core, 'Withdraw request').click();
   await core.approve('POOL');
   await core.doItNow();
-  await expect(core.page.getByRole('log')).toContainText('read it again');
+  await expect(core.page.getByRole('log')).toContainText('Review it again');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved' });
 
   await core.patch('policy-POOL', { title: 'Pools' });
@@ -365,7 +357,7 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
   await denver.calendar('Week', '2031-11-03');
   await expect(denver.event('POOL')).toBeVisible();
-  await button(core, 'Withdraw the whole policy').click();
+  await button(core, 'Withdraw policy').click();
   await core.doItNow();
   await expect(shownAt(denver, /pool/i)).toHaveCount(0);
 });
@@ -376,7 +368,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await policyAt(denver, 'SAFETY').toMatchObject({ state: 'approved' });
   await denver.go('policies/SAFETY');
   const card = denver.page.getByRole('region', { name: 'Sign-off' });
-  await expect(card).toContainText(/0 of 3 · Due May 1, 2024\s*overdue Boston, Core, Denver/);
+  await expect(card).toContainText(/0 of 3 · Due May 1, 2024\s*Overdue Boston, Core, Denver/);
   await card.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
   await denver.doItNow();
@@ -391,7 +383,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await core.page.getByRole('link', { name: 'View report by office' }).click();
   const cells = (version: RegExp, office: string) => core.page.getByRole('table', { name: version }).first().getByRole('row', { name: office }).getByRole('cell');
   const TIME = /\d:\d\d.[AP]M/;
-  await expect(cells(/Safety, revised current/, 'Denver')).toHaveText([TIME, /no record/, 'overdue']);
+  await expect(cells(/Safety, revised current/, 'Denver')).toHaveText([TIME, /no record/, 'Overdue']);
   await expect(cells(/Safety, revised/, 'Core')).toHaveCount(0);
   await expect(cells(/: SAFETY/, 'Denver')).toHaveText([TIME, /no record/, /[AP]M\s+Staff <i>trained<\/i>/]);
   await expect(cells(/: SAFETY/, 'Core')).toHaveText([TIME, /no record/, /no record/]);

@@ -49,9 +49,9 @@ async function isIn(page: Page, name: string) {
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('Policies');
   const menu = page.getByRole('banner').getByRole('button', { name });
   await menu.click();
-  await page.getByRole('link', { name: 'My calendar apps' }).click();
-  await page.getByLabel('What is it for?').fill('My phone');
-  await page.getByRole('button', { name: 'Make a password' }).click();
+  await page.getByRole('link', { name: 'Phone and apps' }).click();
+  await page.getByLabel('Device name').fill('My phone');
+  await page.getByRole('button', { name: 'Create password' }).click();
   const made = page.getByRole('status').locator('code');
   const [known, password] = [await made.first().innerText(), await made.last().innerText()];
   const origin = new URL(page.url()).origin;
@@ -61,8 +61,8 @@ async function isIn(page: Page, name: string) {
   await page.getByLabel('Sync only my events').check();
   const settings = async () => (await (await fetch(`${origin}/v1/me`, { headers })).json()) as unknown;
   await expect.poll(settings).toMatchObject({ sync_only_mine: true });
-  await page.getByRole('button', { name: 'Take back' }).click();
-  await page.getByRole('button', { name: 'Do it now' }).click();
+  await page.getByRole('button', { name: 'Revoke' }).click();
+  await page.getByRole('button', { name: 'Send now' }).click();
   await expect(page.getByRole('row', { name: 'My phone' })).toBeHidden();
   expect((await asPhone()).status).toBe(401);
 }
@@ -87,7 +87,7 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
 
   const signOn = async (name: string) => {
     await page.goto(`${url}/#/policies`);
-    await page.getByRole('link', { name: 'Sign on' }).click();
+    await page.getByRole('link', { name: 'Sign in with SSO' }).click();
     await page.getByPlaceholder('Enter any login').fill(name);
     await page.getByPlaceholder('and password').fill('anything');
     await page.getByRole('button', { name: 'Sign-in' }).click();
@@ -99,14 +99,14 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
   expect(session).toMatchObject({ role: 'approver', name: 'kim', by: 'sign-on' });
 
   await page.getByRole('banner').getByRole('button', { name: 'kim' }).click();
-  await page.getByRole('button', { name: 'Log out' }).click();
-  await expect(page.getByRole('link', { name: 'Sign on' })).toBeVisible();
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await expect(page.getByRole('link', { name: 'Sign in with SSO' })).toBeVisible();
   // At the provider as well.
   await page.context().clearCookies();
   await signOn('eve');
   await expect(page.getByRole('alert')).toContainText('You are in no group that may use this node');
   await page.getByRole('link', { name: 'Back' }).click();
-  await expect(page.getByRole('link', { name: 'Sign on' })).toBeVisible();
+  await expect(page.getByRole('link', { name: 'Sign in with SSO' })).toBeVisible();
 });
 
 test('with Canaille', async ({ page }) => {
@@ -143,7 +143,7 @@ ACTIVE_JWKS = [{ ${key.join(', ')} }]
   const url = await office(port, `http://127.0.0.1:${there}`);
 
   await page.goto(`${url}/#/policies`);
-  await page.getByRole('link', { name: 'Sign on' }).click();
+  await page.getByRole('link', { name: 'Sign in with SSO' }).click();
   await page.locator('input[name=login]').fill('lee');
   await page.locator('[type=submit]').first().click();
   await page.locator('input[name=password]').fill('correct horse');

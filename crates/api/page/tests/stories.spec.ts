@@ -61,7 +61,7 @@ test('an event is added in one line, dragged and resized at one office, seen at 
   await mouse.move(moved.x + 20, moved.y + moved.height + 29, { steps: 4 });
   await mouse.up();
   await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:30/);
-  await core.undo('“Standup” was changed.');
+  await core.undo('“Standup” was updated.');
   await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:00/);
   await core.page.keyboard.press('Control+z');
   await expect(core.event('Standup')).toContainText('9:00');
@@ -75,10 +75,10 @@ test('an event is added in one line, dragged and resized at one office, seen at 
 test('one line says what it has understood', async () => {
   await core.calendar('Week');
   for (const [line, ...chips] of [
-    ['Yoga every Tue and Thu 10-11 starting Jan 2, 2036 until Feb 28', 'Yoga', 'Thu, Jan 3, 10:00 AM – 11:00 AM', 'weekly', 'Tue, Thu', 'Repeats until Thu, Feb 28'],
-    ['Mail every weekday 8am from 1/5/2036', 'Mail', 'Mon, Jan 7, 8:00 AM – 9:00 AM', 'weekly', 'Mon, Tue, Wed, Thu, Fri'],
-    ['Budget round Mon 9–10 weekly', 'Budget round', /^Mon, .* 9:00.AM – 10:00/, 'weekly'],
-    ['Rent every 3 months on 2036-02-01', 'Rent', 'Fri, Feb 1', 'every 3 months'],
+    ['Yoga every Tue and Thu 10-11 starting Jan 2, 2036 until Feb 28', 'Yoga', 'Thu, Jan 3, 10:00 AM – 11:00 AM', 'Weekly', 'Tue, Thu', 'Repeat until Thu, Feb 28'],
+    ['Mail every weekday 8am from 1/5/2036', 'Mail', 'Mon, Jan 7, 8:00 AM – 9:00 AM', 'Weekly', 'Mon, Tue, Wed, Thu, Fri'],
+    ['Budget review Mon 9–10 weekly', 'Budget review', /^Mon, .* 9:00.AM – 10:00/, 'Weekly'],
+    ['Rent every 3 months on 2036-02-01', 'Rent', 'Fri, Feb 1', 'Every 3 months'],
     ['Conference Jan 26-28', 'Conference', /Jan 26 – .* Jan 28$/],
     ['Vacation Dec 28 to Jan 3', 'Vacation', /Dec 28 – .* Jan 3$/],
     ['Offsite Mon-Wed', 'Offsite', /^Mon.* – Wed/],
@@ -86,9 +86,9 @@ test('one line says what it has understood', async () => {
     ['Call Tue 5 Jan 9-10', 'Call', /Jan 5, 9:00.AM – 10:00/],
   ] as [string, ...(string | RegExp)[]][]) {
     await core.page.getByLabel('Add an event').fill(line);
-    await expect(core.page.locator('.chips button')).toHaveText([...chips, 'More…']);
+    await expect(core.page.locator('.chips button')).toHaveText([...chips, 'More options']);
   }
-  await core.page.getByRole('button', { name: 'More…' }).click();
+  await core.page.getByRole('button', { name: 'More options' }).click();
   await expect(core.panel.getByLabel('Title')).toHaveValue('Call');
 });
 
@@ -108,7 +108,7 @@ test('an event of several days is drawn in a month, dragged in a week, and given
   await expect(core.event('Fair')).not.toHaveClass(/draft/);
   await drag('2020-01-07', '2020-01-08');
   await expect(page.getByText('“Fair” was moved.')).toBeVisible();
-  await core.event('Fair').click();
+  await core.event('Fair').dblclick();
   await panel.getByLabel('All day').uncheck();
   await expect.poll(async () => (await core.get('/v1/search?words=fair')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
 });
@@ -124,12 +124,13 @@ test('all of it can be done with the keyboard', async () => {
   await core.event('Keys').focus();
   await page.keyboard.press('Enter');
   await expect(core.panel).toBeFocused();
-  await expect(core.panel.getByLabel('Ends at')).toHaveValue('16:00');
-  await core.panel.getByLabel('Begins at').fill('15:00');
-  await core.panel.getByLabel('Begins at').press('Enter');
+  await page.keyboard.press('e');
+  await expect(core.panel.getByLabel('End time')).toHaveValue('16:00');
+  await core.panel.getByLabel('Start time').fill('15:00');
+  await core.panel.getByLabel('Start time').press('Enter');
   // The end goes along.
-  await expect(core.panel.getByLabel('Ends at')).toHaveValue('17:00');
-  await expect(core.event('Keys')).toContainText('3:00');
+  await expect(core.panel.getByLabel('End time')).toHaveValue('17:00');
+  await expect(core.event('Keys')).toContainText('3:00 –');
   await page.keyboard.press('Escape');
   await expect(core.panel).toBeHidden();
   await expect(core.event('Keys')).toBeFocused();
@@ -137,15 +138,15 @@ test('all of it can be done with the keyboard', async () => {
   await page.keyboard.press('Delete');
   await expect(core.event('Keys')).toBeHidden();
   await page.keyboard.press('Control+z');
-  await expect(core.event('Keys')).toContainText('3:00');
+  await expect(core.event('Keys')).toContainText('3:00 –');
   await page.keyboard.press('?');
-  await expect(page.getByRole('dialog', { name: 'Shortcuts' })).toBeVisible();
+  await expect(page.getByRole('dialog', { name: 'Keyboard shortcuts' })).toBeVisible();
   await page.keyboard.press('Escape');
   await page.keyboard.press('m');
   await expect(page).toHaveURL(/calendar\/month/);
   // Who dictates turns them off.
   await page.keyboard.press('?');
-  await page.getByLabel('Use shortcuts').press('Space');
+  await page.getByLabel('Use single-key shortcuts').press('Space');
   await page.keyboard.press('Escape');
   await page.keyboard.press('w');
   expect(await page.evaluate(() => location.hash)).toContain('month');
@@ -156,11 +157,11 @@ test('an address leads to what it shows: reloading and going back as well', asyn
   const { page } = core;
   await core.calendar('Week', dayFromToday(40));
   await core.event('Far away').click();
-  await expect(core.panel.getByLabel('Title')).toHaveValue('Far away');
+  await expect(core.panel.getByRole('heading')).toHaveText('Far away');
   await page.reload();
-  await expect(core.panel.getByLabel('Title')).toHaveValue('Far away');
+  await expect(core.panel.getByRole('heading')).toHaveText('Far away');
   await page.getByRole('button', { name: 'Close' }).click();
-  await page.getByRole('button', { name: 'Next' }).click();
+  await page.getByRole('button', { name: 'Next', exact: true }).click();
   await expect(core.event('Far away')).toBeHidden();
   await page.goBack();
   await expect(core.event('Far away')).toBeVisible();
@@ -172,20 +173,20 @@ test('one of a series is changed, then this and all that follow, then one is del
   await core.calendar('List');
   const series = core.event('Series');
   await expect(series).toHaveCount(5);
-  await series.first().click();
-  await core.panel.getByLabel('Begins at').fill('08:00');
-  await core.panel.getByLabel('Begins at').press('Enter');
+  await series.first().dblclick();
+  await core.panel.getByLabel('Start time').fill('08:00');
+  await core.panel.getByLabel('Start time').press('Enter');
   await expect(series.first()).toContainText('8:00');
   await expect(series.nth(1)).toContainText('9:00');
 
-  await series.nth(2).click();
-  await core.panel.getByLabel('this and following').check();
+  await series.nth(2).dblclick();
+  await core.panel.getByLabel('This and following events').check();
   await core.panel.getByLabel('Title').fill('Series, anew');
   await core.panel.getByLabel('Title').press('Enter');
   await expect(core.event('Series, anew')).toHaveCount(3);
   await expect(series).toHaveCount(5);
 
-  await core.event('Series, anew').nth(1).click();
+  await core.event('Series, anew').nth(1).dblclick();
   await core.panel.getByRole('button', { name: 'Delete' }).click();
   await expect(core.event('Series, anew')).toHaveCount(2);
   await page.getByText('“Series, anew” was deleted.').getByRole('button', { name: 'Undo' }).click();
@@ -197,12 +198,12 @@ test('a series on some weekdays, every other week', async () => {
   await core.page.getByRole('button', { name: 'New event' }).click();
   const { panel } = core;
   await panel.getByLabel('Title').fill('Patrol');
-  await panel.getByLabel('Repeats', { exact: true }).selectOption('weekly');
+  await panel.getByLabel('Repeat', { exact: true }).selectOption('weekly');
   // With keys, as some drivers fill in numbers behind what is there.
-  await panel.getByLabel('every').press('ArrowUp');
-  const free = panel.getByRole('group', { name: 'On' }).locator('button:not([disabled])');
+  await panel.getByRole('spinbutton', { name: 'Every' }).press('ArrowUp');
+  const free = panel.getByRole('group', { name: 'Repeat on' }).locator('button:not([disabled])');
   await free.first().click();
-  await panel.getByRole('button', { name: 'Add', exact: true }).click();
+  await panel.getByRole('button', { name: 'Save', exact: true }).click();
   await expect(core.page.getByText('“Patrol” was added.')).toBeVisible();
   const { events } = await core.get('/v1/search?words=patrol');
   const [rule] = events[0].event.recurrenceRules;
@@ -221,21 +222,21 @@ test('an event is deleted at one office and gone at the other, and can be brough
   await expect(denver.event('off</b>')).toBeHidden();
   await denver.page.getByLabel('Deleted events').check();
   await denver.event('off</b>').click();
-  await denver.panel.getByRole('button', { name: 'Bring it back' }).click();
+  await denver.panel.getByRole('button', { name: 'Restore' }).click();
   await expect(core.event('off</b>')).toBeVisible();
 });
 
 test('what others change beside it takes nothing that is typed, and only the same field asks', async () => {
   await core.post('/v1/events', event('Contested', 0, '16:00', { uid: 'contested' }));
   await core.calendar('Week');
-  await core.event('Contested').click();
+  await core.event('Contested').dblclick();
   const { panel } = core;
   const title = panel.getByLabel('Title');
   await title.fill('Contested, by Core');
   const patch = (data: object) => core.api.patch('/v1/events/contested', { data });
   expect((await patch({ description: 'Bring the plans' })).ok()).toBe(true);
   await title.press('Enter');
-  await expect(panel.getByLabel('Notes')).toHaveValue('Bring the plans');
+  await expect(panel.getByLabel('Description')).toHaveValue('Bring the plans');
   expect((await core.get('/v1/events/contested')).title).toBe('Contested, by Core');
 
   await title.fill('Mine');
@@ -243,22 +244,22 @@ test('what others change beside it takes nothing that is typed, and only the sam
   await title.press('Enter');
   await expect(panel.getByRole('alert')).toContainText('Theirs');
   await expect(title).toHaveValue('Mine');
-  await panel.getByRole('button', { name: 'Use mine' }).click();
+  await panel.getByRole('button', { name: 'Keep mine' }).click();
   await expect.poll(async () => (await core.get('/v1/events/contested')).title).toBe('Mine');
 });
 
 test('what is typed outlives a session, a lost connection and a reload', async () => {
   await core.post('/v1/events', event('Kept', 0, '17:00', { uid: 'kept' }));
   await core.calendar('Week');
-  await core.event('Kept').click();
+  await core.event('Kept').dblclick();
   const { page, panel } = core;
   const context = page.context();
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   await context.setOffline(true);
-  await expect(page.getByText('No connection.')).toBeVisible();
+  await expect(page.getByText('You’re offline.')).toBeVisible();
   await expect(core.event('Kept')).toBeVisible();
-  await panel.getByLabel('Notes').pressSequentially('Typed without a connection');
-  await panel.getByLabel('Notes').press('Tab');
+  await panel.getByLabel('Description').pressSequentially('Typed without a connection');
+  await panel.getByLabel('Description').press('Tab');
   await expect(panel.getByRole('alert')).toBeVisible();
   await context.setOffline(false);
   await expect.poll(async () => (await core.get('/v1/events/kept')).description, { timeout: 20_000 }).toBe('Typed without a connection');
@@ -269,12 +270,12 @@ test('what is typed outlives a session, a lost connection and a reload', async (
   await page.reload();
   await expect(panel.getByLabel('Title')).toHaveValue('Half of an idea');
   await context.clearCookies();
-  const again = page.getByRole('dialog', { name: /session has ended/ });
-  await panel.getByRole('button', { name: 'Add', exact: true }).dispatchEvent('click');
+  const again = page.getByRole('dialog', { name: /session has expired/ });
+  await panel.getByRole('button', { name: 'Save', exact: true }).dispatchEvent('click');
   await expect(again).toBeVisible();
-  await again.getByText('I run Fasti here').click();
+  await again.getByText('Administrator sign-in').click();
   await again.getByLabel('Token').fill(core.node.token);
-  await again.getByRole('button', { name: 'Log in as operator' }).click();
+  await again.getByRole('button', { name: 'Sign in as administrator' }).click();
   await expect(again).toBeHidden();
   await expect(page.getByText('“Half of an idea” was added.')).toBeVisible();
 });
@@ -286,7 +287,7 @@ test('a field that is edited two ways while offices are cut off is decided by on
   await expect(denver.event('Retreat')).toBeVisible();
   await core.cut(denver);
   for (const [office, title] of [[core, 'Retreat in Rome'], [denver, 'Retreat in Paris']] as const) {
-    await office.event('Retreat').click();
+    await office.event('Retreat').dblclick();
     await office.panel.getByLabel('Title').fill(title);
     await office.panel.getByLabel('Title').press('Enter');
     await expect(office.event(title)).toBeVisible();
@@ -298,14 +299,14 @@ test('a field that is edited two ways while offices are cut off is decided by on
     await office.go('today');
   }
   const need = denver.page.getByRole('article', { name: /Retreat/ });
-  await expect(need).toContainText('has two titles');
+  await expect(need).toContainText('has conflicting titles');
   // A slip of the mouse brings the question back.
   await need.getByRole('button', { name: /Rome/ }).click();
   await expect(need).toBeHidden();
   await denver.undo('You chose');
   await need.getByRole('button', { name: /Paris/ }).click();
   await denver.doItNow();
-  for (const office of [core, denver]) await expect(office.page.getByText('Nothing waits for you.')).toBeVisible();
+  for (const office of [core, denver]) await expect(office.page.getByText('You’re all caught up.')).toBeVisible();
   await core.calendar('Week');
   await expect(core.event('Retreat in Paris')).toBeVisible();
 });
@@ -325,14 +326,14 @@ test('whoever wants it is told by the browser what needs them while they look el
   await core.post('/v1/events', event('Outing', 0, '12:00', { uid: 'outing' }));
   await denver.page.reload();
   await denver.go('today');
-  await denver.page.getByLabel('Tell me in this browser').check();
+  await denver.page.getByLabel('Show desktop notifications').check();
   await denver.page.evaluate(() => Object.defineProperty(document, 'visibilityState', { get: () => 'hidden' }));
-  await expect(denver.page.getByText('Nothing waits for you.')).toBeVisible();
+  await expect(denver.page.getByText('You’re all caught up.')).toBeVisible();
   await apart('outing', { title: 'Outing by bus' }, { title: 'Outing by train' });
-  await expect.poll(() => denver.page.evaluate(() => (window as any).told), { timeout: 40_000 }).toEqual([expect.stringContaining('has two titles')]);
+  await expect.poll(() => denver.page.evaluate(() => (window as any).told), { timeout: 40_000 }).toEqual([expect.stringContaining('has conflicting titles')]);
   await denver.page.getByRole('article', { name: /Outing/ }).getByRole('button', { name: /train/ }).click();
   await denver.doItNow();
-  await expect(denver.page.getByText('Decided')).toBeVisible();
+  await expect(denver.page.getByText('Resolved')).toBeVisible();
 });
 
 test('a series is moved at one office and one of it at another: it takes place once, where somebody says', async () => {
@@ -344,14 +345,14 @@ test('a series is moved at one office and one of it at another: it takes place o
   await expect(need).toContainText('while Core moved the series', { timeout: 40_000 });
   await denver.calendar('Day', dayFromToday(8));
   await expect(denver.event('Choir')).toHaveCount(1);
-  await expect(denver.event('Choir')).toContainText('10');
+  await expect(denver.event('Choir')).toContainText('10:00 –');
   await denver.go('today');
   await need.getByRole('button', { name: /2:00/ }).click();
   await denver.doItNow();
-  await expect(denver.page.getByText('Nothing waits for you.')).toBeVisible();
+  await expect(denver.page.getByText('You’re all caught up.')).toBeVisible();
   await core.calendar('Day', dayFromToday(8));
   await expect(core.event('Choir')).toHaveCount(1);
-  await expect(core.event('Choir')).toContainText('2');
+  await expect(core.event('Choir')).toContainText('2:00 –');
 });
 
 test('an event that one office moves while another makes it longer asks with both whole times', async () => {
@@ -369,7 +370,7 @@ test('an event that one office moves while another makes it longer asks with bot
 test('a room says whether it is free before one saves; a time is found, and the room changed', async () => {
   const { page } = core;
   await core.go('rooms');
-  await expect(page.getByText('Nothing can be booked yet')).toBeVisible();
+  await expect(page.getByText('No rooms yet')).toBeVisible();
   await page.getByRole('button', { name: 'New room…' }).click();
   await page.getByLabel('Name').fill('Room 1');
   await page.getByRole('dialog').getByRole('button', { name: 'Add' }).click();
@@ -381,23 +382,23 @@ test('a room says whether it is free before one saves; a time is found, and the 
   await denver.calendar('Day', dayFromToday(1));
   await denver.page.getByRole('button', { name: 'New event' }).click();
   await denver.panel.getByLabel('Title').fill('Interview');
-  await denver.panel.getByLabel('Begins', { exact: true }).fill(dayFromToday(1));
-  await denver.panel.getByLabel('Begins at').fill('13:00');
+  await denver.panel.getByLabel('Start date', { exact: true }).fill(dayFromToday(1));
+  await denver.panel.getByLabel('Start time').fill('13:00');
   const room = denver.panel.getByLabel('Room');
-  await expect(room.getByRole('option').nth(1)).toHaveText('Attic — free');
-  await expect(room.getByRole('option').nth(2)).toContainText('taken by Core until 2:00');
+  await expect(room.getByRole('option').nth(1)).toHaveText('Attic — available');
+  await expect(room.getByRole('option').nth(2)).toContainText('booked by Core until 2:00');
   await room.selectOption({ index: 2 });
-  await expect(denver.panel.getByRole('status').first()).toContainText('free from 2:00');
+  await expect(denver.panel.getByRole('status').first()).toContainText('available at 2:00');
   await denver.panel.getByRole('button', { name: 'Find a time' }).click();
   await expect(denver.page.getByRole('group', { name: 'Core' }).getByText('Board')).toBeVisible();
-  await expect(denver.page.getByRole('button', { name: /^Core has nothing from 2:00/ })).toBeVisible();
+  await expect(denver.page.getByRole('button', { name: /^Core is free from 2:00/ })).toBeVisible();
   await denver.page.getByRole('button', { name: /^Book Room 1, free 2:00/ }).click();
-  await expect(denver.panel.getByLabel('Begins at')).toHaveValue('14:00');
-  await denver.panel.getByRole('button', { name: 'Add', exact: true }).click();
+  await expect(denver.panel.getByLabel('Start time')).toHaveValue('14:00');
+  await denver.panel.getByRole('button', { name: 'Save', exact: true }).click();
   await expect(denver.event('Interview')).toContainText('Room 1');
 
-  await denver.event('Interview').click();
-  await room.selectOption({ label: 'Attic — free' });
+  await denver.event('Interview').dblclick();
+  await room.selectOption({ label: 'Attic — available' });
   const booked = async () => (await core.get('/v1/bookings?state=settled')).bookings.filter((it: any) => it.title === 'Interview').map((it: any) => it.resource_name);
   await expect.poll(booked).toEqual(['Attic']);
 
@@ -421,12 +422,12 @@ test('a room that two offices book while they are cut off: who lost it is told, 
   await expect(need).toContainText('“Concert” (Core) has Hall', { timeout: 40_000 });
   // It is no matter of Core's.
   await core.go('today');
-  await expect(core.page.getByText('1 thing waits for others')).toBeVisible();
+  await expect(core.page.getByText('1 item waiting on others')).toBeVisible();
   await need.getByRole('button', { name: /11:00/ }).click();
   await denver.doItNow();
   await expect(need).toBeHidden();
   await denver.calendar('Day', dayFromToday(1));
-  await expect(denver.event('Chess')).toContainText('11:00');
+  await expect(denver.event('Chess')).toHaveAccessibleName(/11:00.AM –/);
 });
 
 test('events stay in sight however many policies run, and a day says how many more it has', async () => {
@@ -438,7 +439,7 @@ test('events stay in sight however many policies run, and a day says how many mo
   for (let hour = 0; hour < count; hour++) await core.post('/v1/events', event(`Visit ${hour}`, day, `${String(7 + hour).padStart(2, '0')}:00`));
   await core.calendar('Month', dayFromToday(day));
   await expect(core.event('Visit 0')).toBeVisible();
-  await expect(core.shown.getByText('In force')).toBeVisible();
+  await expect(core.shown.getByText('In effect')).toBeVisible();
   const more = core.shown.getByRole('button', { name: /^\+\d+ more/ });
   const named = new Date(`${dayFromToday(day)}T12:00:00Z`).toLocaleDateString('en-US', { month: 'short', day: 'numeric' });
   const shown = await core.shown.locator(`[data-entry][aria-label*="${named}"]`).count();
@@ -456,39 +457,40 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByRole('button', { name: 'New policy' }).click();
   await page.getByLabel('Number').fill('YSP-2027');
   await page.getByLabel('Title').fill('Youth sports');
-  await page.getByLabel('First day').fill(dayFromToday(0));
-  await page.getByLabel('Last day').fill(dayFromToday(3));
+  await page.getByLabel('Effective date').fill(dayFromToday(0));
+  await page.getByLabel('End date').fill(dayFromToday(3));
   await page.getByLabel('Text').fill('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Publish' }).click();
   await denver.doItNow();
   await expect(page.locator('article')).toContainText('Half of the equipment is paid.');
-  await page.getByRole('button', { name: 'Ask for approval' }).click();
+  await page.getByRole('button', { name: 'Request approval' }).click();
   await denver.doItNow();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
-  await expect(page.getByText('Waits for an approver at Core')).toBeVisible();
-  await expect(page.getByRole('button', { name: 'Approve and sign' })).toBeHidden();
+  await expect(page.getByText('Waiting for an approver at Core')).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Approve', exact: true })).toBeHidden();
 
   const kim = await Office.open(browser, core.node);
   await kim.page.goto('/');
   await kim.logInAs('Kim', 'approver');
+  await kim.page.getByRole('link', { name: /^Today/ }).click();
   const need = kim.page.getByRole('article', { name: 'Youth sports' });
-  await expect(need).toContainText('Denver asks you to approve');
-  await need.getByRole('link', { name: 'Read' }).click();
+  await expect(need).toContainText('Denver requested your approval');
+  await need.getByRole('link', { name: 'Review' }).click();
   await expect(kim.page.locator('article')).toContainText('Half of the equipment is paid.');
-  await kim.page.getByRole('button', { name: 'Approve and sign' }).click();
+  await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
   await kim.doItNow();
   await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
   await expect(page.getByText('2 of 2 offices')).toBeVisible();
 
   await page.getByRole('button', { name: 'Propose a change' }).click();
   await page.getByLabel('Text').fill('Two thirds of the equipment is paid.');
-  await page.getByRole('button', { name: 'Save and ask for approval' }).click();
+  await page.getByRole('button', { name: 'Save and request approval' }).click();
   await denver.doItNow();
-  const changes = kim.page.getByRole('region', { name: 'Changed since it was approved' });
+  const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
   await expect(changes.locator('del')).toContainText(['Half']);
   await expect(changes.locator('ins')).toContainText(['Two']);
-  await kim.page.getByRole('button', { name: 'I have read it again' }).click();
-  await kim.page.getByRole('button', { name: 'Approve and sign' }).click();
+  await kim.page.getByRole('button', { name: 'I’ve reviewed the update' }).click();
+  await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
   await kim.doItNow();
   await expect(changes).toBeHidden();
 
@@ -496,9 +498,9 @@ test('a policy is published with its text, read by its approver, signed, changed
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
   await expect(changes).toContainText('Nothing');
   await expect(page.getByText('Nothing is paid.', { exact: true })).toBeVisible();
-  await page.getByRole('button', { name: 'Drop the change' }).click();
+  await page.getByRole('button', { name: 'Discard change' }).click();
   await expect(changes).toBeHidden();
-  await expect(kim.page.getByText('approved', { exact: true })).toBeVisible();
+  await expect(kim.page.getByText('Approved', { exact: true })).toBeVisible();
   await kim.close();
 
   await core.go('report');
@@ -512,7 +514,7 @@ test('events and policies are found from anywhere', async () => {
   await page.keyboard.press('/');
   await page.keyboard.type('harbour in-spection');
   await page.getByRole('link', { name: /Bridge inspection/ }).click();
-  await expect(core.panel.getByLabel('Title')).toHaveValue('Bridge inspection');
+  await expect(core.panel.getByRole('heading')).toHaveText('Bridge inspection');
 
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'PIER', title: 'Piers', start_date: dayFromToday(300), description: 'No ferries at night.' } });
   const recurrenceOverrides = { [at(301, '10:00')]: { title: 'Counting ferries' } };
@@ -521,14 +523,14 @@ test('events and policies are found from anywhere', async () => {
   await page.keyboard.type('ferries');
   await expect(page.getByRole('link', { name: /^Piers/ })).toBeVisible();
   await page.getByRole('link', { name: /^Counting ferries/ }).click();
-  await expect(core.panel.getByLabel('Title')).toHaveValue('Counting ferries');
+  await expect(core.panel.getByRole('heading')).toHaveText('Counting ferries');
 });
 
 test('the page speaks the reader’s language', async ({ browser }) => {
   for (const [locale, words, invite, line] of [
-    ['de-DE', 'Für Sie zu tun', 'Amt einladen', 'Yoga jeden Dienstag und Donnerstag um 10 bis 28. Februar'],
-    ['es-ES', 'Le espera', 'Invitar a una oficina', 'Yoga cada martes y jueves a las 10 hasta el 28 de febrero'],
-    ['fr-FR', 'Vous attend', 'Inviter un bureau', 'Yoga chaque mardi et jeudi à 10h jusqu’au 28 février'],
+    ['de-DE', 'Zu erledigen', 'Amt einladen', 'Yoga jeden Dienstag und Donnerstag um 10 bis 28. Februar'],
+    ['es-ES', 'Requiere su atención', 'Invitar a una oficina', 'Yoga cada martes y jueves a las 10 hasta el 28 de febrero'],
+    ['fr-FR', 'À traiter', 'Inviter un bureau', 'Yoga chaque mardi et jeudi à 10h jusqu’au 28 février'],
   ] as const) {
     const office = await Office.open(browser, core.node, { locale });
     const { path } = await core.post('/v1/session/link', {});
@@ -560,18 +562,20 @@ test('a system that was down is delivered to again when somebody asks for it', a
   try {
     const { page } = core;
     await core.go('systems');
-    await page.getByRole('button', { name: 'Add a system' }).click();
+    await page.getByRole('button', { name: 'Add integration' }).click();
+    await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('Name').fill('CRM');
-    await page.getByLabel('Address').fill(`http://127.0.0.1:${(system.address() as AddressInfo).port}/`);
-    await page.getByLabel('begin with all that is there already').check();
-    await page.getByRole('button', { name: 'Add', exact: true }).click();
+    await page.getByLabel('URL').fill(`http://127.0.0.1:${(system.address() as AddressInfo).port}/`);
+    await page.getByLabel('Include existing events').check();
+    await page.getByRole('button', { name: 'Connect' }).click();
     await expect(page.locator('code.secret')).toContainText('whsec_');
     // The next one is asked about anew.
-    await expect(page.getByLabel('begin with all that is there already')).not.toBeChecked();
+    await page.getByRole('button', { name: /^Webhook/ }).click();
+    await expect(page.getByLabel('Include existing events')).not.toBeChecked();
     const more = Array.from({ length: 11 }, (_, n) => event(`More ${n}`, 0, '18:00', { uid: `more-${n}` }));
     await core.post('/v1/events', [event('Owed', 0, '18:00', { uid: 'owed' }), ...more]);
     const crm = page.getByRole('article', { name: 'CRM' });
-    await expect(crm).toContainText(/\d+ changes wait/);
+    await expect(crm).toContainText(/\d+ changes pending/);
     await expect(crm).toContainText('500');
     // However many wait, they hide nothing else; and they have the names that people know.
     await expect(crm.getByRole('listitem')).toHaveCount(10);
@@ -579,22 +583,22 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await expect(crm.getByRole('listitem').filter({ hasText: 'Owed' })).toBeVisible();
     // Not before the click: the node tries again by itself too, and the button would be gone.
     await page.route('**/v1/subscriptions/CRM', (route) => ((isDown = false), route.continue()));
-    await crm.getByRole('button', { name: 'Deliver now' }).click();
-    await expect(crm).toContainText('Nothing waits');
-    await expect(crm.getByRole('button', { name: 'Deliver now' })).toBeHidden();
+    await crm.getByRole('button', { name: 'Retry now' }).click();
+    await expect(crm).toContainText('Up to date');
+    await expect(crm.getByRole('button', { name: 'Retry now' })).toBeHidden();
     expect(taken).toContain('owed');
     // All of it once more, for a system that lost what it had.
     taken.length = 0;
-    const again = page.getByRole('dialog', { name: 'Deliver again to CRM' });
-    await crm.getByRole('button', { name: 'Deliver again…' }).click();
-    await again.getByRole('radio', { name: 'everything' }).check();
-    await again.getByRole('button', { name: 'Deliver again' }).click();
+    const again = page.getByRole('dialog', { name: 'Resend to CRM' });
+    await crm.getByRole('button', { name: 'Resend…' }).click();
+    await again.getByRole('radio', { name: 'Everything' }).check();
+    await again.getByRole('button', { name: 'Resend' }).click();
     await expect(again).toBeHidden();
     await expect.poll(() => taken).toContain('owed');
     // Nothing was given up: unless told otherwise, it gets what is new.
     taken.length = 0;
-    await crm.getByRole('button', { name: 'Deliver again…' }).click();
-    await again.getByRole('button', { name: 'Deliver again' }).click();
+    await crm.getByRole('button', { name: 'Resend…' }).click();
+    await again.getByRole('button', { name: 'Resend' }).click();
     await expect.poll(() => taken).toContain('owed');
   } finally {
     system.close();
@@ -604,44 +608,46 @@ test('a system that was down is delivered to again when somebody asks for it', a
 test('whoever comes first is led through; an app password logs in, and is worth nothing once taken back', async ({ browser }) => {
   const { page } = core;
   await core.go('start');
-  await page.getByLabel('Its name').fill('Boston');
-  await page.getByRole('button', { name: 'Make a ticket' }).click();
+  await page.getByLabel('Office name').fill('Boston');
+  await page.getByRole('button', { name: 'Create invite code' }).click();
   await expect(page.getByText(/^fasti join [^ ]+\nfasti run$/)).toBeVisible();
-  await page.getByLabel('Name', { exact: true }).first().fill('ann');
-  await page.getByRole('button', { name: 'Make a password' }).click();
+  await page.getByRole('textbox', { name: 'Username' }).fill('ann');
+  await page.getByRole('button', { name: 'Add user' }).click();
   // Nobody types these.
   await page.getByRole('button', { name: 'Copy: Password' }).click();
   await expect(page.getByText('Copied: Password')).toBeVisible();
-  await expect(page.getByText(/\/dav\/$/)).toBeVisible();
 
   const ann = await Office.open(browser, core.node);
   await ann.page.goto('/');
-  await ann.page.getByLabel('Name').fill('ann');
-  await ann.page.getByLabel('App password').fill('wrong');
-  await ann.page.getByRole('button', { name: 'Log in', exact: true }).click();
-  await expect(ann.page.getByRole('alert')).toContainText('The name or the password is wrong');
-  await ann.page.getByLabel('App password').clear();
-  await ann.page.getByLabel('App password').press('ControlOrMeta+V');
-  await ann.page.getByRole('button', { name: 'Log in', exact: true }).click();
-  await expect(ann.page.getByRole('heading', { name: 'Needs you' })).toBeVisible();
+  await ann.page.getByLabel('Username').fill('ann');
+  await ann.page.getByLabel('Password').fill('wrong');
+  await ann.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  await expect(ann.page.getByRole('alert')).toContainText('Incorrect username or password');
+  await ann.page.getByLabel('Password').clear();
+  await ann.page.getByLabel('Password').press('ControlOrMeta+V');
+  await ann.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  await expect(ann.page.getByRole('button', { name: 'My calendar', pressed: true })).toBeVisible();
+  await ann.go('apps');
+  await ann.page.getByRole('button', { name: 'Thunderbird' }).click();
+  await expect(ann.page.getByText(/\/dav\/$/)).toBeVisible();
   await ann.go('network');
   await expect(ann.page.getByRole('button', { name: /Remove/ })).toBeHidden();
   await core.api.delete('/v1/users/ann');
-  await expect(ann.page.getByRole('dialog', { name: /session has ended/ })).toBeVisible();
+  await expect(ann.page.getByRole('dialog', { name: /session has expired/ })).toBeVisible();
   await ann.close();
 });
 
 test('the network shows who is away and behind', async () => {
   await core.go('network');
   const row = core.page.getByRole('row', { name: /^Denver/ });
-  await expect(row).toContainText('connected', { timeout: 40_000 });
-  await expect(row).toContainText('has everything');
+  await expect(row).toContainText('Online', { timeout: 40_000 });
+  await expect(row).toContainText('Up to date');
   await core.cut(denver);
-  await expect(row).toContainText('away');
+  await expect(row).toContainText('Offline');
   await core.post('/v1/events', { '@type': 'Event', title: 'Unheard', start: `${dayFromToday(0)}T20:00:00`, duration: 'PT1H' });
   await expect(row).toContainText(/\d+ changes? behind/);
   await core.cut();
-  await expect(row).toContainText('has everything', { timeout: 40_000 });
+  await expect(row).toContainText('Up to date', { timeout: 40_000 });
 });
 
 test('on a slow line, however fast one leafs through the calendar, every week has its events', async () => {
@@ -649,7 +655,7 @@ test('on a slow line, however fast one leafs through the calendar, every week ha
   await core.calendar('Week');
   await expect(core.event('Market 0')).toBeVisible();
   await slow(core);
-  const after = core.page.getByRole('button', { name: 'Next' });
+  const after = core.page.getByRole('button', { name: 'Next', exact: true });
   for (let click = 0; click < 3; click++) await after.click();
   await expect(core.event('Market 21')).toBeVisible();
   for (const day of [28, 35]) {
@@ -674,13 +680,13 @@ test('on a slow line the report says what it is of, while its day is typed as we
   });
   const tomorrow = dayFromToday(1);
   const [year, month, day] = tomorrow.split('-');
-  await page.getByLabel('As of the end of').focus();
+  await page.getByLabel('As of').focus();
   await page.keyboard.type(`${month}${day}${year}`, { delay: 120 });
   await expect(page.getByText(`${Number(day)}, ${year}, 11:59 PM (America/Denver)`)).toBeVisible();
   await expect(policy).toBeVisible();
   expect((await shown.jsonValue()).filter((text) => text.includes('No policy'))).toEqual([]);
 
-  await page.getByLabel('As of the end of').fill('2001-01-01');
+  await page.getByLabel('As of').fill('2001-01-01');
   await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();
   await expect(page.getByText('as of Jan 1, 2001')).toBeVisible();

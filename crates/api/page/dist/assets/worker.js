@@ -18,8 +18,9 @@ async function answer(event) {
   const fresh = await fetch(event.request).catch(() => Response.error());
   if (fresh.ok && event.request.mode === 'navigate') event.waitUntil(keep(fresh.clone()));
   // A proxy answers for a node that is down.
-  const isAway = fresh.type === 'error' || fresh.status >= 502;
-  return (isAway && (await caches.match(event.request, { ignoreSearch: true, ignoreVary: true }))) || fresh;
+  // After an upgrade, only the cache has the scripts of a page that is still open.
+  const isAway = fresh.type === 'error' || fresh.status >= 502 || fresh.status === 404;
+  return (isAway && (await caches.match(event.request, { ignoreSearch: fresh.status !== 404, ignoreVary: true }))) || fresh;
 }
 
 addEventListener('install', (event) => {

@@ -3,8 +3,9 @@
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
   import { atHour, format, wall } from '../lib/time';
-  import { dayAfterLast, whereOf, type Entry } from './entries';
+  import { dayAfterLast, marksOf, whereOf, type Entry } from './entries';
   import type { Flag } from './flags';
+  import Marks from './Marks.svelte';
 
   interface Props {
     /** Days that are shown, if something is on them. */
@@ -20,7 +21,7 @@
   const dayName = format({ weekday: 'long', day: 'numeric', month: 'long' });
   const ends = $derived(new Map(entries.map((it) => [it, dayAfterLast(it)])));
   const about = (it: Entry) =>
-    [whereOf(it), it.mark === 'tentative' && t.event.tentative, it.occurrence?.approval?.changed && t.policies.changed, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
+    [whereOf(it), ...marksOf(it), it.mark === 'tentative' && t.event.tentative, it.occurrence?.approval?.changed && t.policies.changed, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
       .filter(Boolean).join(' · ');
   const filled = $derived(
     days
@@ -42,10 +43,10 @@
       {#each flags as flag (flag)}<li><a class="flag" href={flag.href}>{flag.text}</a></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
-          <button type="button" class="row" class:cancelled={entry.isCancelled} data-mark={entry.mark} data-entry={entry.id} onclick={() => open(entry)}>
-            <time>{entry.isWholeDays || entry.start.slice(0, 10) < day ? t.today.wholeDay : `${atHour(entry.start)} – ${atHour(entry.end)}`}</time>
+          <button type="button" class="row" class:cancelled={entry.isCancelled} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
+            <time>{entry.isWholeDays || entry.start.slice(0, 10) < day ? t.today.wholeDay : [entry.start, entry.end].map((time) => atHour(time).replace(' ', '\u00a0')).join(' – ')}</time>
             <span class="dot" style:background-color={directory.colourOf(entry.calendar)}></span>
-            <span><span class="what">{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>
+            <span><span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>
           </button>
         </li>
       {/each}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte';
   import { MediaQuery } from 'svelte/reactivity';
+  import Icon from '../lib/Icon.svelte';
   import { isShortcut } from '../lib/keys';
   import { notices } from '../lib/notices.svelte';
   import { route } from '../lib/route.svelte';
@@ -13,13 +14,15 @@
   import { hasVersions, isPart, parentOf } from './effective';
   import { addressOf, idOf, isSaved, type Actions } from './entries';
   import EventPanel from './EventPanel.svelte';
-  import type { Scope } from './moving';
+  import { filter } from './filter.svelte';
+  import type { Scope, Span } from './moving';
   import NewEvent from './NewEvent.svelte';
   import Period from './Period.svelte';
   import { VIEWS, daysOf, firstOf, isView, step, titleOf, type View } from './periods';
   import QuickAdd from './QuickAdd.svelte';
   import ScopeDialog from './ScopeDialog.svelte';
   import Sidebar from './Sidebar.svelte';
+  import { swipe } from './swipe';
   import { whereIs } from './where';
   import { look } from './writes';
 
@@ -91,7 +94,10 @@
     try {
       const { day, ...found } = await whereIs(route.parts[3]!, route.parts[4] ?? null, date);
       // Whoever is typing stays with what they type in.
-      if (id === openId && !edits.open?.isDirty) route.replace('calendar', view, near(day), ...addressOf(found));
+      if (id !== openId || edits.open?.isDirty) return;
+      // The address was right, so the event is another person's.
+      if (idOf(found) === id && near(day) === date) filter.isMine = false;
+      route.replace('calendar', view, near(day), ...addressOf(found));
     } catch (error) {
       notices.fail(error);
     }
@@ -105,7 +111,8 @@
 
   const isNew = $derived(drafts.open !== null && openId === null);
   /** Where the panel is a sheet over the calendar, the keyboard stays out from under it. */
-  const isNarrow = new MediaQuery('max-width: 60rem');
+  const isNarrow = new MediaQuery('screen and (max-width: 60rem)');
+  const isPhone = new MediaQuery('screen and (max-width: 40rem)');
   const inert = $derived(isNarrow.current && (isNew || edits.open !== null));
   let stage: HTMLElement;
   async function close() {
@@ -118,6 +125,13 @@
   }
 
   let asked = $state.raw<{ title: string; canSplit: boolean; choose: (scope: Scope | null) => void } | null>(null);
+  function begin(span: Span) {
+    if (!login.mayEdit) return;
+    go(date);
+    drafts.begin(span);
+  }
+  const beginNext = () => begin(nextHour(near(today()) === date ? today() : date));
+
   const actions: Actions = {
     open({ occurrence }) {
       const policy = occurrence && parentOf(occurrence.master);
@@ -126,12 +140,12 @@
     },
     showDay: (day) => route.go('calendar', 'day', day),
     add(span) {
-      if (!login.mayEdit) return;
-      go(date);
-      drafts.begin(span);
+      // A click beside a card only closes it.
+      if (document.querySelector('.panel.reading')) return void close();
+      begin(span);
     },
     async move(entry, span) {
-      if (!isSaved(entry)) return actions.add(span);
+      if (!isSaved(entry)) return begin(span);
       const isOne = entry.occurrence.recurrence_id === null;
       const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), choose }));
       asked = null;
@@ -151,36 +165,55 @@
     else if (event.key === 't') go(today());
     else if (event.key === 'ArrowLeft') leaf(-1);
     else if (event.key === 'ArrowRight') leaf(1);
-    else if (event.key === 'Delete' && edits.open?.mayChange) void edits.open.remove(close);
+    else if (event.key === 'e') panel?.startEditing();
+    else if (event.key === 'Delete' && edits.open?.mayChange) panel?.remove();
+  }
+
+  let panel = $state<ReturnType<typeof EventPanel>>();
+  /** What a double-click began on, if that was in the calendar. Its first click has opened a panel, possibly under the pointer. */
+  let firstTarget: Element | null = null;
+  function guardDoubleClick(event: MouseEvent) {
+    const target = event.target as Element;
+    if (event.detail < 2) return void (event.type === 'mousedown' && (firstTarget = stage.contains(target) ? target : null));
+    if (!firstTarget) return;
+    event.preventDefault();
+    if (!stage.contains(target)) event.stopPropagation();
+    if (event.type === 'click' && firstTarget.closest('[data-entry]')) panel?.startEditing();
   }
 </script>
 
-<svelte:window onkeydown={keys} />
+<svelte:window onkeydown={keys} onmousedowncapture={guardDoubleClick} onclickcapture={guardDoubleClick} />
 
-<div class="calendar" class:split={edits.open || isNew}>
+<div class="calendar">
   <header class="bar" {inert}>
-    <h1 aria-live="polite">{titleOf(view, date)}</h1>
-    <div class="group">
+    <button type="button" class="plain opens-side" popovertarget="side" aria-label={t.calendar.calendars}><Icon name="menu" /></button>
+    <h1 aria-live="polite">{titleOf(view, date, isPhone.current)}</h1>
+    <div class="group pages">
       <button type="button" class="arrow" aria-label={t.calendar.before} onclick={() => leaf(-1)}>‹</button>
       <button type="button" onclick={() => go(today())}>{t.calendar.today}</button>
       <button type="button" class="arrow" aria-label={t.calendar.after} onclick={() => leaf(1)}>›</button>
     </div>
-    <div class="group" role="group" aria-label={t.menu.views}>
-      {#each VIEWS as it (it)}<button type="button" aria-pressed={it === view} onclick={() => choose(it)}>{t.calendar[it]}</button>{/each}
-    </div>
-    <button type="button" class="opens-side" popovertarget="side">{t.calendar.calendars}</button>
-    {#if login.mayEdit}<QuickAdd day={date} show={(day) => go(near(day))} begin={() => actions.add(nextHour(near(today()) === date ? today() : date))} />{/if}
+    {#if isPhone.current}
+      <select aria-label={t.calendar.view} bind:value={() => view, choose}>{#each VIEWS as name (name)}<option value={name}>{t.calendar[name]}</option>{/each}</select>
+      {#if login.mayEdit && !inert}<button type="button" class="primary floating" aria-label={t.event.new} onclick={beginNext}><Icon name="plus" /></button>{/if}
+    {:else}
+      <div class="group" role="group" aria-label={t.menu.views}>
+        {#each VIEWS as it (it)}<button type="button" aria-pressed={it === view} onclick={() => choose(it)}>{t.calendar[it]}</button>{/each}
+      </div>
+      <button type="button" class="plain" aria-label={t.report.print} title={t.report.print} onclick={() => print()}><Icon name="print" /></button>
+      {#if login.mayEdit}<QuickAdd day={date} show={(day) => go(near(day))} begin={beginNext} />{/if}
+    {/if}
   </header>
   <!-- Orca looks for buttons anew only when something around the focus comes or goes. -->
   {#key shown}<hr class="hidden" />{/key}
-  <div class="stage" role="group" aria-label={titleOf(view, date)} tabindex="-1" {inert} bind:this={stage}>
+  <div class="stage" role="group" aria-label={titleOf(view, date)} tabindex="-1" {inert} bind:this={stage} {@attach swipe(leaf)}>
     {#each drawn as key (key)}
       {@const [view, first] = key.split(' ') as [View, string]}
       <Period {view} {first} isShown={key === shown} {actions} bind:this={periods[key]} />
     {/each}
   </div>
   {#if edits.open}
-    {#key edits.open}<EventPanel edit={edits.open} {close} />{/key}
+    {#key edits.open}<EventPanel edit={edits.open} {close} bind:this={panel} />{/key}
   {:else if isNew}
     <NewEvent {close} show={(day) => go(near(day))} />
   {/if}

@@ -1,32 +1,34 @@
-<!-- An event beside the calendar. Each field saves by itself, and only what was changed is sent: what others change
+<!-- An open event: a card to read, or its editor. In the editor, each field saves by itself, and only what was changed is sent: what others change
 meanwhile shows in the others. -->
 <script lang="ts">
-  import { onMount, untrack } from 'svelte';
+  import { untrack } from 'svelte';
   import { inTurn, segment } from '../lib/api';
-  import { directory } from '../lib/directory.svelte';
   import { notices, type Undo } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { atDay, atMoment, readersZone } from '../lib/time';
+  import { atDay, atMoment } from '../lib/time';
   import type { Edit as Written } from '../lib/types';
   import { signer } from '../views/said';
+  import { attendeesOf } from './attendees';
+  import { beside } from './beside';
   import type { Edit } from './edits.svelte';
   import { hasVersions, isApproved } from './effective';
   import { told } from './entries';
+  import EventDetails from './EventDetails.svelte';
   import Fields from './Fields.svelte';
   import { entryOf } from './form';
-  import { isWholeDays } from './moving';
+  import type { Scope } from './moving';
+  import ScopeDialog from './ScopeDialog.svelte';
   import { bookAgain, changeShown, restore } from './writes';
 
   let props: { edit: Edit; close: () => void } = $props();
   // A field that is left as this closes still has to reach its own event.
   const { edit, close } = untrack(() => ({ ...props }));
 
-  const { uid, recurrence_id, event, master, office, approval } = $derived(edit.occurrence);
+  const { uid, recurrence_id, event, master, approval } = $derived(edit.occurrence);
   const history = reading(() => `/v1/events/${segment(uid)}/history?limit=1`, (it: { edits: Written[] }) => it.edits.at(-1));
-  const madeIn = $derived(event.timeZone && event.timeZone !== readersZone && !isWholeDays(event) ? { zone: event.timeZone, start: event.start ?? '' } : null);
   const entry = $derived(entryOf(edit.before, edit.id));
   const waiting = $derived(edit.bookings.find((it) => it.waits_for && it.state === 'tentative'));
   /** An approver's decision canceled or ended it, which no edit reverses. */
@@ -45,14 +47,36 @@ meanwhile shows in the others. -->
     return done;
   }
 
+  /** A change that could not be saved reopens in the editor. */
+  let wantsEditor = $state(edit.isDirty);
+  const isEditing = $derived(wantsEditor && edit.mayChange);
+  export const startEditing = () => (wantsEditor = true);
+
+  /** The editor has its own choice of occurrences. The card asks. */
+  let isDeleting = $state(false);
+  export function remove() {
+    if (recurrence_id === null || isEditing) void edit.remove(close);
+    else isDeleting = true;
+  }
+  function removeScope(scope: Scope | null) {
+    isDeleting = false;
+    if (!scope) return;
+    edit.scope = scope;
+    void edit.remove(close);
+  }
+
   let panel: HTMLElement;
-  onMount(() => panel.focus());
+  $effect(() => {
+    void isEditing;
+    panel.focus({ preventScroll: true });
+  });
 </script>
 
-<aside class="panel" aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
+<aside class="panel" class:reading={!isEditing} {@attach beside(`[data-entry="${CSS.escape(untrack(() => edit.id))}"]`, !isEditing)} aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
   <header>
-    <h2>{[atDay(edit.before.startDay), directory.officeName(office)].filter(Boolean).join(' · ')}</h2>
-    {#if edit.mayChange}<button type="button" class="plain danger" onclick={() => edit.remove(close)}>{t.event.delete}</button>{/if}
+    <h2>{isEditing ? t.event.editing : edit.before.title}</h2>
+    {#if edit.mayChange && !isEditing}<button type="button" class="plain action" onclick={startEditing}>{t.event.edit}</button>{/if}
+    {#if edit.mayChange}<button type="button" class="plain danger" onclick={remove}>{t.event.delete}</button>{/if}
     <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>
   </header>
   {#if hasVersions(edit.occurrence)}
@@ -67,7 +91,6 @@ meanwhile shows in the others. -->
       {#if login.mayEdit && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
     </p>
   {/if}
-  {#if login.isKnown && !login.mayEdit}<p class="note">{t.problems['editor-only']}</p>{/if}
   {#if waiting}<p class="note">{t.event.bookingWaits(waiting.resource_name, waiting.waits_for!.name)}</p>{/if}
   {#if edit.theirs !== null}
     <div class="note warn stays" role="alert">
@@ -78,32 +101,39 @@ meanwhile shows in the others. -->
   {:else if edit.problem}
     <p class="problem stays" role="alert">{edit.problem} {#if !edit.isWaiting}<button type="button" class="small" onclick={() => edit.discard()}>{t.event.discard}</button>{/if}</p>
   {/if}
-  <form novalidate onsubmit={(event) => (event.preventDefault(), edit.save())}>
-    {#if recurrence_id !== null && edit.mayChange}
-      <fieldset class="scope" disabled={edit.isWaiting}>
-        <legend>{t.event.change}</legend>
-        <label><input type="radio" name="scope" bind:group={edit.scope} value="one" /> {t.event.one}</label>
-        {#if !hasVersions(edit.occurrence)}<label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>{/if}
-        <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
-      </fieldset>
-      {#if edit.alone && edit.scope !== 'one'}
-        <p class="note" role="status">{t.event.wasAlone} <button type="button" class="small" onclick={() => edit.widen()}>{t.event.widen}</button></p>
+  {#if isEditing}
+    <form novalidate onsubmit={(event) => (event.preventDefault(), edit.save())}>
+      {#if recurrence_id !== null}
+        <fieldset class="scope" disabled={edit.isWaiting}>
+          <legend>{t.event.change}</legend>
+          <label><input type="radio" name="scope" bind:group={edit.scope} value="one" /> {t.event.one}</label>
+          {#if !hasVersions(edit.occurrence)}<label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>{/if}
+          <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
+        </fieldset>
+        {#if edit.alone && edit.scope !== 'one'}
+          <p class="note" role="status">{t.event.wasAlone} <button type="button" class="small" onclick={() => edit.widen()}>{t.event.widen}</button></p>
+        {/if}
       {/if}
+      <Fields bind:form={edit.form} {uid} organizer={attendeesOf(master).find(({ isOrganizer }) => isOrganizer)} isOne={recurrence_id !== null && edit.scope === 'one'} changed={() => queueMicrotask(() => edit.theirs === null && edit.save())} />
+      <!-- Without one, Enter does nothing. -->
+      <button type="submit" hidden>{t.event.change}</button>
+    </form>
+    {#if skipped.length > 0}
+      <details class="skipped">
+        <summary>{t.event.skipped} ({skipped.length})</summary>
+        {#each skipped as id (id)}
+          <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(id))}>{t.event.restore}</button>{/if}</p>
+        {/each}
+      </details>
     {/if}
-    <Fields bind:form={edit.form} {uid} {madeIn} isOne={recurrence_id !== null && edit.scope === 'one'} isLocked={!edit.mayChange} changed={() => queueMicrotask(() => edit.theirs === null && edit.save())} />
-    <!-- Without one, Enter does nothing. -->
-    <button type="submit" hidden>{t.event.change}</button>
-  </form>
-  {#if skipped.length > 0}
-    <details class="skipped">
-      <summary>{t.event.skipped} ({skipped.length})</summary>
-      {#each skipped as id (id)}
-        <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(id))}>{t.event.restore}</button>{/if}</p>
-      {/each}
-    </details>
+    <p class="quiet">
+      {#if history.value}{t.event.by(signer(history.value), atMoment(history.value.time))}.{/if}
+      {t.event.savesItself}
+    </p>
+  {:else}
+    <EventDetails {edit} />
   {/if}
-  <p class="quiet">
-    {#if history.value}{t.event.by(signer(history.value), atMoment(history.value.time))}.{/if}
-    {#if edit.mayChange}{t.event.savesItself}{/if}
-  </p>
 </aside>
+{#if isDeleting}
+  <ScopeDialog heading={t.event.deleteWhich} title={edit.before.title} canSplit={!hasVersions(edit.occurrence)} choose={removeScope} />
+{/if}

@@ -1,42 +1,48 @@
 <!-- What an event is made of. Each field calls `changed` once its reader is done with it. -->
 <script lang="ts">
   import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
+  import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { DAY, atWall, firstDayOfWeek, isDay, readersZone, unwall, wall } from '../lib/time';
-  import { hasTimes, spanOf, withStart, type Form } from './form';
-  import { DAYS, weekdayName } from './recurrence';
+  import { firstDayOfWeek, isDay, readersZone } from '../lib/time';
+  import AttendeeField from './AttendeeField.svelte';
+  import { originOf, type Invitee } from './attendees';
+  import FindTime from './FindTime.svelte';
+  import { hasTimes, inZone, spanOf, withStart, type Form } from './form';
+  import { DAYS, alignedTo, describeNth, nthsOf, weekdayName, weekdayOf } from './recurrence';
+  import ReminderSelect from './ReminderSelect.svelte';
   import RoomChoice from './RoomChoice.svelte';
+  import TimeFields from './TimeFields.svelte';
 
   interface Props {
     form: Form;
     /** The event that has it already. */
     uid?: string | undefined;
-    /** Where it was made, if that isn't the reader's zone. */
-    madeIn?: { zone: string; start: string } | null;
+    /** The people whom Find a time lists besides the attendees. */
+    organizer?: Invitee | undefined;
     /** Whether it is about one of a series: calendar, rules and privacy are the series' own. */
     isOne?: boolean;
-    isLocked?: boolean;
     /** Whether to begin with the title. */
     isNew?: boolean;
     changed?: () => void;
   }
-  let { form = $bindable(), uid, madeIn = null, isOne = false, isLocked = false, isNew = false, changed = () => {} }: Props = $props();
+  let { form = $bindable(), uid, organizer, isOne = false, isNew = false, changed = () => {} }: Props = $props();
   const id = $props.id();
 
   const weekdays = [...DAYS.slice(firstDayOfWeek), ...DAYS.slice(0, firstDayOfWeek)];
   const { calendars } = $derived(directory);
-  const onDays = $derived(form.repeat.days.length > 0 ? form.repeat.days : [DAYS[new Date(wall(madeIn?.start ?? form.startDay)).getUTCDay()]!]);
+  const firstDay = $derived(inZone(form, readersZone, form.zone).startDay);
+  const onDays = $derived(form.repeat.days.length > 0 ? form.repeat.days : [weekdayOf(firstDay)]);
   const known = $derived(calendars.some((it) => it.id === form.calendar) || form.calendar === '' ? calendars : [...calendars, { id: form.calendar, title: directory.calendarName(form.calendar) }]);
 
-  const start = (day: string, time: string) => {
-    if (!isDay(day) || time === '') return;
-    form = withStart(form, day, time);
-  };
-  function toggleWhole() {
-    form.isWholeDays = !form.isWholeDays;
-    if (form.isWholeDays || span) return changed();
-    const hour = unwall(wall(`${form.startDay}T${form.startTime}`) + DAY / 24);
-    [form.endDay, form.endTime] = [hour.slice(0, 10), hour.slice(11, 16)];
+  function update(next: Form) {
+    form = isNew && isDay(next.startDay) ? { ...next, repeat: alignedTo(next.repeat, inZone(next, readersZone, next.zone).startDay) } : next;
+  }
+  function pick(day: string, time: string) {
+    update(withStart(form, day, time));
+    changed();
+  }
+  function chooseNth(nth: number) {
+    form.repeat = { ...form.repeat, nth: nth || undefined, days: nth ? [weekdayOf(firstDay)] : [] };
     changed();
   }
   function toggleDay(day: string) {
@@ -48,38 +54,24 @@
     if (isNew) setTimeout(() => title.focus());
   };
   const span = $derived(hasTimes(form) && spanOf(form).end > spanOf(form).start ? spanOf(form) : null);
+
+  let isFinding = $state(false);
+  const people = $derived([organizer ?? directory.me ?? [], form.attendees].flat());
+  const isExternal = ({ address }: Invitee) => originOf(address) === address;
 </script>
 
-<fieldset class="fields" disabled={isLocked}>
+<fieldset class="fields">
   <legend class="hidden">{t.event.event}</legend>
   <textarea {@attach focused} class="title" rows="1" aria-label={t.event.title} placeholder={t.event.title} bind:value={form.title}
     onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); } }}
     onchange={changed}></textarea>
 
-  <!-- Browsers call a time changed while it is still being typed: it counts once it is left. -->
-  <div class="pair">
-    <label for="{id}-start">{t.event.begins}</label>
-    <div class="when">
-      <input id="{id}-start" type="date" value={form.startDay} onchange={(it) => start(it.currentTarget.value, form.startTime)} onblur={changed} required />
-      {#if !form.isWholeDays}
-        <input type="time" aria-label={t.event.beginsAt} value={form.startTime} onchange={(it) => start(form.startDay, it.currentTarget.value)} onblur={changed} required />
-      {/if}
-    </div>
-  </div>
-  <div class="pair">
-    <label for="{id}-end">{form.isWholeDays ? t.event.lastDay : t.event.ends}</label>
-    <div class="when">
-      <input id="{id}-end" type="date" bind:value={form.endDay} onblur={changed} required />
-      {#if !form.isWholeDays}<input type="time" aria-label={t.event.endsAt} bind:value={form.endTime} onblur={changed} required />{/if}
-    </div>
-  </div>
-  <label class="check"><input type="checkbox" checked={form.isWholeDays} onchange={toggleWhole} /> {t.event.wholeDays}</label>
-  {#if madeIn}<p class="quiet">{t.event.zone(readersZone)} {t.event.otherZone(madeIn.zone, atWall(madeIn.start))}</p>{/if}
+  <TimeFields {form} {isOne} {update} {changed} />
 
   {#if !isOne}
     <div class="pair">
       <label for="{id}-repeat">{t.event.repeats}</label>
-      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={changed}>
+      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={() => (form.repeat.nth ? chooseNth(0) : changed())}>
         {#each ['never', 'daily', 'weekly', 'monthly', 'yearly'] as const as frequency (frequency)}<option value={frequency}>{t.event[frequency]}</option>{/each}
         {#if form.repeat.frequency === 'other'}<option value="other">{t.event.own}</option>{/if}
       </select>
@@ -93,15 +85,29 @@
               <button type="button" aria-pressed={onDays.includes(day)} disabled={onDays.join() === day} onclick={() => toggleDay(day)}>{weekdayName(day)}</button>
             {/each}
           </div>
+        {:else if form.repeat.frequency === 'monthly' && isDay(firstDay)}
+          <select aria-label={t.event.monthlyPattern} value={form.repeat.nth ?? 0} onchange={({ currentTarget }) => chooseNth(Number(currentTarget.value))}>
+            <option value={0}>{t.terms.sameDate}</option>
+            {#each new Set([...nthsOf(firstDay), form.repeat.nth ?? []].flat()) as nth (nth)}
+              <option value={nth}>{t.schedule.onWeekdays(t.event.monthly, describeNth(nth, nth === form.repeat.nth ? form.repeat.days[0]! : weekdayOf(firstDay)))}</option>
+            {/each}
+          </select>
         {/if}
         <label>{t.event.until} <input type="date" min={form.startDay} bind:value={form.repeat.until} onblur={changed} /></label>
       </div>
     {/if}
   {/if}
 
-  {#if directory.rooms.length > 0}
-    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {changed} pick={(day, time) => (start(day, time), changed())} />
+  {#if isOne}
+    <p class="quiet">{t.meeting.seriesOnly}</p>
+  {:else}
+    <AttendeeField attendees={form.attendees} update={(attendees) => ((form.attendees = attendees), changed())} />
+    {#if form.attendees.some(isExternal)}<p class="quiet">{t.meeting.external}</p>{/if}
   {/if}
+  {#if directory.rooms.length > 0}
+    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {changed} {pick} />
+  {/if}
+  <button type="button" class="small" disabled={!span} onclick={() => (isFinding = true)}>{t.event.findTime}</button>
 
   {#if !isOne}
     <div class="pair">
@@ -112,16 +118,34 @@
     </div>
   {/if}
   <input aria-label={t.event.place} placeholder={t.event.place} bind:value={form.place} onchange={changed} autocomplete="off" />
+  {#if !isOne}<input inputmode="url" aria-label={t.meeting.link} placeholder={t.meeting.link} bind:value={form.link} onchange={changed} autocomplete="off" />{/if}
   <textarea rows="3" aria-label={t.event.notes} placeholder={t.event.notes} bind:value={form.notes} onchange={changed}></textarea>
   {#if !isOne}
+    <div class="pair">
+      <label for="{id}-reminder">{t.meeting.reminder}</label>
+      <ReminderSelect id="{id}-reminder" minutes={form.reminder} choose={(minutes) => ((form.reminder = minutes), changed())} />
+    </div>
     <div class="pair">
       <label for="{id}-privacy">{t.event.others}</label>
       <select id="{id}-privacy" bind:value={form.privacy} onchange={changed}>
         <option value="public">{t.event.all}</option>
         <option value="private">{t.event.busy}</option>
-        <option value="secret">{t.event.nothing}</option>
+        <option value="secret">{t.event.secret}</option>
       </select>
     </div>
+    {#if form.privacy !== 'public'}
+      {#if !login.isUser || directory.status.value?.private_visibility === 'office'}<p class="note">{t.meeting.officeSees}</p>{/if}
+      {#if form.attendees.length > 0}<p class="note">{t.meeting.privateGuests}</p>{/if}
+    {/if}
   {/if}
   <label class="check"><input type="checkbox" bind:checked={form.isTentative} onchange={changed} /> {t.event.tentative}</label>
 </fieldset>
+{#if isFinding && span}
+  <FindTime {span} {people} {uid} room={form.room} close={() => (isFinding = false)}
+    pick={(room, start) => {
+      isFinding = false;
+      form.room = room ?? form.room;
+      pick(start.slice(0, 10), start.slice(11, 16));
+    }}
+  />
+{/if}

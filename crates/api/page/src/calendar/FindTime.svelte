@@ -1,18 +1,27 @@
-<!-- Rooms and offices beside each other, to find a time that fits. -->
+<!-- Compares the attendees' and the rooms' schedules. Without attendees, it compares offices. -->
 <script lang="ts">
   import Dialog from '../lib/Dialog.svelte';
   import { t } from '../lib/texts';
   import { wall } from '../lib/time';
+  import type { Invitee } from './attendees';
   import DayBar from './DayBar.svelte';
   import type { Span } from './moving';
   import RoomGrid from './RoomGrid.svelte';
 
-  let { span, room, close, pick }: { span: Span; room: string; close: () => void; pick: (resource: string | null, start: string) => void } = $props();
+  interface Props {
+    span: Span;
+    room: string;
+    people: Invitee[];
+    uid: string | undefined;
+    close: () => void;
+    pick: (resource: string | null, start: string) => void;
+  }
+  let { span, room, people, uid, close, pick }: Props = $props();
   // svelte-ignore state_referenced_locally
   let day = $state(span.start.slice(0, 10));
 </script>
 
 <Dialog title={t.event.findTime} {close} isWide>
   <DayBar {day} go={(to) => (day = to)} />
-  <RoomGrid {day} length={span.isWholeDays ? 3_600_000 : wall(span.end) - wall(span.start)} withOffices {room} {pick} />
+  <RoomGrid {day} length={span.isWholeDays ? 3_600_000 : wall(span.end) - wall(span.start)} withOffices={people.length === 0} {people} {uid} {room} {pick} />
 </Dialog>

@@ -11,13 +11,15 @@
   import { directory } from '../lib/directory.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { DAY, MINUTE, atDay, atHour, format, hourName, localNow, unwall, wall } from '../lib/time';
+  import { DAY, MINUTE, atDay, atHour, atHours, format, hourName, localNow, readersZone, unwall, wall } from '../lib/time';
+  import { zoneName } from '../policies/schedule';
   import { acrossDays } from './across.svelte';
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
   import { isDraggable, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
   import type { Flag } from './flags';
   import { lanes } from './lanes';
+  import Marks from './Marks.svelte';
   import type { Span } from './moving';
 
   let { days, entries, flags, isShown, actions }: { days: string[]; entries: Entry[]; flags: Flag[]; isShown: boolean; actions: Actions } = $props();
@@ -69,6 +71,8 @@
     height: number;
     column: number;
     columns: number;
+    /** How many columns it covers. It widens into free ones. */
+    span: number;
     /** Whether it ends on this day. */
     ends: boolean;
   }
@@ -91,14 +95,18 @@
     let until = 0;
     const close = () => {
       const columns = Math.max(0, ...together.map((it) => it.column)) + 1;
-      pieces.push(...together.map((it) => ({ ...it, columns })));
+      const spanOf = (piece: Piece) => {
+        const blocking = together.filter((other) => other.column > piece.column && other.top < piece.top + piece.height && piece.top < other.top + other.height);
+        return Math.min(columns, ...blocking.map((other) => other.column)) - piece.column;
+      };
+      pieces.push(...together.map((piece) => ({ ...piece, columns, span: spanOf(piece) })));
       together = [];
     };
     for (const { entry, from, to } of here) {
       if (from >= until) close();
       let column = 0;
       while (together.some((it) => it.column === column && it.to > from)) column++;
-      together.push({ entry, to, column, columns: 1, top: px(from - first), height: px(to - from), ends: wall(entry.end) <= last });
+      together.push({ entry, to, column, columns: 1, span: 1, top: px(from - first), height: px(to - from), ends: wall(entry.end) <= last });
       until = Math.max(until, to);
     }
     close();
@@ -165,14 +173,15 @@
   }
 
   const weekday = format({ weekday: 'short' });
+  const zone = $derived(format({ timeZone: readersZone, timeZoneName: 'short' }).formatToParts(wall(days[0]!) + DAY / 2).find(({ type }) => type === 'timeZoneName')?.value);
   const today = $derived(now.slice(0, 10));
 </script>
 
 <svelte:window onpointermove={(event) => (across.drag(event), drag(event))} onpointerup={() => (across.drop(), drop())} onpointercancel={() => (dragged = tapped = null)} />
 
-<div class="hours" style:--days={days.length} style:--hour="{HOUR}px">
+<div class="hours" class:narrow={days.length > 1} style:--days={days.length} style:--hour="{HOUR}px">
   <div class="heads">
-    <span></span>
+    <span class="zone" title={zoneName(readersZone)}>{zone}</span>
     {#each days as day, place (place)}
       <button type="button" class="head" class:today={day === today} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
     {/each}
@@ -184,9 +193,9 @@
       {#each flagged[column]! as flag, line (flag)}<a class="flag" href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
     {/each}
     {#each long as { entry, column, span, line } (entry.id)}
-      <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} aria-label={told(entry)} title={told(entry)}
+      <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}
         style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}>
-        <span class="what">{entry.title || t.event.new}</span>
+        <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
       </button>
     {/each}
   </div>
@@ -200,13 +209,13 @@
         {#if dragged && !dragged.entry && dragged.from.start.slice(0, 10) === day}
           <div class="block draft" style:top="{px(wall(dragged.to.start) - wall(day))}px" style:height="{px(wall(dragged.to.end) - wall(dragged.to.start))}px"></div>
         {/if}
-        {#each laidOut(day, timed) as { entry, top, height, column, columns, ends } (entry.id)}
+        {#each laidOut(day, timed) as { entry, top, height, column, columns, span, ends } (entry.id)}
           {@const label = told(entry)}
-          <button type="button" class={['block', { short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
-            data-entry={entry.id} data-mark={entry.mark} aria-label={label} title={label}
-            style="top:{top}px;height:{height - 1}px;left:{(100 * column) / columns}%;width:calc({100 / columns}% - 2px);--colour:{directory.colourOf(entry.calendar)}"
+          <button type="button" class={['block', { past: entry.end <= now, short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
+            data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={label} title={label}
+            style="top:{top}px;height:{height - 1}px;left:{(100 * column) / columns}%;width:calc({(100 * span) / columns}% - 2px);--colour:{directory.colourOf(entry.calendar)}"
             onpointerdown={(event) => grab(event, entry, ends)} onclick={() => !hasMoved && open(entry)}>
-            <span class="what">{entry.title || t.event.new}</span> <time>{atHour(entry.start)}{entry.bookings.length > 0 ? ` · ${whereOf(entry)}` : ''}</time>
+            <span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <time>{height < px(SHORT) || span < columns ? atHour(entry.start) : atHours(entry.start, entry.end)}{entry.bookings.length > 0 ? ` · ${whereOf(entry)}` : ''}</time>
           </button>
         {/each}
       </div>

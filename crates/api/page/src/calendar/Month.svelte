@@ -1,12 +1,14 @@
 <!-- A month: of each day as much as there is room for, and how much more there is. -->
 <script lang="ts">
   import { directory } from '../lib/directory.svelte';
+  import { printing } from '../lib/printing.svelte';
   import { t } from '../lib/texts';
   import { atDay, atHour, format, localNow, wall } from '../lib/time';
   import { acrossDays } from './across.svelte';
   import { told, wholeDay, type Actions, type Entry } from './entries';
   import type { Flag } from './flags';
   import { lanes, type Lane } from './lanes';
+  import Marks from './Marks.svelte';
 
   interface Props {
     /** Whole weeks. */
@@ -25,7 +27,7 @@
   let height = $state(600);
   const weeks = $derived(Array.from({ length: days.length / 7 }, (_, week) => days.slice(7 * week, 7 * week + 7)));
   /** How many lines a day has. */
-  const lines = $derived(Math.max(3, Math.floor((height / weeks.length - HEAD) / ROW)));
+  const lines = $derived(printing.isActive ? 3 : Math.max(3, Math.floor((height / weeks.length - HEAD) / ROW)));
 
   /** Flags leave room for an event, and for how many more there are. */
   const flagsOf = (day: string) => flags.filter((it) => it.day === day).slice(0, lines - 2);
@@ -74,7 +76,7 @@
             style:grid-column={column + 1} data-day={day} onpointerdown={(event) => across.begin(event, null)} onclick={() => add(wholeDay(day))}
           ></div>
           <button type="button" class="number" class:today={day === today} class:other={isOther(day)} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
-            {Number(day.slice(8))}
+            {day.endsWith('-01') ? format({ month: 'short', day: 'numeric' }).format(wall(day)) : Number(day.slice(8))}
           </button>
           {#each flagsOf(day) as flag, line (flag)}
             <a class="flag" href={flag.href} title={flag.text} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
@@ -82,12 +84,12 @@
           {#each pieces.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
             <button
               type="button" class="entry" class:filled={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
-              class:goes-on={goesOn} data-mark={entry.mark} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
+              class:goes-on={goesOn} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
               style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={directory.colourOf(entry.calendar)}
               onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}
             >
-              <span class="what">{entry.title || t.event.new}</span>
-              {#if !entry.isWholeDays}<time>{atHour(entry.start)}</time>{/if}
+              {#if !entry.isWholeDays}<time>{atHour(entry.start).replace(/:00(?=\s[AP]M)/, '')}</time>{/if}
+              <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
             </button>
           {/each}
           {#if more[column]! > 0}

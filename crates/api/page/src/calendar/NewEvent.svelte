@@ -1,17 +1,19 @@
 <!-- A new event beside the calendar. Until it is added it is a draft, which outlives a reload and a new log-in. -->
 <script lang="ts">
   import { t } from '../lib/texts';
+  import { beside } from './beside';
   import { drafts } from './drafts.svelte';
   import Fields from './Fields.svelte';
   import { wrongWith } from './form';
 
   let { close, show }: { close: () => void; show: (day: string) => void } = $props();
-  let problem = $state<string | null>(null);
+  let wasSubmitted = $state(false);
+  const problem = $derived(wasSubmitted && drafts.open ? wrongWith(drafts.open) : null);
 
   function submit(event: SubmitEvent) {
     event.preventDefault();
     const form = drafts.open!;
-    problem = wrongWith(form);
+    wasSubmitted = true;
     if (problem !== null) return;
     drafts.add(form);
     drafts.open = null;
@@ -20,7 +22,7 @@
   }
 </script>
 
-<aside class="panel" aria-label={t.event.new}>
+<aside class="panel" aria-label={t.event.new} {@attach beside('.draft', false)}>
   <header>
     <h2>{t.event.new}</h2>
     <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>

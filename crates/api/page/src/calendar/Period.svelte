@@ -3,6 +3,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 <script lang="ts">
   import { untrack } from 'svelte';
   import { notices } from '../lib/notices.svelte';
+  import { printing } from '../lib/printing.svelte';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { localNow } from '../lib/time';
@@ -22,7 +23,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   const IN_FORCE_MAX = 4;
   const range = untrack(() => daysOf(view, first));
   const days = daysBetween(range.from, range.to);
-  export const schedule = readSchedule(() => range, () => isShown);
+  export const schedule = readSchedule(() => range, () => filter.isMine, () => isShown);
 
   /** What the node hasn't told of yet. Null, not empty: so nothing is drawn anew when this comes to the front. */
   const expected = $derived.by(() => {
@@ -79,4 +80,6 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   {:else}
     <Hours {days} {entries} flags={schedule.flags} {isShown} {actions} />
   {/if}
+  <!-- A grid cuts off titles and crowded days, so a printout also lists every event. -->
+  {#if printing.isActive && isShown && view !== 'list'}<div class="printed"><Agenda {days} {entries} flags={schedule.flags} open={actions.open} /></div>{/if}
 </div>

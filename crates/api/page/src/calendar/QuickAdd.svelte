@@ -6,13 +6,14 @@
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
-  import { atDay, atHour, localNow } from '../lib/time';
+  import { atDay, localNow, readersZone } from '../lib/time';
   import type { Resource } from '../lib/types';
+  import { zoneName } from '../policies/schedule';
   import { drafts, nextHour } from './drafts.svelte';
-  import { formOf, spanOf, wrongWith } from './form';
+  import { describeTimes, formOf, inZone, spanOf, wrongWith } from './form';
   import { around, truthOf } from './free';
   import { filled, understand } from './quick';
-  import { weekdayName } from './recurrence';
+  import { describeNth, weekdayName } from './recurrence';
 
   interface Props {
     /** The day that is looked at. */
@@ -50,16 +51,14 @@
   const chips = $derived.by(() => {
     if (!form || !said) return [];
     const { repeat } = form;
-    const { start, end } = spanOf(form);
-    const from = [atDay(start), !form.isWholeDays && atHour(start)];
-    const to = [form.endDay !== form.startDay && atDay(form.endDay), !form.isWholeDays && atHour(end)];
-    const when = [from, to].map((it) => it.filter(Boolean).join(', ')).filter(Boolean).join(' – ');
     const often =
       repeat.frequency === 'never' || repeat.frequency === 'other' ? ''
       : repeat.interval > 1 ? `${t.event.every} ${repeat.interval} ${t.event.units[repeat.frequency]}` : t.event[repeat.frequency];
     const free = room && truth(room);
     const where = room ? `${room.name}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
-    return [form.title, when, often, repeat.days.map(weekdayName).join(', '), repeat.until && `${t.event.until} ${atDay(repeat.until)}`, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');
+    const when = describeTimes(inZone(form, readersZone, form.zone)) + (said.zone ? ` ${zoneName(said.zone)}` : '');
+    const days = repeat.nth ? describeNth(repeat.nth, repeat.days[0]!) : repeat.days.map(weekdayName).join(', ');
+    return [form.title, when, often, days, repeat.until && `${t.event.until} ${atDay(repeat.until)}`, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');
   });
 
   async function add(event: SubmitEvent) {

@@ -7,7 +7,6 @@
   import { t } from '../lib/texts';
   import { atDay, atHour } from '../lib/time';
   import type { Resource } from '../lib/types';
-  import FindTime from './FindTime.svelte';
   import { around, truthOf } from './free';
   import type { Span } from './moving';
 
@@ -23,7 +22,6 @@
   }
   let { room = $bindable(), uid, span, isOne, changed, pick }: Props = $props();
   const id = $props.id();
-  let isFinding = $state(false);
 
   const range = $derived(span && around(span));
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
@@ -50,19 +48,6 @@
     {#if next}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}
   </p>
 {/if}
-<p class="below">
-  <span class="quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</span>
-  <button type="button" class="plain link" onclick={() => (isFinding = true)}>{t.event.findTime}</button>
-</p>
-{#if isFinding && span}
-  <FindTime
-    {span}
-    {room}
-    close={() => (isFinding = false)}
-    pick={(resource, start) => {
-      isFinding = false;
-      room = resource ?? room;
-      pick(start.slice(0, 10), start.slice(11, 16));
-    }}
-  />
+{#if chosen?.truth?.isFree || isOne}
+  <p class="below quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</p>
 {/if}

@@ -1,5 +1,6 @@
 <!-- A day of all rooms, and of offices if they are asked for: who has them, and free times as buttons. -->
 <script lang="ts">
+  import type { FreeBusy } from '../lib/answers';
   import { withQuery } from '../lib/api';
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
@@ -9,20 +10,25 @@
   import { t } from '../lib/texts';
   import { atHour, dayAfter, hourName, localAt, localNow, readersZone, unwall, wall } from '../lib/time';
   import type { Agenda, Booking, Resource } from '../lib/types';
-  import { both, gapsOf, rangeOf, takenBy, type Gap, type Taken } from './free';
+  import type { Invitee } from './attendees';
+  import { both, gapsBetween, gapsOf, rangeOf, takenBy, type Gap, type Taken } from './free';
 
   interface Props {
     day: string;
     /** How long a free time has to be, in milliseconds. */
     length: number;
     withOffices?: boolean;
+    /** Each gets a row, and only times at which all are free are offered. */
+    people?: Invitee[];
+    /** The meeting that is being rescheduled, which does not make them busy. */
+    uid?: string | undefined;
     /** Offices are only offered times at which this room is free as well. */
     room?: string;
     /** Without a room where an office has time. */
     pick: (resource: string | null, start: string) => void;
     open?: (booking: Booking) => void;
   }
-  let { day, length, withOffices = false, room = '', pick, open }: Props = $props();
+  let { day, length, withOffices = false, people = [], uid, room = '', pick, open }: Props = $props();
 
   const [FIRST, LAST] = [7, 19];
   const HOUR = 3_600_000;
@@ -35,7 +41,13 @@
     () => (withOffices ? withQuery('/v1/events', { expand: 'true', version: 'effective', from, to, zone: readersZone, limit: 1000 }) : null),
     (it: Agenda) => it,
   );
-  const problem = $derived(rooms.problem ?? bookings.problem ?? agenda.problem);
+  /** The node's limit for one request. */
+  const PEOPLE_MAX = 100;
+  const schedules = reading(
+    () => people.length > 0 && withQuery('/v1/people/busy', { addresses: people.slice(0, PEOPLE_MAX).map(({ address }) => address).join(), ...range, except: uid }),
+    (answer: FreeBusy) => answer.people,
+  );
+  const problem = $derived(schedules.problem ?? rooms.problem ?? bookings.problem ?? agenda.problem);
 
   interface Lane {
     id: string | null;
@@ -43,15 +55,26 @@
     /** When it is free, in the reader's time. */
     gaps: Gap[];
     taken: Taken[];
+    describe?: (from: string, to: string) => string;
+    isUnknown?: boolean;
   }
+  const ofPeople = $derived(
+    (schedules.value ? people : []).map(({ address, name }): Lane => {
+      const busy = schedules.value!.find((person) => person.address === address)?.busy;
+      const taken = (busy ?? []).map(({ start, end, tentative }) => ({ title: tentative ? t.event.tentative : t.meeting.busy, start: localAt(start), end: localAt(end), isTentative: tentative }));
+      return { id: null, name, gaps: [], taken, isUnknown: !busy };
+    }),
+  );
+  const common = $derived(people.length > 0 && !schedules.value ? [] : gapsBetween(ofPeople.flatMap(({ taken }) => taken).sort((a, b) => a.start.localeCompare(b.start)), from, to));
   const ofRooms = $derived(
     (rooms.value ?? []).map((room): Lane => {
       const taken = (bookings.value ?? []).filter((it) => it.resource === room.id && (it.state === 'settled' || it.state === 'tentative'));
       return {
         id: room.id,
         name: room.name,
-        gaps: gapsOf(room),
-        taken: taken.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it })),
+        gaps: both(gapsOf(room), common),
+        describe: (from, to) => t.rooms.free(room.name, from, to),
+        taken: taken.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it, isTentative: it.state === 'tentative' })),
       };
     }),
   );
@@ -59,12 +82,12 @@
   const ofOffices = $derived(
     (agenda.value ? directory.offices : []).map((office): Lane => {
       const taken = takenBy(office.office, agenda.value!);
-      // What is between: it ends where the next thing begins, and begins where all before it is over.
-      const starts = [from, ...taken.map((it) => it.end)].map((_, at, ends) => ends.slice(0, at + 1).sort().at(-1)!);
-      const gaps = starts.map((start, at) => ({ start, end: taken[at]?.start ?? to }));
-      return { id: null, name: office.name, gaps: wanted ? both(gaps, gapsOf(wanted)) : gaps, taken };
+      const gaps = gapsBetween(taken, from, to);
+      return { id: null, name: office.name, gaps: wanted ? both(gaps, gapsOf(wanted)) : gaps, taken, describe: (from, to) => t.rooms.freeOffice(office.name, from, to) };
     }),
   );
+  const together: Lane[] = $derived(ofPeople.length > 0 ? [{ id: null, name: t.meeting.everyone, gaps: wanted ? both(common, gapsOf(wanted)) : common, taken: [], describe: t.meeting.allFree }] : []);
+  const bookable = $derived([...together, ...ofRooms, ...ofOffices]);
 
   const begin = $derived(wall(day) + FIRST * HOUR);
   const end = $derived(wall(day) + LAST * HOUR);
@@ -88,15 +111,16 @@
 </script>
 
 {#snippet lines(lanes: Lane[])}
-  {#each lanes as lane (lane.id ?? lane.name)}
+  {#each lanes as lane, index (index)}
     <div class="line" role="group" aria-label={lane.name}>
       <span class="name">{lane.name}</span>
-      <div class="track">
+      <div class="track" class:bookable={lane.describe}>
+        {#if lane.isUnknown}<span class="quiet unknown">{t.meeting.unknown}</span>{/if}
         {#each free(lane) as { at, until, to } (at)}
-          <button type="button" class="free" disabled={!login.mayEdit} style={place(at, until)} aria-label={(lane.id === null ? t.rooms.freeOffice : t.rooms.free)(lane.name, atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}>{login.mayEdit ? '+' : ''}</button>
+          <button type="button" class="free" disabled={!login.mayEdit} style={place(at, until)} aria-label={lane.describe?.(atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}></button>
         {/each}
-        {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, ...it }, at (at)}
-          <button type="button" class="taken" class:waits={booking?.state === 'tentative'} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
+        {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, isTentative, ...it }, at (at)}
+          <button type="button" class="taken" class:waits={isTentative} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
         {/each}
       </div>
     </div>
@@ -104,15 +128,15 @@
 {/snippet}
 
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
-{#if rooms.value?.length === 0}<p class="empty">{t.rooms.none}</p>{/if}
-<div class="rooms" hidden={ofRooms.length + ofOffices.length === 0} {@attach scrolls}>
+{#if rooms.value?.length === 0 && open}<p class="empty">{t.rooms.none}</p>{/if}
+<div class="rooms" hidden={bookable.length === 0} {@attach scrolls}>
   <div class="line head" aria-hidden="true"><span></span><div class="track">{#each hours as hour (hour)}<span style={place(wall(day) + hour * HOUR, wall(day) + (hour + 1) * HOUR)}>{hourName(hour)}</span>{/each}</div></div>
-  {@render lines(ofRooms)}
+  {@render lines([...ofPeople, ...together, ...ofRooms])}
   {#if ofOffices.length > 0}
     <p class="line quiet">{wanted ? t.rooms.officesAnd(wanted.name) : t.rooms.offices}</p>
     {@render lines(ofOffices)}
   {/if}
 </div>
-{#if ofRooms.length > 0 && login.mayEdit}
-  <p class="quiet">{[...ofRooms, ...ofOffices].some((it) => free(it).length > 0) ? t.rooms.choose : t.rooms.noTime}</p>
+{#if bookable.length > 0 && login.mayEdit}
+  <p class="quiet">{bookable.some((it) => free(it).length > 0) ? t.rooms.choose : t.rooms.noTime}</p>
 {/if}

@@ -4,10 +4,10 @@
   import { t } from '../lib/texts';
   import type { Scope } from './moving';
 
-  let { title, canSplit, choose }: { title: string; canSplit: boolean; choose: (scope: Scope | null) => void } = $props();
+  let { heading = t.event.which, title, canSplit, choose }: { heading?: string; title: string; canSplit: boolean; choose: (scope: Scope | null) => void } = $props();
 </script>
 
-<Dialog title={t.event.which} close={() => choose(null)}>
+<Dialog title={heading} close={() => choose(null)}>
   <p>{t.event.isSeries(title)}</p>
   <div class="buttons">
     <button type="button" class="primary" onclick={() => choose('one')}>{t.event.one}</button>

@@ -40,6 +40,12 @@
 {/snippet}
 
 <section id="side" class="side" popover aria-label={t.calendar.shown} bind:this={side}>
+  {#if login.hasCalendar}
+    <div class="group whose" role="group" aria-label={t.calendar.whose}>
+      <button type="button" aria-pressed={filter.isMine} onclick={() => (filter.isMine = true)}>{t.calendar.mine}</button>
+      <button type="button" aria-pressed={!filter.isMine} onclick={() => (filter.isMine = false)}>{t.calendar.everyone}</button>
+    </div>
+  {/if}
   <SmallMonth {view} {date} go={(day) => (side.hidePopover(), go(day))} />
   <h2>{t.calendar.calendars}</h2>
   <ul>

@@ -8,8 +8,9 @@ import { localNow, unwall, wall } from '../lib/time';
 import { recall, store, typed } from '../lib/typed.svelte';
 import { idOf, type Expected } from './entries';
 import { filter } from './filter.svelte';
-import { entryOf, formOf, newEvent, spanOf, withSpan, type Form } from './form';
+import { completed, entryOf, formOf, newEvent, spanOf, withSpan, type Form } from './form';
 import type { Span } from './moving';
+import { alignedTo } from './recurrence';
 import { create, newUid } from './writes';
 
 const HOUR = 3_600_000;
@@ -22,12 +23,14 @@ interface Added {
   savedAt?: number;
 }
 
+const recalled = recall<Form>('draft');
+
 class Drafts {
   /** The line above the calendar, and what is understood of it. */
   line = typed('line', '');
   understood = $state.raw<Form | null>(null);
   /** The one beside the calendar. */
-  open = $state(recall<Form>('draft'));
+  open = $state(recalled && completed(recalled));
   #added = $state(recall<Added[]>('added') ?? []);
   unsent = $derived(this.#added.filter((it) => it.savedAt === undefined));
   #isSending = false;
@@ -41,7 +44,7 @@ class Drafts {
   begin(span: Span, room?: string) {
     if (this.understood) this.expand();
     const form = this.open ? withSpan(this.open, span) : formOf(span, {});
-    this.open = { ...form, room: room ?? form.room };
+    this.open = { ...form, repeat: alignedTo(form.repeat, form.startDay), room: room ?? form.room };
   }
 
   /** Goes on with the line beside the calendar. */
@@ -79,7 +82,7 @@ class Drafts {
   async #send(added: Added): Promise<boolean> {
     const { uid, form } = added;
     try {
-      const { bookings, undo } = await create(uid, newEvent(form), form.room);
+      const { bookings, undo } = await create(uid, newEvent(completed(form)), form.room);
       const isLost = bookings.some((it) => it.state === 'displaced');
       notices.tell(isLost ? t.add.addedBut(form.title.trim(), directory.roomName(form.room)) : t.add.added(form.title.trim()), undo);
       added.savedAt = performance.now();

@@ -10,9 +10,10 @@ import { t } from '../lib/texts';
 import { recall, store } from '../lib/typed.svelte';
 import type { Booking, JsonObject, Occurrence } from '../lib/types';
 import { said } from '../views/said';
+import { attendeesOf, ownResponse } from './attendees';
 import { hasVersions, isApproved } from './effective';
 import { idOf, type Expected, type SavedEntry } from './entries';
-import { changes, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
+import { changes, completed, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
 import type { Scope, Span } from './moving';
 import { occurrenceIn } from './recurrence';
 import { detach, endBefore, leaveOut, split } from './split';
@@ -59,13 +60,15 @@ export class Edit {
   id = $derived.by(() => idOf(this.occurrence));
   isDirty = $derived.by(() => !isSame(this.form, this.before));
   isDeleted = $derived.by(() => this.occurrence.event.status === 'cancelled');
-  mayChange = $derived.by(() => login.mayEdit && !this.isDeleted && this.occurrence.event['@type'] !== 'Task');
+  /** A guest responds. Deleting the event would cancel it for everyone. */
+  #isGuest = $derived.by(() => ownResponse(this.occurrence.event) !== undefined);
+  mayChange = $derived.by(() => login.mayEdit && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task');
 
   constructor({ occurrence, before, form, scope, nextUid }: Stored) {
     this.nextUid = nextUid;
     this.occurrence = $state.raw(occurrence);
-    this.before = $state.raw(before);
-    this.form = $state(form);
+    this.before = $state.raw(completed(before));
+    this.form = $state(completed(form));
     this.scope = $state(scope);
   }
 
@@ -231,6 +234,8 @@ export class Edit {
 
   /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
   remove(close: () => void): Promise<void> {
+    const organizer = attendeesOf(this.occurrence.event).find(({ isOrganizer }) => isOrganizer);
+    if (organizer && organizer.address !== directory.me?.address && !confirm(t.meeting.cancelForAll(this.before.title, organizer.name))) return Promise.resolve();
     this.#isRemoved = true;
     close();
     return inTurn(async () => {

@@ -6,6 +6,7 @@ import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
+import { ownResponse, type Response } from './attendees';
 import { contentOf, isPart, isPolicy, labelOf } from './effective';
 import { isWholeDays, type Span } from './moving';
 import { isSeries } from './recurrence';
@@ -19,6 +20,8 @@ export interface Entry extends Span {
   isCancelled: boolean;
   /** What a person should see at once: a room that they don't have, or nothing certain. */
   mark: 'lost' | 'waits' | 'tentative' | null;
+  /** The user's response, if they are a guest. */
+  response?: Response | undefined;
   occurrence: Occurrence | null;
   bookings: Booking[];
 }
@@ -43,10 +46,16 @@ export interface Actions {
 
 /** A new event is while it is a draft, and again once the node has it. */
 export const isDraggable = (it: Entry) =>
-  login.mayEdit && !it.isCancelled && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
+  login.mayEdit && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
+
+export const isRecurring = ({ occurrence }: Entry): boolean => occurrence !== null && occurrence.recurrence_id !== null;
+export const isPrivate = ({ occurrence }: Entry): boolean => (occurrence?.event.privacy ?? 'public') !== 'public';
+
+/** The words for an entry's icons and outline. */
+export const marksOf = (entry: Entry) => [isRecurring(entry) && t.meeting.recurring, isPrivate(entry) && t.meeting.private, entry.response && t.meeting.responses[entry.response]];
 
 /** Its rooms, and whether it has them. */
-export const whereOf = ({ bookings }: Entry): string =>
+export const whereOf = ({ bookings }: Pick<Entry, 'bookings'>): string =>
   bookings.map(({ state, resource_name: room }) => (state === 'displaced' ? t.event.roomTaken(room) : state === 'tentative' ? t.event.roomAsked(room) : room)).join(', ');
 
 /** All that its place, colour and marks say, in words. */
@@ -54,7 +63,7 @@ export function told(it: Entry): string {
   const hours = it.isWholeDays ? '' : `${atHour(it.start)} – ${atHour(it.end)}`;
   const state = it.isCancelled ? t.event.isDeleted : it.mark === 'tentative' ? t.event.tentative : '';
   const pending = it.occurrence?.approval?.changed ? t.policies.changed : '';
-  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarName(it.calendar), state, pending].filter(Boolean).join(', ');
+  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarName(it.calendar), state, pending, ...marksOf(it)].filter(Boolean).join(', ');
 }
 
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
@@ -100,6 +109,7 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry
       isExpected: false,
       isCancelled: event.status === 'cancelled',
       mark: has('displaced') ? 'lost' : has('tentative') ? 'waits' : event.status === 'tentative' ? 'tentative' : null,
+      response: ownResponse(event),
       occurrence,
       bookings: booked,
     };

@@ -1,11 +1,14 @@
 // What the form holds of an event, and what it changes of it.
 
 import { DEFAULT_CALENDAR } from '../lib/directory.svelte';
+import { isWebAddress } from '../lib/links';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, isDay, readersZone, unwall, wall } from '../lib/time';
+import { DAY, atDay, atHour, isDay, isKnownZone, readersZone, rezoned, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import { invitationPatch, inviteesOf, type Invitee } from './attendees';
 import type { Entry } from './entries';
+import { meetingLinkOf, meetingLinkPatch, reminderPatch, remindersOf } from './extras';
 import { moveTo, timesOf, type Scope, type Span } from './moving';
 import { repeatOf, rulesOf, type Repeat } from './recurrence';
 
@@ -26,12 +29,18 @@ export interface Form {
   repeat: Repeat;
   /** Its id; empty for none. */
   room: string;
+  /** The event's time zone. The days and times above are in the user's. */
+  zone: string;
+  attendees: Invitee[];
+  link: string;
+  /** Minutes before the start. */
+  reminder: number | null;
 }
 
 const TIMES = ['isWholeDays', 'startDay', 'startTime', 'endDay', 'endTime'] as const;
-const OF_SERIES = ['isWholeDays', 'calendar', 'privacy', 'repeat'] as const;
+const OF_SERIES = ['isWholeDays', 'calendar', 'privacy', 'repeat', 'zone', 'attendees', 'link', 'reminder'] as const;
 /** What is changed as one. */
-const FIELDS: (readonly (keyof Form)[])[] = [TIMES, ['title'], ['calendar'], ['place'], ['notes'], ['isTentative'], ['privacy'], ['repeat'], ['room']];
+const FIELDS: (readonly (keyof Form)[])[] = [TIMES, ['title'], ['calendar'], ['place'], ['notes'], ['isTentative'], ['privacy'], ['repeat'], ['room'], ['zone'], ['attendees'], ['link'], ['reminder']];
 
 const part = (form: Form, names: readonly (keyof Form)[]): Partial<Form> => Object.fromEntries(names.map((name) => [name, form[name]]));
 
@@ -70,7 +79,34 @@ export function formOf(span: Span, event: CalendarEvent, room = ''): Form {
     privacy: String(event.privacy ?? 'public'),
     repeat: repeatOf(event),
     room,
+    zone: event.timeZone && isKnownZone(event.timeZone) ? event.timeZone : readersZone,
+    attendees: inviteesOf(event),
+    link: meetingLinkOf(event),
+    reminder: remindersOf(event)[0] ?? null,
   };
+}
+
+/** Fills in the fields that a draft from an earlier release lacks. */
+export const completed = (form: Form): Form => ({ ...{ zone: readersZone, attendees: [], link: '', reminder: null }, ...form });
+
+/** Converts the start and the end to another zone. One that is still being typed stays as it is. */
+export function inZone(form: Form, from: string, to: string): Form {
+  if (form.isWholeDays || from === to) return form;
+  const convert = (day: string, time: string): [string, string] => {
+    if (!isDay(day) || time === '') return [day, time];
+    const local = rezoned(`${day}T${time}:00`, from, to);
+    return [local.slice(0, 10), local.slice(11, 16)];
+  };
+  const [[startDay, startTime], [endDay, endTime]] = [convert(form.startDay, form.startTime), convert(form.endDay, form.endTime)];
+  return { ...form, startDay, startTime, endDay, endTime };
+}
+
+/** Such as "Mon, Jan 4, 9:00 AM – 10:00 AM". */
+export function describeTimes(form: Form): string {
+  const { start, end } = spanOf(form);
+  const from = [atDay(start), !form.isWholeDays && atHour(start)];
+  const to = [form.endDay !== form.startDay && atDay(form.endDay), !form.isWholeDays && atHour(end)];
+  return [from, to].map((parts) => parts.filter(Boolean).join(', ')).filter(Boolean).join(' – ');
 }
 
 const firstPlace = (event: CalendarEvent) => Object.entries(event.locations ?? {})[0];
@@ -99,16 +135,20 @@ export function wrongWith(form: Form, isOne = false): string | null {
   const { start, end, isWholeDays } = spanOf(form);
   if (wall(end) < wall(start) || (isWholeDays && wall(end) <= wall(start))) return t.event.wrong.order;
   if (!isOne && form.repeat.until !== '' && form.repeat.until < form.startDay) return t.event.wrong.until;
+  if (form.link.trim() !== '' && !isWebAddress(form.link.trim())) return t.meeting.wrongLink;
   return null;
 }
 
 /** A new event. */
 export function newEvent(form: Form): JsonObject {
-  const rules = rulesOf(form.repeat, form.startDay);
+  const rules = rulesOf(form.repeat, inZone(form, readersZone, form.zone).startDay);
   return {
     '@type': 'Event',
     title: form.title.trim(),
-    ...timesOf(spanOf(form), readersZone),
+    ...timesOf(spanOf(form), form.zone),
+    ...invitationPatch({}, [], form.attendees),
+    ...(form.link.trim() === '' ? {} : meetingLinkPatch({}, form.link.trim())),
+    ...reminderPatch({}, form.reminder),
     ...(form.calendar.trim() === '' ? {} : { 'fasti:calendar': form.calendar.trim() }),
     ...(form.place.trim() === '' ? {} : { locations: { '1': { '@type': 'Location', name: form.place.trim() } } }),
     ...(form.notes.trim() === '' ? {} : { description: form.notes }),
@@ -131,8 +171,9 @@ export function changes(form: Form, before: Form, occurrence: Occurrence, scope:
     else fields.locations = { [id]: name === '' ? null : place ? { name } : { '@type': 'Location', name } };
   }
   if (form.isTentative !== before.isTentative) fields.status = form.isTentative ? 'tentative' : 'confirmed';
-  const isMoved = !isSame(spanOf(form), spanOf(before));
-  const moves = isMoved ? moveTo(master, occurrence, spanOf(form), scope) : {};
+  const isRezoned = form.zone !== before.zone && !form.isWholeDays;
+  const isMoved = isRezoned || !isSame(spanOf(form), spanOf(before));
+  const moves = isMoved ? moveTo(isRezoned ? { ...master, timeZone: form.zone } : master, occurrence, spanOf(form), scope) : {};
   if (scope === 'one' && occurrence.recurrence_id !== null) {
     if (!isSame(part(form, OF_SERIES), part(before, OF_SERIES))) throw new Error(t.event.wrong.wholeSeries);
     const moved = (moves.recurrenceOverrides as JsonObject | undefined)?.[occurrence.recurrence_id] ?? {};
@@ -143,6 +184,10 @@ export function changes(form: Form, before: Form, occurrence: Occurrence, scope:
   // What this one had of its own would hide that it is changed with all the others.
   const own = Object.keys(fields).filter((name) => name in (master.recurrenceOverrides?.[recurrence_id ?? ''] ?? {}));
   if (own.length > 0 && !isMoved) fields.recurrenceOverrides = { [recurrence_id!]: Object.fromEntries(own.map((name) => [name, null])) };
+  if (isRezoned) fields.timeZone = form.zone;
+  Object.assign(fields, invitationPatch(master, before.attendees, form.attendees));
+  if (form.link.trim() !== before.link.trim()) Object.assign(fields, meetingLinkPatch(master, form.link.trim()));
+  if (form.reminder !== before.reminder) Object.assign(fields, reminderPatch(master, form.reminder));
   if (form.privacy !== before.privacy) fields.privacy = form.privacy;
   if (form.calendar.trim() !== before.calendar) fields['fasti:calendar'] = form.calendar.trim() || null;
   const repeats = !isSame(form.repeat, before.repeat) && form.repeat.frequency !== 'other';

@@ -32,6 +32,7 @@ export interface Taken {
   start: string;
   end: string;
   booking?: Booking;
+  isTentative?: boolean;
 }
 
 /** When an office has something: what it made that takes hours, and its people's time. By their starts. */
@@ -43,6 +44,17 @@ export const takenBy = (office: string, agenda: Agenda): Taken[] => {
   const taken = occurrencesOf(agenda).filter((it) => attendee(it) === office && takesTime(it));
   return taken.map(({ event, start, end }) => ({ title: event.title ?? '', start, end })).sort((a, b) => a.start.localeCompare(b.start));
 };
+
+/** The free times of a range. `taken` is sorted by start. */
+export function gapsBetween(taken: Gap[], from: string, to: string): Gap[] {
+  const gaps: Gap[] = [];
+  let start = from;
+  for (const period of [...taken, { start: to, end: to }]) {
+    if (period.start > start) gaps.push({ start, end: period.start });
+    if (period.end > start) start = period.end;
+  }
+  return gaps;
+}
 
 /** When both are free. */
 export const both = (some: Gap[], others: Gap[]): Gap[] =>

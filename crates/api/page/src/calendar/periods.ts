@@ -27,8 +27,9 @@ export function daysOf(view: View, day: string): { from: string; to: string } {
   return view === 'month' ? { from: weekOf(from), to: weekOf(dayAfter(to, 6)) } : { from, to };
 }
 
-export function titleOf(view: View, day: string): string {
-  if (view === 'month') return format({ month: 'long', year: 'numeric' }).format(wall(day));
+export function titleOf(view: View, day: string, isShort = false): string {
+  if (isShort && view === 'day') return format({ month: 'short', day: 'numeric' }).format(wall(day));
+  if (isShort || view === 'month') return format({ month: isShort ? 'short' : 'long', year: 'numeric' }).format(wall(day));
   const { from, to } = daysOf(view, day);
   const last = dayAfter(to, -1);
   // Two whole dates don't fit into a line.

@@ -1,11 +1,11 @@
-// An event in one line: "Budget round Mon 9–10 weekly in Room 1 #staff". What is understood is taken out of the text, and
+// An event in one line: "Budget review Mon 9–10 weekly in Room 1 #staff". What is understood is taken out of the text, and
 // what is left is the title.
 
 import { readersLocale, t } from '../lib/texts';
-import { DAY, dayAfter, isDay, unwall, wall } from '../lib/time';
+import { DAY, dayAfter, isDay, readersZone, unwall, wall } from '../lib/time';
 import type { CalendarInfo, Resource } from '../lib/types';
-import type { Form } from './form';
-import { DAYS, type Frequency } from './recurrence';
+import { inZone, type Form } from './form';
+import { DAYS, NTHS, nthsOf, type Frequency } from './recurrence';
 
 const words = t.add.words;
 const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
@@ -31,13 +31,18 @@ const lazily = <T>(make: () => T) => {
   return () => (made ??= make());
 };
 /** Made when somebody types: the page has better to do at first. */
-const weekdays = lazily(() => names('weekday', 7, (day) => SUNDAY + day * DAY));
-const months = lazily(() => names('month', 12, (month) => Date.UTC(2023, month, 1)));
+const weekdays = lazily(() => new Map([...names('weekday', 7, (day) => SUNDAY + day * DAY), ['tues', 2], ['weds', 3], ['thur', 4], ['thurs', 4]]));
+const months = lazily(() => new Map([...names('month', 12, (month) => Date.UTC(2023, month, 1)), ['sept', 8]]));
 const isMonthFirst = lazily(() => new Intl.DateTimeFormat(readersLocale).formatToParts(0)[0]?.type === 'month');
 
 const hasTwelveHours = lazily(() => new Intl.DateTimeFormat(readersLocale, { hour: 'numeric' }).resolvedOptions().hour12 === true);
 
-const TIME = '(\\d{1,2})(?:[:.](\\d\\d))?\\s*(am|pm|a\\.m\\.|p\\.m\\.|h|uhr)?';
+const MERIDIEM = String.raw`[ap]m|[ap]\.m\.?`;
+const SUFFIX = String.raw`(${MERIDIEM}|(?<=\d)[ap]|h|uhr)?`;
+const TIME = String.raw`(\d{1,2})(?:[:.](\d\d))?\s*${SUFFIX}`;
+const ZONES: Record<string, string> = { E: 'America/New_York', C: 'America/Chicago', M: 'America/Denver', P: 'America/Los_Angeles' };
+/** Only right after a time, because "PT" and "CT" mean other things too. */
+const ZONE = /(?<=(?:\d\s?(?:[aApP]\.?[mM]?\.?)?)\s)([ECMP])[SD]?T(?=\s)/;
 const FREQUENCIES: Frequency[] = ['daily', 'weekly', 'monthly', 'yearly'];
 
 export interface Understood {
@@ -46,6 +51,8 @@ export interface Understood {
   lastDay?: string | undefined;
   start?: string;
   end?: string;
+  /** The zone of the days and times, if one was named. */
+  zone?: string;
   repeat?: Partial<Form['repeat']>;
   room?: string;
   /** Whichever is free. */
@@ -74,8 +81,19 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   if (said.room === undefined && take(whole(in_ + oneOf(words.freeRoom)))) said.anyRoom = true;
   rest = rest.replace(whole(oneOf(words.noon)), '12:00');
 
-  const repeat = repeatIn(take);
+  const zone = rest.match(ZONE);
+  if (zone && /\d:\d\d|\d\s?[ap]|[-–]\d|\bat \d/i.test(rest.slice(0, zone.index))) said.zone = ZONES[take(ZONE)![1]!]!;
+  rest = withoutPlurals(rest);
+
   const at = `(?:${oneOf(words.at)}\\s+){0,2}`;
+  const nth = nthWeekdayIn(rest, take);
+  // "The first Monday in March" is one day.
+  if (nth?.month !== undefined) rest += ` ${nthDay(nth, today)} `;
+  const repeat = nth && nth.month === undefined ? { frequency: 'monthly' as const, nth: nth.nth } : repeatIn(take);
+  // "Next Friday" is in the next week, which starts on Monday.
+  const following = !repeat && take(whole(`${at}(?:${oneOf(words.next)}\\s+(${weekday()})|(${weekday()})\\s+${oneOf(words.next)}(?:\\s+week)?)`));
+  const earliest = following ? next(1, dayAfter(today)) : today;
+  if (following) rest = `${rest.slice(0, following.index)} ${following[1] ?? following[2]} ${rest.slice(following.index)}`;
   const to = `\\s*(?:[-–—]|${oneOf(words.to)})\\s*`;
   if (repeat) {
     const until = take(whole(`${oneOf(words.to)}\\s+${at}(${anyDate()})`));
@@ -86,23 +104,26 @@ export function understand(text: string, today: string, rooms: Resource[], calen
     const from = first ? dayOf(first[1]!, today) : undefined;
     said.day = repeat.days?.map((it) => next(DAYS.indexOf(it), from ?? today)).sort()[0] ?? from;
     said.repeat = { ...repeat, days: repeat.days && repeat.days.length > 1 ? repeat.days : [], until: (until && dayOf(until[1]!, said.day ?? today)) || '' };
+    if (nth) [said.day, said.repeat.days] = [nthDay(nth, from ?? today), [DAYS[nth.weekday]!]];
   } else {
     // "Jan 26–28" and "26–28 Jan" name their month once.
     rest = rest.replace(whole(`(${month()})\\s+(\\d{1,2})${to}(\\d{1,2})(?![:.]\\d|\\s*[ap]m)`), (all, name, first, last, place) => (/\d\.?\s+$/.test(rest.slice(0, place)) ? all : `${name} ${first} - ${name} ${last}`));
     rest = rest.replace(whole(`(\\d{1,2})\\.?${to}(\\d{1,2})\\.?\\s+(?:de\\s+)?(${month()})(?!\\s+\\d)`), '$1 $3 - $2 $3');
     const days = take(whole(`${at}(${anyDay()})(?:${to}(${anyDay()}))?`));
-    said.day = days ? dayOf(days[1]!, today) : undefined;
+    said.day = days ? dayOf(days[1]!, /\d/.test(days[1]!) ? today : earliest) : undefined;
     if (said.day && days?.[2]) said.lastDay = dayOf(days[2], said.day);
   }
 
   const range = take(whole(`${at}${TIME}${to}${TIME}`));
-  const single = range ?? take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole('(\\d{1,2})[:.](\\d\\d)\\s*(am|pm|h|uhr)?')) ?? take(whole('(\\d{1,2})()\\s*(am|pm|uhr)'));
+  const single = range ?? take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole(String.raw`(\d{1,2})[:.](\d\d)\s*${SUFFIX}`)) ?? take(whole(String.raw`(\d{1,2})()\s*(${MERIDIEM}|(?<=\d)p|uhr)`));
   if (single) {
     // "9–11 am" means both.
     const start = clock(single[1]!, single[2], single[3] ?? (Number(single[1]) <= Number(range?.[4] ?? 0) ? range?.[6] : undefined));
     if (start !== null) said.start = start;
     const end = range && clock(range[4]!, range[5], range[6]);
-    if (end) said.end = end;
+    // "5–7" ends in the same evening.
+    const evening = range && range[6] === undefined && hasTwelveHours() && clock(range[4]!, range[5], 'pm');
+    if (end) said.end = start && evening && end <= start && evening > start ? evening : end;
   }
   const long = take(whole(`(?:${oneOf(words.for)}\\s+)?(\\d+(?:[.,]5)?)\\s*(?:(${oneOf(words.hours)})|${oneOf(words.minutes)})`));
   if (long && said.start !== undefined && said.end === undefined) {
@@ -125,10 +146,51 @@ const anyDay = () => `(?:${weekday()}[.,]?\\s+)?(?:${anyDate()})|${oneOf([...wor
 /** The number of the last of these names in a text. */
 const numberOf = (names: Map<string, number>, text: string) => text.toLowerCase().match(/\p{L}+/gu)?.map((it) => names.get(it)).filter((it) => it !== undefined).at(-1);
 
+/** Rewrites "Mondays and Fridays" as "every Monday and Friday". */
+function withoutPlurals(text: string): string {
+  const singulars = new Map([...weekdays().keys()].filter((name) => name.length > 4).flatMap((name) => [`${name}s`, t.schedule.weekdays(name)].filter((plural) => plural.endsWith('s')).map((plural) => [plural, name])));
+  let needsEvery = !whole(`${oneOf([...words.every, ...words.everyOther, ...words.biweekly, ...words.weekly])}`).test(text);
+  return text.replace(new RegExp(whole(`(?:on\\s+)?(${oneOf([...singulars.keys()])})`), 'giu'), (_, plural: string) => {
+    const prefix = needsEvery ? `${words.every[0]} ` : '';
+    needsEvery = false;
+    return prefix + singulars.get(plural.toLowerCase());
+  });
+}
+
+interface NthWeekday {
+  nth: number;
+  /** 0 is Sunday. */
+  weekday: number;
+  /** 0 is January. Undefined for every month. */
+  month: number | undefined;
+}
+
+/** "First Monday", "monthly on the last Friday", "2nd Tuesday of March". */
+function nthWeekdayIn(text: string, take: (pattern: RegExp) => RegExpMatchArray | null): NthWeekday | null {
+  const ordinals = new Map([...NTHS.map((nth) => [t.schedule.ordinals[nth]!, nth] as const), ['1st', 1], ['2nd', 2], ['3rd', 3], ['4th', 4]]);
+  const [monthly, lead] = [oneOf(words.monthly), `(?:${oneOf([...words.at, ...words.the])}\\s+){0,2}`];
+  const pattern = whole(`(${monthly}\\s+)?${lead}(${oneOf(words.every)}\\s+)?(${oneOf([...ordinals.keys()])})\\s+(${weekday()})(?:\\s+(${oneOf(words.ofMonth)}|${monthly})|\\s+(?:of|de|${oneOf(words.in)})\\s+(${month()}))?`);
+  const [found, before, every, ordinal = '', day = '', after, monthName] = text.match(pattern) ?? [];
+  const nth = ordinals.get(ordinal.toLowerCase());
+  // Without a month, "every second Tuesday" means every other week, and "last Friday" means the past.
+  const isAmbiguous = !(before ?? after ?? monthName) && (every ? nth === 2 && !/\d/.test(ordinal) : nth === -1);
+  if (!found || !nth || isAmbiguous) return null;
+  take(pattern);
+  return { nth, weekday: numberOf(weekdays(), day)!, month: monthName ? numberOf(months(), monthName) : undefined };
+}
+
+/** The next such day, from this one on. */
+function nthDay({ nth, weekday, month }: NthWeekday, from: string): string {
+  let day = next(weekday, from);
+  while (!nthsOf(day).includes(nth) || (month !== undefined && Number(day.slice(5, 7)) !== month + 1)) day = dayAfter(day, 7);
+  return day;
+}
+
 /** How often. Weekdays stay in the text. */
 function repeatIn(take: (pattern: RegExp) => RegExpMatchArray | null): Partial<Form['repeat']> | null {
   const [every, other] = [oneOf(words.every), oneOf(words.everyOther)];
   if (take(whole(oneOf(words.workdays)))) return { frequency: 'weekly', days: DAYS.slice(1, 6) };
+  if (take(whole(oneOf(words.biweekly)))) return { frequency: 'weekly', interval: 2 };
   for (const frequency of FREQUENCIES) {
     // "Every other week" names one of them.
     const often = take(whole(`(?:${every}\\s+(\\d{1,2})|${other})\\s+${t.event.units[frequency]}?`));
@@ -186,5 +248,6 @@ export function filled(form: Form, said: Understood): Form {
   if (isWholeDays) endDay = startDay;
   if (said.lastDay && said.lastDay > startDay) endDay = said.lastDay;
   const repeat = { ...form.repeat, ...said.repeat };
-  return { ...form, title: said.title, isWholeDays, startDay, startTime, endDay, endTime, repeat, calendar: said.calendar ?? form.calendar };
+  const zone = said.zone ?? form.zone;
+  return inZone({ ...form, title: said.title, isWholeDays, startDay, startTime, endDay, endTime, repeat, zone, calendar: said.calendar ?? form.calendar }, zone, readersZone);
 }

@@ -13,6 +13,8 @@ export interface Repeat {
   interval: number;
   /** Of weekly ones: `mo`, `tu` and so on, in the event's own zone. None for the day on which it begins. */
   days: string[];
+  /** For monthly series on the one weekday in `days`: 1 to 4, or -1 for the last. */
+  nth?: number | undefined;
   /** A day, or empty. */
   until: string;
 }
@@ -23,21 +25,43 @@ export const weekdayName = (day: string) => format({ weekday: 'short' }).format(
 
 export const isSeries = (event: CalendarEvent): boolean => (event.recurrenceRules ?? []).length > 0;
 
+export const NTHS = [1, 2, 3, 4, -1];
+
+/** The ordinals that describe a day's weekday in its month. The 25th can be both the fourth and the last. */
+export function nthsOf(day: string): number[] {
+  const isLast = unwall(wall(day) + 7 * DAY).slice(5, 7) !== day.slice(5, 7);
+  return NTHS.filter((nth) => (nth < 0 ? isLast : nth === Math.ceil(Number(day.slice(8, 10)) / 7)));
+}
+
+export const weekdayOf = (day: string): string => DAYS[new Date(wall(day)).getUTCDay()]!;
+
+export const describeNth = (nth: number, day: string): string =>
+  t.schedule.nthWeekday(t.schedule.ordinals[nth]!, format({ weekday: 'long' }).format(Date.UTC(2023, 0, 1 + DAYS.indexOf(day))));
+
+/** Makes "the first Monday" follow a new start date. */
+export function alignedTo(repeat: Repeat, day: string): Repeat {
+  if (!repeat.nth) return repeat;
+  const nths = nthsOf(day);
+  return { ...repeat, days: [weekdayOf(day)], nth: nths.includes(repeat.nth) ? repeat.nth : nths[0] };
+}
+
 const ONCE: Repeat = { frequency: 'never', interval: 1, days: [], until: '' };
 
 export function repeatOf(event: CalendarEvent): Repeat {
   const rules = event.recurrenceRules ?? [];
   const [rule] = rules;
   if (!rule) return structuredClone(ONCE);
-  const known = new Set(['@type', 'frequency', 'interval', 'until', ...(rule.frequency === 'weekly' ? ['byDay', 'firstDayOfWeek'] : [])]);
   const byDay = (rule.byDay ?? []) as JsonObject[];
+  const nth = rule.frequency === 'monthly' && byDay.length === 1 ? NTHS.find((known) => known === byDay[0]!.nthOfPeriod) : undefined;
+  const known = new Set(['@type', 'frequency', 'interval', 'until', ...(rule.frequency === 'weekly' || nth ? ['byDay', 'firstDayOfWeek'] : [])]);
   const isSimple =
-    rules.length === 1 && Object.keys(rule).every((name) => known.has(name)) && byDay.every((it) => it.nthOfPeriod === undefined);
+    rules.length === 1 && Object.keys(rule).every((name) => known.has(name)) && byDay.every((it) => it.nthOfPeriod === nth);
   if (!isSimple || !FREQUENCIES.includes(String(rule.frequency))) return { ...ONCE, frequency: 'other' };
   return {
     frequency: rule.frequency as Frequency,
     interval: Number(rule.interval ?? 1),
     days: byDay.map((it) => String(it.day)),
+    nth,
     until: String(rule.until ?? '').slice(0, 10),
   };
 }
@@ -52,6 +76,7 @@ export function rulesOf(repeat: Repeat, startDay: string): JsonObject[] | null {
   if (repeat.frequency === 'weekly' && repeat.days.some((day) => day !== own)) {
     rule.byDay = DAYS.filter((day) => repeat.days.includes(day)).map((day) => ({ '@type': 'NDay', day }));
   }
+  if (repeat.frequency === 'monthly' && repeat.nth) rule.byDay = [{ '@type': 'NDay', day: repeat.days[0], nthOfPeriod: repeat.nth }];
   if (repeat.until !== '') rule.until = `${repeat.until}T23:59:59`;
   return [rule];
 }

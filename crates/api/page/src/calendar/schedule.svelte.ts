@@ -14,10 +14,10 @@ const OCCURRENCES_MAX = 10_000;
 const NONE: never[] = [];
 
 /** Reads in a component. What isn't shown doesn't follow others' changes: it is read `again` when it is. */
-export function readSchedule(days: () => { from: string; to: string }, isShown = () => true) {
+export function readSchedule(days: () => { from: string; to: string }, isMine: () => boolean, isShown = () => true) {
   const local = () => ({ from: `${days().from}T00:00:00`, to: `${days().to}T00:00:00`, zone: readersZone });
   const matters = ({ entries }: Change) => entries > 0 && isShown();
-  const agenda = reading(() => withQuery('/v1/events', { expand: 'true', version: 'effective', ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
+  const agenda = reading(() => withQuery('/v1/events', { expand: 'true', version: 'effective', mine: isMine() ? 'true' : undefined, ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
   const bookings = readBookings(() => rangeOf(local().from, local().to), matters);
   // To learn that there are none draws nothing anew.
   const booked = $derived(bookings.value?.length ? bookings.value : NONE);

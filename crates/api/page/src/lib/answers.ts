@@ -235,6 +235,13 @@ export interface components {
          * @enum {string}
          */
         BookingState: "tentative" | "settled" | "displaced" | "cancelled";
+        BusyPeriod: {
+            /** @description RFC 3339. */
+            start: string;
+            /** @description RFC 3339. */
+            end: string;
+            tentative: boolean;
+        };
         /** @description A calendar's shared properties. */
         Calendar: {
             /** @description The value of `fasti:calendar` in its events. */
@@ -339,6 +346,21 @@ export interface components {
             source: string;
             type: components["schemas"]["PolicyType"];
             data: components["schemas"]["PolicyPayload"];
+        };
+        /** @description A user at any office. */
+        Colleague: {
+            /** @description The address by which meetings invite the user. */
+            address: string;
+            /** @description The user name. Null at other offices, which share only addresses. */
+            name: string | null;
+            /** @description The office's name. Null if the user is at another office and has an email address. */
+            office: string | null;
+        };
+        ColleagueList: {
+            /** @description At most 50, sorted by address. */
+            people: components["schemas"]["Colleague"][];
+            /** @description Whether more people match. */
+            more: boolean;
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -1029,6 +1051,10 @@ export interface components {
              */
             end: string;
         };
+        FreeBusy: {
+            /** @description Addresses that belong to no user are left out. */
+            people: components["schemas"]["PersonBusy"][];
+        };
         FreeTimes: {
             resource: components["schemas"]["Id"];
             free: components["schemas"]["Free"][];
@@ -1425,6 +1451,45 @@ export interface components {
              */
             more_systems: number;
         };
+        Overview: {
+            /** @description The offices that this page's policies apply to. */
+            offices: components["schemas"]["OverviewOffice"][];
+            /** @description Sorted by UID. */
+            policies: components["schemas"]["OverviewPolicy"][];
+            /** @description The `after` value for the next page. Null on the last page. */
+            next: string | null;
+        };
+        OverviewOffice: {
+            office: components["schemas"]["Id"];
+            name: string;
+            /** @description Auditors do not sign off. */
+            auditor: boolean;
+        };
+        /** @description The version in effect, or else the newest one. The lists of offices contain indexes into the page's `offices`. */
+        OverviewPolicy: {
+            policy: string;
+            title: string;
+            state: components["schemas"]["PolicyState"];
+            /** @description Whether a change is pending. */
+            changed: boolean;
+            disputed: boolean;
+            canceled: boolean;
+            /** @description The effective date. */
+            start: string | null;
+            /** @description The last day. */
+            end: string | null;
+            /** @description The day by which offices must sign off. */
+            implement_by: string | null;
+            /** @description Days by name. */
+            deadlines: {
+                [key: string]: string;
+            };
+            applies_to: number[];
+            received: number[];
+            confirmed: number[];
+            signed_off: number[];
+            overdue: number[];
+        };
         /** @description The office that owns a resource. */
         Owner: {
             /** @description The office's public key. */
@@ -1447,6 +1512,11 @@ export interface components {
         PasswordList: {
             /** @description Oldest first. */
             passwords: components["schemas"]["Password"][];
+        };
+        PersonBusy: {
+            address: string;
+            /** @description Sorted by start. Periods can overlap. */
+            busy: components["schemas"]["BusyPeriod"][];
         };
         /** @description The progress of removing a person from every office's private events. */
         PersonErasure: {
@@ -2516,6 +2586,7 @@ export type Booking = components['schemas']['Booking'];
 export type BookingList = components['schemas']['BookingList'];
 export type BookingPage = components['schemas']['BookingPage'];
 export type BookingState = components['schemas']['BookingState'];
+export type BusyPeriod = components['schemas']['BusyPeriod'];
 export type Calendar = components['schemas']['Calendar'];
 export type CalendarList = components['schemas']['CalendarList'];
 export type CalendarPatch = components['schemas']['CalendarPatch'];
@@ -2528,6 +2599,8 @@ export type CheckStep = components['schemas']['CheckStep'];
 export type Choice = components['schemas']['Choice'];
 export type Clock = components['schemas']['Clock'];
 export type CloudEvent = components['schemas']['CloudEvent'];
+export type Colleague = components['schemas']['Colleague'];
+export type ColleagueList = components['schemas']['ColleagueList'];
 export type Conflict = components['schemas']['Conflict'];
 export type ConflictKind = components['schemas']['ConflictKind'];
 export type ConflictPage = components['schemas']['ConflictPage'];
@@ -2574,6 +2647,7 @@ export type FormerMember = components['schemas']['FormerMember'];
 export type FormerMemberList = components['schemas']['FormerMemberList'];
 export type FourEyes = components['schemas']['FourEyes'];
 export type Free = components['schemas']['Free'];
+export type FreeBusy = components['schemas']['FreeBusy'];
 export type FreeTimes = components['schemas']['FreeTimes'];
 export type HeldChanges = components['schemas']['HeldChanges'];
 export type HideCalendarBody = components['schemas']['HideCalendarBody'];
@@ -2600,9 +2674,13 @@ export type Occurrence = components['schemas']['Occurrence'];
 export type OfficeEvidence = components['schemas']['OfficeEvidence'];
 export type OfficeLevel = components['schemas']['OfficeLevel'];
 export type OfficeReach = components['schemas']['OfficeReach'];
+export type Overview = components['schemas']['Overview'];
+export type OverviewOffice = components['schemas']['OverviewOffice'];
+export type OverviewPolicy = components['schemas']['OverviewPolicy'];
 export type Owner = components['schemas']['Owner'];
 export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
+export type PersonBusy = components['schemas']['PersonBusy'];
 export type PersonErasure = components['schemas']['PersonErasure'];
 export type PersonOutcome = components['schemas']['PersonOutcome'];
 export type PersonRecord = components['schemas']['PersonRecord'];

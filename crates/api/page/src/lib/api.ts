@@ -67,8 +67,8 @@ export async function ask<T = unknown>(
 ): Promise<Answer<T>> {
   const init: RequestInit = { method, headers: { 'x-requested-with': 'fasti', ...headers }, signal };
   if (body !== undefined) {
-    init.body = JSON.stringify(body);
-    init.headers = { 'content-type': 'application/json', ...init.headers };
+    init.body = body instanceof Blob ? body : JSON.stringify(body);
+    init.headers = { 'content-type': body instanceof Blob ? 'application/octet-stream' : 'application/json', ...init.headers };
   }
   let response: Response;
   let text: string;

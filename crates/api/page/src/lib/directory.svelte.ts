@@ -1,5 +1,6 @@
 // The offices, calendars, rooms and approved policies that there are: read once for all views.
 
+import type { Me } from './answers';
 import { ApprovedPolicies } from './approved';
 import { palette } from './colours';
 import { live } from './live.svelte';
@@ -18,6 +19,7 @@ class Directory {
   #calendars!: Read<CalendarInfo[]>;
   #rooms!: Read<Resource[]>;
   #approved!: Read<Policy[]>;
+  #me!: Read<Me>;
   status!: Read<Status>;
 
   /** To be called by the outermost component, before anything is asked of this. */
@@ -25,6 +27,7 @@ class Directory {
     this.#calendars = reading(() => login.isKnown && '/v1/calendars', (it: { calendars: CalendarInfo[] }) => it.calendars);
     this.#rooms = reading(() => login.isKnown && '/v1/resources', (it: { resources: Resource[] }) => it.resources);
     this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
+    this.#me = reading(() => login.isUser && '/v1/me', (me: Me) => me, () => false);
     const approved = new ApprovedPolicies();
     // `reading` does not report every change to its filter.
     $effect(() => live.listen((change) => approved.note(change) && this.#approved.soon()));
@@ -33,6 +36,7 @@ class Directory {
   }
 
   approved = $derived.by(() => this.#approved.value ?? []);
+  me = $derived.by(() => this.#me.value);
   rooms = $derived.by(() => this.#rooms.value ?? []);
   offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 

@@ -12,6 +12,8 @@ export interface Notice {
   text: string;
   isError?: boolean;
   undo?: Undo | undefined;
+  /** Stays until it is dismissed, because the user may be away. */
+  isReminder?: boolean;
   /** Where more is said. */
   href?: string;
   /** Of what is held: says whether it is to be done. */
@@ -47,9 +49,10 @@ class Notices {
   show(notice: Notice) {
     if (notice.undo || notice.release) this.#done = [...this.#done.slice(1 - DONE_MAX), notice];
     const recent = this.all.filter((it) => it.text !== notice.text).slice(1 - SHOWN_MAX);
-    this.all = [...this.all.filter((it) => it.release || recent.includes(it)), notice];
+    this.all = [...this.all.filter((it) => it.release || (it.isReminder && this.all.indexOf(it) >= this.all.length - SHOWN_MAX) || recent.includes(it)), notice];
     const dismiss = () => this.dismiss(notice);
     if (notice.isError) setTimeout(() => addEventListener('hashchange', dismiss, { once: true }), SHOWN_MS / 5);
+    else if (notice.isReminder) return;
     else if (!notice.release || sendsByItself.isOn) setTimeout(dismiss, SHOWN_MS);
   }
 

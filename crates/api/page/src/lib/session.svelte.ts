@@ -19,6 +19,9 @@ class Login {
   /** Whether the node has said so since the page was loaded: only then is anything sent in their name by itself. */
   isConfirmed = $state(false);
 
+  /** Whether the last person who was signed in here has their own calendar. It outlasts their session, so the view stays put. */
+  hasCalendar = $state(Boolean(last()?.name));
+
   isLeaving = false;
 
   constructor() {
@@ -36,6 +39,7 @@ class Login {
     if (now.role && before && before.role !== now.role) void forgetAll();
     this.now = now;
     this.isConfirmed = now.role !== null;
+    if (now.role) this.hasCalendar = Boolean(now.name);
     if (now.role) for (const it of [localStorage, sessionStorage]) it.setItem(STORED, JSON.stringify(now));
   }
 
@@ -60,6 +64,8 @@ class Login {
   }
 
   isKnown = $derived(this.now?.role != null);
+  /** False for the node's token, which has no calendar of its own. */
+  isUser = $derived(this.isKnown && Boolean(this.now?.name));
   isOperator = $derived(this.now?.role === 'operator');
   /** Whether anything can be changed: readers can't, nor an office that is an auditor. */
   mayEdit = $derived(this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true);

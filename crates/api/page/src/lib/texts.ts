@@ -1,11 +1,13 @@
 // The page speaks the reader's language, as far as it is one that somebody wrote.
 
-import de from '../texts/de';
 import en, { type Texts } from '../texts/en';
-import es from '../texts/es';
-import fr from '../texts/fr';
 
-const ALL: Record<string, Texts> = { en, de, es, fr };
+const ALL: Record<string, () => Promise<{ default: Texts }>> = {
+  en: async () => ({ default: en }),
+  de: () => import('../texts/de'),
+  es: () => import('../texts/es'),
+  fr: () => import('../texts/fr'),
+};
 
 const CHOSEN = 'fasti-language';
 const chosen = localStorage.getItem(CHOSEN);
@@ -19,8 +21,9 @@ export function speak(language: string) {
   location.reload();
 }
 
-export const t: Texts = ALL[spoken.slice(0, 2)]!;
-document.documentElement.lang = spoken.slice(0, 2);
+/** English if the translation cannot be loaded. */
+export const t: Texts = await ALL[spoken.slice(0, 2)]!().then((module) => module.default, () => en);
+document.documentElement.lang = t === en ? 'en' : spoken.slice(0, 2);
 
 /** Dates are written as people do who speak that. */
 export const readersLocale = spoken;

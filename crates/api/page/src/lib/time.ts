@@ -60,6 +60,15 @@ export function rezoned(local: string, from: string, to: string): string {
   return from === to ? local : unwall(wallIn(to, momentIn(from, local)));
 }
 
+/** Imported events can have zones that the browser does not know. */
+export function isKnownZone(zone: string): boolean {
+  try {
+    return !Number.isNaN(wallIn(zone, 0));
+  } catch {
+    return false;
+  }
+}
+
 /** Milliseconds as an ISO 8601 duration; whole days stay days. */
 export function duration(milliseconds: number, inDays = false): string {
   if (inDays) return `P${Math.max(1, Math.round(milliseconds / DAY))}D`;
@@ -113,6 +122,13 @@ export const atDay = (local: string): string => sayDay(local.slice(0, 10));
 /** The hour alone: `9:00 AM`. */
 export const atHour = (local: string): string => sayHour(local.slice(11, 16));
 
+/** `9:00 – 10:00 AM`. */
+export function atHours(start: string, end: string): string {
+  const [from, to] = [atHour(start), atHour(end)];
+  const period = /\s\D+$/.exec(to)?.[0];
+  return `${period && from.endsWith(period) ? from.slice(0, -period.length) : from} – ${to}`.replace(/(?<=\d) (?=\p{L})/gu, '\u00a0');
+}
+
 /** An hour of the day in a few letters: `1 PM`. */
 export const hourName = (at: number): string => format({ hour: 'numeric' }).format(at * 3_600_000);
 
@@ -121,6 +137,9 @@ export const localNow = (): string => localOf(new Date());
 
 /** So many days after a day. */
 export const dayAfter = (day: string, days = 1): string => unwall(wall(day.slice(0, 10)) + days * DAY).slice(0, 10);
+
+/** The last moment of a day in the user's time zone (RFC 3339). An empty day stays empty. */
+export const endOf = (day: string): string => day && new Date(momentIn(readersZone, dayAfter(day)) - 1).toISOString();
 
 /** A moment (RFC 3339) as the reader's clock shows it. */
 export const localAt = (moment: string | number): string => localOf(new Date(moment));

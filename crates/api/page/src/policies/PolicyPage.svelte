@@ -5,6 +5,7 @@
   import { Contested, change, type Seen } from '../calendar/writes';
   import { Problem, ask, get, inTurn, segment, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
+  import Linked from '../lib/Linked.svelte';
   import { forGood, notices } from '../lib/notices.svelte';
   import { isSame, replacing } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
@@ -171,12 +172,12 @@
         {/if}
         <Rejections policy={now} />
         <div class="text">
-          {#each textOf(content).split(/\n{2,}/).filter((it) => it !== '') as paragraph, place (place)}<p>{paragraph}</p>
+          {#each textOf(content).split(/\n{2,}/).filter((it) => it !== '') as paragraph, place (place)}<p><Linked text={paragraph} /></p>
           {:else}<p class="quiet">{t.policies.noText}</p>{/each}
         </div>
         <dl class="parts">
           {#each detailsOf(content) as { key, name, value } (key)}
-            <div><dt>{name}</dt><dd>{value}</dd></div>
+            <div><dt>{name}</dt><dd><Linked text={value} /></dd></div>
           {/each}
         </dl>
       {/if}

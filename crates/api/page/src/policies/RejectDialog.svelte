@@ -22,7 +22,7 @@
     <textarea {id} rows="3" aria-describedby="{id}-hint" bind:value={reason} required autofocus {@attach (input) => input.setCustomValidity(reason.trim() === '' ? t.rejection.required : '')}></textarea>
     <p class="quiet" id="{id}-hint">{t.rejection.visible}</p>
     <div class="buttons">
-      <button class="primary">{t.rejection.reject}</button>
+      <button class="destructive">{t.rejection.reject}</button>
       <button type="button" onclick={close}>{t.policies.cancel}</button>
     </div>
   </form>

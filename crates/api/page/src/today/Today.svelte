@@ -23,13 +23,16 @@
   });
   const today = $derived(now.slice(0, 10));
   const days = $derived([today, dayAfter(today)]);
-  const schedule = readSchedule(() => ({ from: today, to: dayAfter(today, 2) }));
-  const next = $derived(schedule.entries.filter((it) => filter.passes(it) && !it.isCancelled && it.end > now));
+  const schedule = readSchedule(() => ({ from: today, to: dayAfter(today, 2) }), () => login.hasCalendar);
+  const next = $derived(schedule.entries.filter((it) => filter.passes(it) && !it.isCancelled && it.response !== 'declined' && it.end > now));
   const flags = $derived(schedule.flags.filter((it) => days.includes(it.day)));
 
   let happened = $state<Happened[]>([]);
-  onMount(() => {
-    since(login.now?.office ?? '', login.now?.name ?? null)
+  let hasAsked = false;
+  $effect(() => {
+    if (hasAsked || (login.isUser && waiting.mine.agenda.askedAt === 0)) return;
+    hasAsked = true;
+    since(login.now?.office ?? '', login.now?.name ?? null, (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid))
       .then((it) => {
         happened = it.all;
         it.seen();
@@ -67,10 +70,10 @@
     {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
     {#each waiting.needs as need (need.id)}{@render card(need, true)}{/each}
     {#if waiting.isKnown && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
-    {#if waiting.others.length > 0}
+    {#if login.isOperator && waiting.others.length > 0}
       <details>
         <summary>{t.today.waitForOthers(waiting.others.length)}</summary>
-        {#each waiting.others as conflict (conflict.id)}{@render card(needOf(conflict), false)}{/each}
+        {#each waiting.others as { conflict, mayDecide } (conflict.id)}{@render card(needOf(conflict), mayDecide)}{/each}
       </details>
     {/if}
     {#if 'Notification' in window}

@@ -12,6 +12,8 @@ export interface Choice {
   /** Done in place; or a way to where it is done. */
   act?: () => Promise<unknown>;
   href?: string;
+  /** An action that reports its own result and can be undone. */
+  run?: () => Promise<unknown>;
   /** Whether there is nothing about it to take back. */
   isHarmless?: boolean;
 }

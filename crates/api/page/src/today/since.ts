@@ -21,7 +21,7 @@ export interface Happened {
 }
 
 /** Gives what happened, and what says that it was seen. */
-export async function since(office: string, person: string | null): Promise<{ all: Happened[]; seen: () => void }> {
+export async function since(office: string, person: string | null, isRelevant: (uid: string) => boolean): Promise<{ all: Happened[]; seen: () => void }> {
   const { changes, last } = await get<{ changes: Change[]; last: number }>(withQuery('/v1/changes', { after: before ?? undefined }));
   const seen = () => localStorage.setItem(SEEN, String(last));
   // Whoever comes for the first time has missed nothing.
@@ -31,7 +31,7 @@ export async function since(office: string, person: string | null): Promise<{ al
   }
   const byOthers = changes.filter((it) => it.office !== office || (it.person ?? null) !== person);
   const entries = new Set(byOthers.map((it) => it.entry));
-  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid)).slice(0, SHOWN);
+  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid) && isRelevant(uid)).slice(0, SHOWN);
   const all = await Promise.all(uids.map((uid) => told(uid, entries).catch(() => null)));
   return { all: all.filter((it) => it !== null), seen };
 }

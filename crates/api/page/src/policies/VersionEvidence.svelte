@@ -4,7 +4,7 @@
   import { t } from '../lib/texts';
   import { atMoment, atWall } from '../lib/time';
   import type { Evidence, VersionReport } from '../lib/types';
-  import { signer } from './said';
+  import { signer } from '../views/said';
 
   let { version }: { version: VersionReport } = $props();
   const id = $props.id();

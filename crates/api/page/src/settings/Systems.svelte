@@ -8,9 +8,9 @@
   import State from '../lib/State.svelte';
   import { t } from '../lib/texts';
   import type { Status, Subscription } from '../lib/types';
+  import AddIntegration from './AddIntegration.svelte';
   import Owed from './Owed.svelte';
   import Replay from './Replay.svelte';
-  import Subscribe from './Subscribe.svelte';
 
   /** Attempts are no changes of the calendar. */
   const EVERY_MS = 1500;
@@ -61,11 +61,11 @@
 
 <header class="bar">
   <h1>{t.menu.systems}</h1>
-  {#if login.isOperator}<button type="button" aria-expanded={isAdding} onclick={() => (isAdding = !isAdding)}>{t.systems.add}</button>{/if}
+  {#if login.isOperator}<button type="button" class="end" class:primary={!isAdding} aria-expanded={isAdding} onclick={() => (isAdding = !isAdding)}>{t.systems.add}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the secret, which is not shown again. -->
 {#if isAdding}
-  <section class="card" aria-label={t.systems.add}><Subscribe /></section>
+  <section class="card" aria-label={t.systems.add}><AddIntegration /></section>
 {/if}
 {#if systems.problem}<p class="problem" role="alert">{systems.problem}</p>{/if}
 {#if systems.value?.length === 0}<p class="empty">{t.systems.none}</p>{/if}
@@ -85,7 +85,7 @@
         <button type="button" class="small" onclick={() => (replayed = system)}>{t.systems.again}</button>
         <button type="button" class="small" onclick={() => test(system)}>{t.systems.test}</button>
         {#if !isOff(system)}<button type="button" class="small" onclick={() => pause(system)}>{t.systems.pause}</button>{/if}
-        <button type="button" class="small" onclick={() => remove(system)}>{t.systems.remove}</button>
+        <button type="button" class="small danger" onclick={() => remove(system)}>{t.systems.remove}</button>
       </div>
     {/if}
     {#if system.pending + system.dead > 0}
@@ -103,10 +103,11 @@
         <thead><tr><th scope="col">{t.systems.system}</th><th scope="col">{t.systems.state}</th><th scope="col">{t.systems.waits}</th></tr></thead>
         <tbody>
           {#each elsewhere as system (`${system.office} ${system.name}`)}
+            {@const isOnline = status.value?.members.some(({ office, connected }) => office === system.office && connected)}
             <tr>
               <th scope="row">{system.name} <span class="quiet">{system.office_name}</span></th>
-              <td><State state={system.state} /></td>
-              <td>{waiting(system)}</td>
+              <td><State state={isOnline ? system.state : 'away'} /></td>
+              <td>{isOnline ? waiting(system) : t.systems.unknown}</td>
             </tr>
           {/each}
         </tbody>

@@ -1,22 +1,23 @@
 <!-- The compliance report: on the screen, on paper, and as files. -->
 <script lang="ts">
   import { withQuery } from '../lib/api';
+  import Linked from '../lib/Linked.svelte';
+  import { printing } from '../lib/printing.svelte';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { atMoment, dayAfter, isDay, momentIn, readersZone } from '../lib/time';
+  import { atMoment, endOf, isDay, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
-  import PolicyState from '../policies/PolicyState.svelte';
-  import Rejections from '../policies/Rejections.svelte';
-  import { daysOf, detailsOf, textOf } from '../policies/text';
-  import { signer } from './said';
+  import { signer } from '../views/said';
+  import PolicyState from './PolicyState.svelte';
+  import Rejections from './Rejections.svelte';
+  import { daysOf, detailsOf, textOf } from './text';
   import VersionEvidence from './VersionEvidence.svelte';
 
   const asOf = $derived(isDay(route.parts[1]) ? route.parts[1] : '');
   const policy = $derived(route.parts[2] ?? '');
   const show = (day: string, policy: string) => route.replace('report', day || 'now', ...(policy ? [policy] : []));
-  // The day ends where its reader is.
-  const query = $derived({ policy, as_of: asOf && new Date(momentIn(readersZone, dayAfter(asOf)) - 1).toISOString() });
+  const query = $derived({ policy, as_of: endOf(asOf) });
   const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
   /** The browser may have cached a report from a release without versions. */
   const withVersions = (answer: Report): Report => ({ ...answer, policies: answer.policies.map((it) => ({ ...it, versions: it.versions ?? [] })) });
@@ -36,12 +37,10 @@
 
   /** Rows at a time; on paper and in files all of them are wanted. */
   const PAGE = 200;
-  let rows = $state(PAGE);
+  let shown = $state(PAGE);
+  const rows = $derived(printing.isActive ? Infinity : shown);
 </script>
 
-<svelte:window onbeforeprint={() => (rows = Infinity)} />
-
-<h1>{t.report.title}</h1>
 <div class="inline screen">
   <label for="policy">{t.report.policy}</label>
   <select id="policy" bind:value={() => policy, (it) => show(asOf, it)}>
@@ -51,7 +50,7 @@
   <label for="as-of">{t.report.asOf}</label>
   <input id="as-of" type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && show(value, policy)} />
   <label><input type="checkbox" bind:checked={isApprovedOnly} /> {t.systems.approved}</label>
-  <button type="button" class="primary" onclick={() => print()}>{t.report.print}</button>
+  <button type="button" onclick={() => print()}>{t.report.print}</button>
   <a href={download('csv')} download="fasti-report.csv">CSV</a>
   <a href={download('html')} target="_blank" rel="noopener">HTML</a>
   <a href={download('bundle')} download="fasti-report.bundle">{t.report.bundle}</a>
@@ -77,9 +76,9 @@
       <p class="quiet">{it.policy} <PolicyState policy={it} /></p>
       <h2 id="r-{it.uid}">{content(it).title ?? it.title}</h2>
       <p>{daysOf(content(it))}</p>
-      <p class="text">{textOf(content(it))}</p>
+      <p class="text"><Linked text={textOf(content(it))} /></p>
       <dl class="facts">
-        {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd>{value}</dd></div>{/each}
+        {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd><Linked text={value} /></dd></div>{/each}
       </dl>
       <dl class="facts">
         {#if it.approved[0]}<div><dt>{t.report.approvedBy}</dt><dd>{it.approved[0].by.map(dated).join('; ')}</dd></div>{/if}
@@ -98,5 +97,5 @@
       {/if}
     </article>
   {/each}
-  {#if listed.length > rows}<button type="button" class="screen" onclick={() => (rows += PAGE)}>{t.calendar.more(listed.length - rows)}</button>{/if}
+  {#if listed.length > rows}<button type="button" class="screen" onclick={() => (shown += PAGE)}>{t.calendar.more(listed.length - rows)}</button>{/if}
 {/if}

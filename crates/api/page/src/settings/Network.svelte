@@ -9,12 +9,14 @@
   import { t } from '../lib/texts';
   import { ago, atMoment } from '../lib/time';
   import type { Member, Status } from '../lib/types';
+  import EditOffice from './EditOffice.svelte';
   import Invite from './Invite.svelte';
 
   /** Links come and go without any change. */
   const EVERY_MS = 2000;
   const status = reading(() => '/v1/status', (it: Status) => it, () => true, EVERY_MS);
   let isInviting = $state(false);
+  let editing = $state.raw<Member | null>(null);
 
   function remove({ name, office }: Member) {
     if (confirm(t.network.sure(name))) void forGood(t.systems.removing(name), () => ask('DELETE', `/v1/members/${segment(office)}`), t.systems.removed(name));
@@ -22,12 +24,13 @@
 
   const stateOf = (member: Member) => (member.self ? 'self' : member.connected ? 'linked' : 'away');
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
+  const mayEdit = $derived(login.isOperator && isAdmin && (status.value?.level.active ?? 0) >= 2);
   const mayRemove = (member: Member) => !member.self && (member.may?.includes('remove') ?? false);
 </script>
 
 <header class="bar">
   <h1>{t.menu.network}</h1>
-  {#if login.isOperator && isAdmin}<button type="button" aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
+  {#if login.isOperator && isAdmin}<button type="button" class="end" class:primary={!isInviting} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
 {#if isInviting}<section class="card" aria-label={t.network.invite}><Invite /></section>{/if}
@@ -46,7 +49,7 @@
   <div class="scroll" {@attach scrolls}>
     <table>
       <thead>
-        <tr><th scope="col">{t.network.office}</th><th scope="col">{t.systems.state}</th>{#if now.members.some(mayRemove)}<th scope="col"><span class="hidden">{t.apps.actions}</span></th>{/if}</tr>
+        <tr><th scope="col">{t.network.office}</th><th scope="col">{t.systems.state}</th>{#if mayEdit || now.members.some(mayRemove)}<th scope="col"><span class="hidden">{t.apps.actions}</span></th>{/if}</tr>
       </thead>
       <tbody>
         {#each now.members as member (member.office)}
@@ -63,13 +66,17 @@
               {/if}
               {#if member.behind > 0}{t.network.behind(member.behind)}{:else if !member.self}<State state="holds" />{/if}
             </td>
-            {#if now.members.some(mayRemove)}
-              <td>{#if mayRemove(member)}<button type="button" class="small" aria-label="{t.systems.remove}: {member.name}" onclick={() => remove(member)}>{t.systems.remove}</button>{/if}</td>
+            {#if mayEdit || now.members.some(mayRemove)}
+              <td>
+                {#if mayEdit}<button type="button" class="small" aria-label="{t.event.edit}: {member.name}" onclick={() => (editing = member)}>{t.event.edit}</button>{/if}
+                {#if mayRemove(member)}<button type="button" class="small danger" aria-label="{t.systems.remove}: {member.name}" onclick={() => remove(member)}>{t.systems.remove}</button>{/if}
+              </td>
             {/if}
           </tr>
         {/each}
       </tbody>
     </table>
   </div>
-  <p class="quiet">{t.network.same} <code>{now.frontier.slice(0, 16)}</code></p>
+  <details class="quiet"><summary>{t.needs.details}</summary>{t.network.same} <code>{now.frontier.slice(0, 16)}</code></details>
 {/if}
+{#if editing}<EditOffice member={editing} close={() => (editing = null)} />{/if}

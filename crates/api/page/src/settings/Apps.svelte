@@ -6,7 +6,7 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import ToCopy from '../lib/ToCopy.svelte';
-  import Address from './Address.svelte';
+  import DeviceSetup from './DeviceSetup.svelte';
 
   type Password = { id: string; label: string; added: number };
 
@@ -66,9 +66,9 @@
   }
 </script>
 
-<h1>{t.apps.title}</h1>
+<h1>{t.menu.apps}</h1>
 <p>{t.apps.intro}</p>
-<Address />
+<DeviceSetup />
 {#if signedOn}
   <section class="card" aria-labelledby="new-title">
     <h2 id="new-title">{t.apps.new}</h2>
@@ -81,7 +81,7 @@
     {#if made}
       <div role="status">
         <p>{t.apps.put(made.label)}</p>
-        <ToCopy name={t.apps.name} text={made.name} />
+        <ToCopy name={t.login.name} text={made.name} />
         <ToCopy name={t.apps.password} text={made.password} />
       </div>
     {/if}
@@ -96,7 +96,7 @@
             <tr>
               <th scope="row">{password.label}</th>
               <td>{new Date(password.added).toLocaleDateString()}</td>
-              <td><button type="button" onclick={() => remove(password)}>{t.apps.takeBack}</button></td>
+              <td><button type="button" class="small danger" onclick={() => remove(password)}>{t.apps.takeBack}</button></td>
             </tr>
           {/each}
         </tbody>
@@ -104,10 +104,6 @@
     </div>
   {/if}
   <p class="quiet">{t.apps.lapse}</p>
-{:else if login.now?.by === 'password'}
-  <p>{t.apps.sameAsHere}</p>
-{:else}
-  <p>{t.apps.operators} <code>fasti user add</code></p>
 {/if}
 {#if me}
   <p><label><input type="checkbox" checked={me.sync_only_mine} onchange={({ currentTarget }) => syncOnlyMine(currentTarget)} /> {t.apps.onlyMine}</label></p>

@@ -1,0 +1,80 @@
+<!-- Policies' effective dates and deadlines over a quarter or a year, in the order in which they come up. -->
+<script lang="ts">
+  import { href } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import { DAY, atWall, format, wall } from '../lib/time';
+  import type { Row } from './overview.svelte';
+  import Pager from './Pager.svelte';
+  import PolicyState from './PolicyState.svelte';
+
+  let { rows, day }: { rows: Row[]; day: string } = $props();
+
+  let months = $state(3);
+  let offset = $state(0);
+  const monthStart = (index: number) => Date.UTC(Number(day.slice(0, 4)), Number(day.slice(5, 7)) - 1 + offset + index, 1);
+  const [from, to] = $derived([monthStart(0), monthStart(months)]);
+  const percent = (time: number) => Math.min(Math.max((100 * (time - from)) / (to - from), 0), 100);
+  const isInRange = (date: string) => wall(date) >= from && wall(date) < to;
+
+  function keyDates({ start, end, implement_by, deadlines }: Row) {
+    const all = [
+      { name: t.policies.first, date: start, kind: 'edge' },
+      { name: t.policies.last, date: end, kind: 'edge' },
+      { name: t.terms.due, date: implement_by, kind: 'due' },
+      ...Object.entries(deadlines).map(([name, date]) => ({ name, date, kind: 'deadline' })),
+    ];
+    return all.flatMap(({ date, ...rest }) => (date && isInRange(date) ? { date, ...rest } : [])).sort((a, b) => a.date.localeCompare(b.date));
+  }
+
+  const lines = $derived(
+    rows
+      .map((row) => {
+        const dates = keyDates(row);
+        const [left, right] = row.start ? [percent(wall(row.start)), row.end ? percent(wall(row.end) + DAY) : 100] : [0, 0];
+        const next = dates.find(({ date }) => date >= day);
+        return { row, dates, left, right, order: next ? wall(next.date) : to + (dates.length > 0 ? 0 : 1) };
+      })
+      .filter(({ dates, left, right }) => dates.length > 0 || right > left)
+      .sort((a, b) => a.order - b.order),
+  );
+</script>
+
+<div class="bar">
+  <div class="group screen">
+    <button type="button" class="arrow" aria-label={t.overview.earlier} onclick={() => (offset -= months)}>‹</button>
+    <button type="button" class="arrow" aria-label={t.overview.later} onclick={() => (offset += months)}>›</button>
+  </div>
+  <h2 aria-live="polite">{format({ month: 'short', year: 'numeric' }).formatRange(from, to - DAY)}</h2>
+  <div class="group screen end" role="group" aria-label={t.policies.timeline}>
+    <button type="button" aria-pressed={months === 3} onclick={() => (months = 3)}>{t.policies.quarter}</button>
+    <button type="button" aria-pressed={months === 12} onclick={() => (months = 12)}>{t.policies.year}</button>
+  </div>
+</div>
+{#if lines.length === 0}
+  <p class="empty">{t.overview.noDates}</p>
+{:else}
+  <Pager items={lines}>
+    {#snippet children(page)}
+      <div class="timeline">
+        <div class="line head" aria-hidden="true">
+          <span></span>
+          <div class="track">{#each Array.from({ length: months }, (_, index) => monthStart(index)) as time (time)}<span style:left="{percent(time)}%">{format({ month: months > 3 ? 'narrow' : 'long' }).format(time)}</span>{/each}</div>
+        </div>
+        <ul>
+          {#each page as { row, dates, left, right }, place (place)}
+            <li class="line">
+              <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} /></span>
+              <div>
+                <div class="track" style:--now="{isInRange(day) ? percent(wall(day)) : -10}%">
+                  {#if right > left}<span class="bar-of {row.state}" style:left="{left}%" style:width="{right - left}%"></span>{/if}
+                  {#each dates.filter(({ kind }) => kind !== 'edge') as { name, date, kind }, index (index)}<span class="marker {kind}" style:left="{percent(wall(date))}%" title="{name}: {atWall(date, true)}"></span>{/each}
+                </div>
+                <p class="dates quiet">{#each dates as { name, date, kind }, index (index)}<span>{#if kind !== 'edge'}<span class="marker {kind}"></span>{/if}{name}: {atWall(date, true)}</span>{/each}</p>
+              </div>
+            </li>
+          {/each}
+        </ul>
+      </div>
+    {/snippet}
+  </Pager>
+{/if}

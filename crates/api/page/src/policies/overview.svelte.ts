@@ -1,0 +1,78 @@
+// Loads the policy-by-office overview. The first page appears at once, and the others are appended as they arrive.
+
+import type { Overview, OverviewOffice, OverviewPolicy } from '../lib/answers';
+import { explain, get, withQuery } from '../lib/api';
+import { onePage, reading, type Fetch } from '../lib/read.svelte';
+import { endOf } from '../lib/time';
+
+/** The bits of an office's progress on one policy. */
+export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, AUDITS] = [1, 2, 4, 8, 16, 32];
+
+type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue';
+
+export interface Row extends Omit<OverviewPolicy, Lists> {
+  /** By office key. */
+  progress: Record<string, number>;
+}
+
+interface Page {
+  rows: Row[];
+  offices: OverviewOffice[];
+  next: string | null;
+}
+
+function pageOf({ offices, policies, next }: Overview): Page {
+  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, ...policy }) => {
+    const bits = offices.map(({ auditor }): number => (auditor ? AUDITS : 0));
+    for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue]] as const) {
+      for (const index of indexes) bits[index]! |= bit;
+    }
+    return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(applies_to.map((index) => [offices[index]!.office, bits[index]!])) };
+  });
+  return { rows, offices, next };
+}
+
+/** Records the path, so that one date's answer is never shown under another date. */
+const withPath: Fetch = async (path, signal) => `[${JSON.stringify(path)},${await onePage(path, signal)}]`;
+
+/** Call in a component. An empty day means now. */
+export function readOverview(day: () => string) {
+  const path = $derived(withQuery('/v1/report/overview', { as_of: endOf(day()) }));
+  let later = $state.raw<Page[]>([]);
+  let problem = $state<string | null>(null);
+  let attempts = $state(0);
+  // Reloading thousands of policies after every change would keep the node busy.
+  const isSmall = (): boolean => !first?.next;
+  const read = reading(() => path, ([path, overview]: [string, Overview]) => ({ path, ...pageOf(overview) }), ({ entries }) => entries > 0 && isSmall(), undefined, withPath);
+  const first = $derived(read.value?.path === path ? read.value : undefined);
+  const cursor = $derived(read.askedAt > 0 && first?.next);
+
+  $effect(() => {
+    void attempts;
+    [later, problem] = [[], null];
+    const stop = new AbortController();
+    const load = async (after: string) => {
+      const page = pageOf(await get<Overview>(withQuery('/v1/report/overview', { as_of: endOf(day()), after }), stop.signal));
+      if (stop.signal.aborted) return;
+      later = [...later, page];
+      if (page.next) await load(page.next);
+    };
+    if (cursor) load(cursor).catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
+    return () => stop.abort();
+  });
+
+  const pages = $derived(first ? [first, ...later] : []);
+  const rows = $derived(pages.flatMap((page) => page.rows));
+  const offices = $derived(Object.values(Object.fromEntries(pages.flatMap((page) => page.offices).map((office) => [office.office, office]))).sort((a, b) => a.name.localeCompare(b.name)));
+  return {
+    get rows() { return rows; },
+    get offices() { return offices; },
+    get isComplete() { return pages.at(-1)?.next === null; },
+    get isLive() { return isSmall(); },
+    get problem() { return read.problem ?? problem; },
+    refresh() {
+      if (problem) attempts += 1;
+      read.again();
+    },
+  };
+}

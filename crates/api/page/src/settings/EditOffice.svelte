@@ -1,0 +1,51 @@
+<!-- Renames an office, or changes its roles. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import { ask, explain, segment } from '../lib/api';
+  import Dialog from '../lib/Dialog.svelte';
+  import { notices } from '../lib/notices.svelte';
+  import { difference } from '../lib/patch';
+  import { t } from '../lib/texts';
+  import type { Member } from '../lib/types';
+
+  let { member, close }: { member: Member; close: () => void } = $props();
+  const id = $props.id();
+
+  const ROLES = ['admin', 'office', 'auditor'] as const;
+  const before = untrack(() => ({
+    name: member.name,
+    role: member.roles.includes('admin') ? 'admin' : member.roles.every((role) => role === 'auditor') ? 'auditor' : 'office',
+    approver: member.roles.includes('approver'),
+  }));
+  const form = $state({ ...before });
+  let problem = $state<string | null>(null);
+
+  async function save(event: SubmitEvent) {
+    event.preventDefault();
+    const patch = difference(before, { ...form, name: form.name.trim(), approver: form.approver && form.role !== 'auditor' });
+    if (Object.keys(patch).length === 0) return close();
+    try {
+      const { body } = await ask<{ name: string; warnings?: string[] }>('PATCH', `/v1/members/${segment(member.office)}`, patch);
+      notices.tell([t.network.updated(body.name), ...(body.warnings ?? [])].join(' '));
+      close();
+    } catch (error) {
+      problem = explain(error);
+    }
+  }
+</script>
+
+<Dialog title={t.network.edit} {close}>
+  <form class="policy-form" onsubmit={save}>
+    <label for={id}>{t.network.itsName}</label>
+    <input {id} bind:value={form.name} required autocomplete="off" />
+    <fieldset>
+      <legend>{t.network.may}</legend>
+      {#each ROLES as role (role)}
+        <label><input type="radio" name={id} value={role} bind:group={form.role} disabled={member.self} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
+      {/each}
+      {#if form.role !== 'auditor'}<label><input type="checkbox" bind:checked={form.approver} /> {t.network.roles.approver} <span class="quiet">{t.network.does.approver}</span></label>{/if}
+    </fieldset>
+    {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+    <div class="buttons"><button class="primary">{t.event.add}</button><button type="button" onclick={close}>{t.policies.cancel}</button></div>
+  </form>
+</Dialog>

@@ -1,0 +1,38 @@
+<!-- The results of `fasti doctor`, worst first. -->
+<script lang="ts">
+  import { reading } from '../lib/read.svelte';
+  import { t } from '../lib/texts';
+
+  const SEVERITIES = ['error', 'warning', 'ok'] as const;
+  interface Check {
+    id: string;
+    status: (typeof SEVERITIES)[number];
+    summary: string;
+    remedy?: string | null;
+  }
+
+  const checks = reading(() => '/v1/doctor', (answer: { checks: Check[] }) => answer.checks, () => false);
+  const sorted = $derived(SEVERITIES.flatMap((severity) => (checks.value ?? []).filter(({ status }) => status === severity)));
+  const problems = $derived(sorted.filter(({ status }) => status !== 'ok').length);
+</script>
+
+{#snippet withCode(text: string)}
+  {#each text.split('`') as part, index (index)}{#if index % 2 === 1}<code>{part}</code>{:else}{part}{/if}{/each}
+{/snippet}
+
+<header class="bar">
+  <h1>{t.menu.health}</h1>
+  <button type="button" class="end" onclick={() => checks.again()}>{t.health.run}</button>
+</header>
+{#if checks.problem}<p class="problem" role="alert">{checks.problem}</p>{/if}
+<p role="status">{checks.askedAt === 0 || checks.problem ? '' : problems === 0 ? t.health.allGood : t.health.problems(problems)}</p>
+{#if sorted.length > 0}
+  <ul class="checks">
+    {#each sorted as { id, status, summary, remedy }, index (index)}
+      <li data-check={id}>
+        <span class="badge" class:good={status === 'ok'} class:warning={status === 'warning'} class:bad={status === 'error'}>{t.health.statuses[status]}</span>
+        <div lang="en">{@render withCode(summary)}{#if remedy}<p class="quiet">{@render withCode(remedy)}</p>{/if}</div>
+      </li>
+    {/each}
+  </ul>
+{/if}

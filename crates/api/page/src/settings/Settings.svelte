@@ -1,0 +1,39 @@
+<!-- The entry point of the settings views, which are loaded on demand. -->
+<script lang="ts">
+  import { href, route } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
+  import { t } from '../lib/texts';
+  import Apps from './Apps.svelte';
+  import Health from './Health.svelte';
+  import Import from './Import.svelte';
+  import Network from './Network.svelte';
+  import Start from './Start.svelte';
+  import Systems from './Systems.svelte';
+  import Users from './Users.svelte';
+
+  const sections = $derived([
+    { view: 'users', Section: Users, isAllowed: login.isOperator },
+    { view: 'apps', Section: Apps, isAllowed: true },
+    { view: 'import', Section: Import, isAllowed: login.mayEdit },
+    { view: 'network', Section: Network, isAllowed: true },
+    { view: 'systems', Section: Systems, isAllowed: true },
+    { view: 'health', Section: Health, isAllowed: login.isOperator },
+    { view: 'start', Section: Start, isAllowed: login.isOperator },
+  ] as const);
+  const allowed = $derived(sections.filter(({ isAllowed }) => isAllowed));
+  const current = $derived(sections.find(({ view }) => view === route.view) ?? allowed[0]!);
+</script>
+
+<div class="settings">
+  <nav class="tabs screen" aria-label={t.menu.settings} {@attach (nav) => nav.querySelector(`[href="${href(current.view)}"]`)?.scrollIntoView({ block: 'nearest', inline: 'center' })}>
+    {#each allowed as { view } (view)}<a href={href(view)} aria-current={view === current.view ? 'page' : undefined}>{t.menu[view]}</a>{/each}
+  </nav>
+  <div>
+    {#if current.isAllowed}
+      <current.Section />
+    {:else}
+      <h1>{t.menu[current.view]}</h1>
+      <p class="note">{t.problems[current.view === 'import' ? 'editor-only' : 'operator-only']}</p>
+    {/if}
+  </div>
+</div>

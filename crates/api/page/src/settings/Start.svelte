@@ -1,0 +1,43 @@
+<!-- The first minutes: an office, a person and their calendar app, a system. Each step stands for itself and can be left out. -->
+<script lang="ts">
+  import { reading } from '../lib/read.svelte';
+  import { href } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import type { Status, Subscription } from '../lib/types';
+  import AddIntegration from './AddIntegration.svelte';
+  import AddUser from './AddUser.svelte';
+  import Invite from './Invite.svelte';
+
+  const status = reading(() => '/v1/status', (it: Status) => it, () => true, 2000);
+  const users = reading(() => '/v1/users', (it: { users: { name: string }[] }) => it.users);
+  const systems = reading(() => '/v1/subscriptions', (it: { subscriptions: Subscription[] }) => it.subscriptions);
+  const others = $derived((status.value?.members ?? []).filter((it) => !it.self));
+
+  const admins = $derived(others.filter((it) => it.roles.includes('admin')).map((it) => it.name).join(', '));
+  const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
+</script>
+
+{#snippet head(title: string, there: number | undefined)}
+  <h2>{title} {#if there}<span class="badge good">{t.start.there(there)}</span>{/if}</h2>
+{/snippet}
+
+<h1>{t.start.welcome(status.value?.name ?? 'Fasti')}</h1>
+<p>{t.start.what}</p>
+<p>{t.start.steps}</p>
+<ol class="steps">
+  <li class="card">
+    {@render head(t.network.invite, others.length)}
+    {#if isAdmin}<Invite />{:else if admins !== ''}<p>{t.start.letIn(admins)}</p>{/if}
+  </li>
+  <li class="card">
+    {@render head(t.start.person, users.value?.length)}
+    <AddUser />
+  </li>
+  <li class="card">
+    {@render head(t.systems.add, systems.value?.length)}
+    <AddIntegration />
+  </li>
+</ol>
+<p>
+  <a class="button primary" href={href('calendar')} onclick={() => localStorage.setItem('fasti-started', 'yes')}>{t.start.go}</a>
+</p>

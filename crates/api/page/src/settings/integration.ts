@@ -1,0 +1,87 @@
+// Turns the setup form of an integration into a subscription request.
+
+import { isObject } from '../lib/patch';
+import type { JsonObject } from '../lib/types';
+
+export const SERVICES = ['outlook', 'google', 'caldav', 'feed', 'webhook'] as const;
+export type Service = (typeof SERVICES)[number];
+
+export const isSynced = (service: Service): boolean => service !== 'feed' && service !== 'webhook';
+
+type GoogleKey = JsonObject & { client_email: string };
+
+export const emptySetup = () => ({
+  name: '',
+  url: '',
+  /** The mailbox, calendar ID or user name. */
+  account: '',
+  secret: '',
+  tenant: '',
+  clientId: '',
+  objectId: '',
+  key: null as GoogleKey | null,
+  remoteName: '',
+  owner: '',
+  /** A Fasti calendar's ID, or empty for all. */
+  calendar: '',
+  direction: 'send' as 'send' | 'receive' | 'both',
+  includesExisting: false,
+  isApprovedOnly: false,
+  api: '',
+  tokenUrl: '',
+  scope: '',
+});
+export type Setup = ReturnType<typeof emptySetup>;
+
+const KEY_BYTES_MAX = 65_536;
+
+/** Null unless the file is a service account's key. */
+export async function parseGoogleKey(file: File): Promise<GoogleKey | null> {
+  try {
+    const key: unknown = file.size <= KEY_BYTES_MAX && JSON.parse(await file.text());
+    return isObject(key) && typeof key.client_email === 'string' && typeof key.private_key === 'string' ? (key as GoogleKey) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Empty fields are left out of the request. */
+const given = (text: string) => text.trim() || undefined;
+
+export function requestOf(service: Service, setup: Setup): JsonObject {
+  const [name, url, account] = [setup.name.trim(), setup.url.trim(), setup.account.trim()];
+  const calendars = setup.calendar === '' ? [] : [setup.calendar];
+  const synced = (callback_url: string, options: JsonObject) =>
+    ({ name, callback_url, calendars, direction: setup.direction, start: 'beginning', options: { calendar: calendars[0], ...options } });
+  switch (service) {
+    case 'outlook': {
+      const oauth = { tenant: given(setup.tenant), client_id: given(setup.clientId), client_secret: given(setup.secret), token_uri: given(setup.tokenUrl), scope: given(setup.scope) };
+      return synced(`microsoft://${account}`, { oauth, api: given(setup.api) });
+    }
+    case 'google':
+      return synced(`google://${account}`, { oauth: setup.key, api: given(setup.api) });
+    case 'caldav': {
+      const credentials = `${encodeURIComponent(account)}:${encodeURIComponent(setup.secret)}@`;
+      const target = url.replace(/^(?:http|caldav)(s?):\/\//i, (_, secure: string) => `caldav${secure.toLowerCase()}://${credentials}`);
+      return synced(target, { name: given(setup.remoteName), address: given(setup.owner) });
+    }
+    case 'feed':
+      return { name, callback_url: url, kind: 'feed' };
+    case 'webhook':
+      // Without a kind, the node checks that the URL is not a calendar feed, which must not be sent events.
+      return { name, callback_url: url, calendars, approved: setup.isApprovedOnly, start: setup.includesExisting ? 'beginning' : 'now' };
+  }
+}
+
+/** Gives the application access to one mailbox only, as docs/calendar-sync.md describes. */
+export function exchangeCommands({ clientId, objectId, account }: Setup): string {
+  // PowerShell also ends a string at a typographic quote.
+  const quoted = (value: string, placeholder: string) => `'${(given(value) ?? placeholder).replace(/['‘’‚‛]/g, '$&$&')}'`;
+  const [client, object, mailbox] = [quoted(clientId, 'CLIENT_ID'), quoted(objectId, 'OBJECT_ID'), quoted(account, 'MAILBOX')];
+  return [
+    `New-ServicePrincipal -AppId ${client} -ObjectId ${object} -DisplayName Fasti`,
+    `Set-Mailbox ${mailbox} -CustomAttribute1 fasti`,
+    `New-ManagementScope -Name FastiMailbox -RecipientRestrictionFilter "CustomAttribute1 -eq 'fasti'"`,
+    `New-ManagementRoleAssignment -App ${object} -Role "Application Calendars.ReadWrite" -CustomResourceScope FastiMailbox`,
+  ].join('\n');
+}

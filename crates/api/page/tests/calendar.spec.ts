@@ -1,0 +1,143 @@
+// Tasks in the calendar: opening events, quick add, printing, and the phone layout.
+
+import { expect, test } from '@playwright/test';
+import { look } from './look';
+import { Office, event, nodes } from './office';
+
+/** A Tuesday. */
+const DAY = '2031-03-04';
+const on = (title: string, start: string, more = {}) => ({ ...event(title, 0, '09:00'), start: `${start}:00`, ...more });
+
+let core: Office;
+
+test.setTimeout(300_000);
+test.beforeEach(async ({ browser }) => {
+  core = await Office.open(browser, nodes()[0]!);
+  await core.logIn();
+});
+test.afterEach(() => core.close());
+
+test('opening an event does not move the grid, so a double-click lands on its day', async () => {
+  const { page, panel } = core;
+  await core.post('/v1/events', on('Standup', `${DAY}T09:00`, { recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'weekly', count: 2 }] }));
+  await core.calendar('Week', DAY);
+  const before = await core.event('Standup').boundingBox();
+  await expect(core.event('Standup').locator('[data-icon=repeat]')).toBeVisible();
+  await core.event('Standup').click();
+  await expect(panel).toContainText('Tuesdays, 2 times');
+  expect(await core.event('Standup').boundingBox()).toEqual(before);
+  await core.event('Standup').dblclick();
+  await expect(panel.getByLabel('Title')).toHaveValue('Standup');
+  expect(await core.event('Standup').boundingBox()).toEqual(before);
+  await page.keyboard.press('Escape');
+
+  // Saturday is where the editor would otherwise open, and a day view leaves it no other place.
+  for (const [view, day] of [['Week', DAY], ['Week', '2031-03-08'], ['Day', DAY]] as const) {
+    await core.calendar(view, day);
+    const column = core.shown.locator(`.column[data-day="${day}"]`);
+    await column.dblclick({ position: { x: (await column.boundingBox())!.width - 30, y: 11 * 64 + 10 } });
+    await expect(panel.getByLabel('Title')).toBeFocused();
+    await expect(panel.getByLabel('Start date')).toHaveValue(day);
+    await expect(panel.getByLabel('Start time')).toHaveValue('11:00');
+    await page.keyboard.press('Escape');
+  }
+
+  await core.event('Standup').click();
+  await core.button('Delete').click();
+  await core.button('This event').click();
+  await expect.poll(async () => (await core.get('/v1/search?words=standup')).events[0].event.recurrenceOverrides).toEqual({ [`${DAY}T09:00:00`]: { excluded: true } });
+});
+
+test('quick add reads American phrases', async () => {
+  const { page } = core;
+  // Friday, March 7, 2031, in the morning in Denver.
+  await page.clock.setFixedTime('2031-03-07T15:00:00Z');
+  await core.calendar('Week', '2031-03-07');
+  for (const [line, ...chips] of [
+    ['Lunch next Friday', 'Lunch', 'Fri, Mar 14'],
+    ['Lunch next Tues at noon', 'Lunch', 'Tue, Mar 11, 12:00 PM – 1:00 PM'],
+    ['Workshop Tues 11-1', 'Workshop', 'Tue, Mar 11, 11:00 AM – 1:00 PM'],
+    ['Mixer Weds 5-7', 'Mixer', 'Wed, Mar 12, 5:00 PM – 7:00 PM'],
+    ['Call 2:30p', 'Call', 'Fri, Mar 7, 2:30 PM – 3:30 PM'],
+    ['Dentist Thurs 4 p.m. for 30 mins', 'Dentist', 'Thu, Mar 13, 4:00 PM – 4:30 PM'],
+    ['Sync Mondays at 9:15', 'Sync', 'Mon, Mar 10, 9:15 AM – 10:15 AM', 'Weekly'],
+    ['Gym on Mondays and Thursdays 7am', 'Gym', 'Mon, Mar 10, 7:00 AM – 8:00 AM', 'Weekly', 'Mon, Thu'],
+    ['Payroll biweekly Fri 9am', 'Payroll', 'Fri, Mar 7, 9:00 AM – 10:00 AM', 'Every 2 weeks'],
+    ['Webinar Monday 2pm ET', 'Webinar', 'Mon, Mar 10, 2:00 PM – 3:00 PM Eastern Time'],
+    ['PT appointment Monday 2pm', 'PT appointment', 'Mon, Mar 10, 2:00 PM – 3:00 PM'],
+    ['Social last Friday of the month 4pm', 'Social', 'Fri, Mar 28, 4:00 PM – 5:00 PM', 'Monthly', 'the last Friday'],
+    ['Labor Day first Monday in September', 'Labor Day', 'Mon, Sep 1'],
+    ['Board first Monday 9am', 'Board', 'Mon, Apr 7, 9:00 AM – 10:00 AM', 'Monthly', 'the first Monday'],
+  ] as [string, ...string[]][]) {
+    await page.getByLabel('Add an event').fill(line);
+    await expect.soft(page.locator('.chips button'), line).toHaveText([...chips, 'More options'], { timeout: 5000 });
+  }
+  await core.button('More options').click();
+  await expect(core.panel.getByLabel('Monthly pattern').locator(':checked')).toHaveText('Monthly on the first Monday');
+  await core.button('Save').click();
+  await core.calendar('Day', '2031-05-05');
+  await expect(core.event('Board')).toBeVisible();
+});
+
+test('a printed week or month has every event, and no controls', async () => {
+  const { page } = core;
+  const titles = Array.from({ length: 24 }, (_, hour) => `Shift ${hour}`);
+  await core.post('/v1/events', titles.map((title, hour) => on(title, `2032-06-09T${String(hour).padStart(2, '0')}:00`)));
+  for (const view of ['Week', 'Month'] as const) {
+    await page.emulateMedia({ media: 'screen' });
+    await core.calendar(view, '2032-06-09');
+    await page.emulateMedia({ media: 'print' });
+    const folder = process.env.FASTI_PAGE_PICTURES;
+    const pdf = await page.pdf({ landscape: true, path: folder && `${folder}/${view}.pdf` });
+    expect(pdf.toString('latin1').match(/\/Type \/Page\b/g), 'one page for the grid and one for the list').toHaveLength(2);
+    await page.evaluate(() => dispatchEvent(new Event('beforeprint')));
+    await expect(page.locator('.printed .what')).toContainText(titles);
+    // An element that is scrolled or cut off inside its parent is not printed.
+    const clipped = await page.locator('.printed .row, .period:not(.ahead) .block').evaluateAll((rows) =>
+      rows.filter((row) => {
+        row.scrollIntoView();
+        const { x, y, height } = row.getBoundingClientRect();
+        const isScrolled = (element: Element | null): boolean => element !== document.documentElement && (element!.scrollTop > 0 || isScrolled(element!.parentElement));
+        return isScrolled(row) || !row.contains(document.elementFromPoint(x + 8, y + height / 2));
+      }).length,
+    );
+    expect(clipped).toBe(0);
+    await expect(page.getByLabel('Add an event')).toBeHidden();
+    await expect(core.button('Today')).toBeHidden();
+    await page.evaluate(() => dispatchEvent(new Event('afterprint')));
+  }
+});
+
+test('a phone has one toolbar, a floating button and swiping', async ({ browser }) => {
+  const phone = await Office.open(browser, core.node, { viewport: { width: 360, height: 700 }, hasTouch: true });
+  const { page } = phone;
+  await phone.logIn();
+  await phone.calendar('Week', DAY);
+  expect((await page.locator('.stage').boundingBox())!.y).toBeLessThan(60);
+  await page.getByRole('combobox', { name: 'View' }).selectOption('Day');
+  const devtools = await page.context().newCDPSession(page);
+  await devtools.send('Input.dispatchTouchEvent', { type: 'touchStart', touchPoints: [{ x: 300, y: 400 }] });
+  await devtools.send('Input.dispatchTouchEvent', { type: 'touchMove', touchPoints: [{ x: 100, y: 400 }] });
+  await devtools.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] });
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('Mar 5');
+  await phone.button('New event').click();
+  await phone.enter('Title', 'From my phone');
+  await expect(phone.event('From my phone')).toBeVisible();
+  await phone.close();
+});
+
+test('dark mode is a choice, and destructive actions differ in color from primary ones', async () => {
+  const { page } = core;
+  await core.post('/v1/events', on('Colors', '2031-08-05T09:00'));
+  await core.calendar('Month', '2031-08-05');
+  await core.event('Colors').click();
+  await look(page, 'month-card', true);
+  const rgb = (name: string) => core.button(name).evaluate((button) => getComputedStyle(button).color.match(/\d+/g)!.map(Number));
+  const [edit, remove] = [await rgb('Edit'), await rgb('Delete')];
+  expect([edit[2]! > edit[0]!, remove[0]! > remove[2]!]).toEqual([true, true]);
+
+  await core.button('Administrator').click();
+  await core.button('Dark').click();
+  await page.reload();
+  await expect(page.locator('html')).toHaveCSS('background-color', 'rgb(21, 23, 27)');
+});

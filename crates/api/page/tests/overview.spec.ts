@@ -1,0 +1,129 @@
+// A compliance officer's tasks: who lacks a policy, now and in the past, on screen, on paper and as a file.
+
+import { readFileSync } from 'node:fs';
+import { expect, test } from '@playwright/test';
+import { look } from './look';
+import { Office, dayFromToday, nodes } from './office';
+
+let core: Office;
+
+test.setTimeout(400_000);
+test.beforeEach(async ({ browser }) => {
+  core = await Office.open(browser, nodes()[0]!);
+  await core.logIn();
+});
+test.afterEach(() => core.close());
+
+const publication = (policy_id: string, fields = {}) => ({ type: 'policy_start', payload: { policy_id, start_date: dayFromToday(-10), ...fields } });
+const cells = (title: RegExp) => core.page.getByRole('row', { name: title }).getByRole('cell');
+const tile = (name: string) => core.page.getByRole('group', { name: 'Status' }).getByRole('button', { name });
+const titles = () => core.page.getByRole('rowheader').getByRole('link');
+
+test('the table shows each office’s progress, and filters, exports and goes back in time', async ({ browser }) => {
+  const { page } = core;
+  const [denver, boston] = [await Office.open(browser, nodes()[1]!), await Office.open(browser, nodes()[2]!)];
+  await denver.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${denver.node.dir}` });
+  await core.post('/v1/publish', publication('SAFE', { title: 'Safety', 'fasti:implement_by': dayFromToday(-3), 'fasti:deadlines': { 'Drill held': dayFromToday(5) } }));
+  await core.approve('SAFE');
+  await expect.poll(async () => (await (await denver.api.get('/v1/policies/SAFE')).json()).state).toBe('approved');
+  await denver.post('/v1/policies/SAFE/sign-off', {});
+  await core.go('policies');
+  await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Boston', 'Core', 'Denver']);
+  await expect(cells(/Safety/)).toHaveText(['Overdue Received', 'Overdue Received', 'Signed off Confirmed by integrations']);
+
+  await Promise.all([core.cut(boston), denver.cut(boston)]);
+  await core.post('/v1/publish', publication('PARK', { title: '=Parks, "new"', start_date: dayFromToday(20), 'fasti:offices': ['Boston', 'Core'] }));
+  await core.post('/v1/policies/PARK/propose', {});
+  await expect(cells(/Parks/)).toHaveText(['No receipt', 'Received', 'Does not apply']);
+  await look(page, 'overview', true);
+
+  await tile('Missing receipts').click();
+  await expect(titles()).toHaveText([/Parks/]);
+  const download = page.waitForEvent('download');
+  await core.button('Export CSV').click();
+  expect(readFileSync(await (await download).path(), 'utf8').split('\r\n')).toEqual([
+    '\uFEFF"Number","Title","Status","Effective date","End date","Sign-off due","Boston","Core","Denver"',
+    `"PARK","'=Parks, ""new""","Pending approval","${dayFromToday(20)}","","","No receipt","Received","Does not apply"`,
+    '',
+  ]);
+  await tile('Overdue').click();
+  await expect(titles()).toHaveText(['Safety']);
+  await page.getByRole('combobox', { name: 'Office' }).selectOption('Denver');
+  await expect(page.getByText('No results.')).toBeVisible();
+  await tile('All policies').click();
+  await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Denver']);
+  await page.getByRole('combobox', { name: 'Office' }).selectOption('All offices');
+
+  await page.getByLabel('As of').fill(dayFromToday(-1));
+  await page.reload();
+  await expect(page.getByText('No policy had been published')).toBeVisible();
+  await page.getByLabel('As of').fill(dayFromToday(0));
+  await expect(cells(/Parks/).first()).toHaveText('No receipt');
+  await Promise.all([core.cut(), denver.cut()]);
+  await expect(cells(/Parks/).first()).toHaveText('Received', { timeout: 40_000 });
+
+  await page.getByRole('link', { name: 'Timeline' }).click();
+  await expect(page.locator('.timeline li')).toHaveText([/Safety.*Drill held: /s, /Parks.*Effective date: /s]);
+  await look(page, 'timeline', true);
+  await core.button('Year').click();
+  await core.button('Earlier').click();
+  await core.button('Earlier').click();
+  await expect(page.getByText('No policies in this date range.')).toBeVisible();
+  await Promise.all([denver.close(), boston.close()]);
+});
+
+test('web addresses in a policy are links, and other schemes stay text', async () => {
+  const description = 'Read https://example.org/a_(b)?c=1. (Also https://example.org/d) but not javascript:alert(1)';
+  await core.post('/v1/publish', publication('LINKS', { description, form: 'https://example.org/form' }));
+  await core.go('policies/LINKS');
+  const links = core.page.getByRole('article').getByRole('link');
+  await expect(links).toHaveText(['https://example.org/a_(b)?c=1', 'https://example.org/d', 'https://example.org/form']);
+  await expect(links.first()).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
+  await expect(core.page.getByRole('article')).toContainText(description);
+});
+
+test('5,000 policies and 40 offices are searched, paged and printed', async () => {
+  const { page } = core;
+  // Forty nodes are too many for a test, so this stands in for the node. The API's own tests cover its paging.
+  const offices = Array.from({ length: 40 }, (_, index) => ({ office: `key${index}`, name: `Office ${10 + index}`, auditor: false }));
+  const all = [...offices.keys()];
+  await page.route('**/v1/report/overview*', (route) => {
+    const first = Number(new URL(route.request().url()).searchParams.get('after'));
+    const policies = Array.from({ length: 500 }, (_, index) => {
+      const number = first + index;
+      const late = number % 80 === 0 ? [number % 7] : [];
+      const dates = { start: dayFromToday(-20), end: null, implement_by: dayFromToday(-5), deadlines: {} };
+      const progress = { applies_to: all, received: all.filter((office) => office !== number % 900), confirmed: [], signed_off: all.filter((office) => !late.includes(office) && office !== number % 900), overdue: late };
+      return { policy: `P-${number}`, title: `Policy ${number}`, state: 'approved', changed: false, disputed: false, canceled: false, ...dates, ...progress };
+    });
+    return route.fulfill({ json: { offices, policies, next: first < 4500 ? String(first + 500) : null } });
+  });
+  await core.go('policies');
+  await expect(page.getByText(/^5,000 policies as of/)).toBeVisible({ timeout: 120_000 });
+  await expect(page.getByRole('columnheader')).toHaveCount(41);
+  await page.getByLabel('Search policies').fill('p-4999');
+  await expect(titles()).toHaveText(['Policy 4999']);
+  await page.getByLabel('Search policies').clear();
+  await tile('63 Overdue').click();
+  await expect(page.locator('tbody tr')).toHaveCount(50);
+  await core.button('Next').click();
+  await expect(page.locator('tbody tr')).toHaveCount(13);
+  await look(page, 'overview-dense', true);
+  await page.emulateMedia({ media: 'print' });
+  await page.evaluate(() => dispatchEvent(new Event('beforeprint')));
+  await expect(page.locator('tbody tr')).toHaveCount(63);
+  await expect(core.button('Export CSV')).toBeHidden();
+});
+
+test('a list of several pages is read from the node, and updates on request', async () => {
+  const { page } = core;
+  const batch = Array.from({ length: 600 }, (_, number) => ({ specversion: '1.0', id: `bulk-${number}`, source: 'test', type: 'policy_start', data: publication(`BULK-${number}`).payload }));
+  const response = await core.api.post('/v1/publish', { data: JSON.stringify(batch), headers: { 'content-type': 'application/cloudevents-batch+json' }, timeout: 200_000 });
+  expect(response.ok(), await response.text()).toBe(true);
+  await core.go('policies');
+  await page.getByLabel('Search policies').fill('bulk');
+  await expect(page.getByText(/^600 policies as of/)).toBeVisible({ timeout: 120_000 });
+  await core.post('/v1/publish', publication('BULK-last'));
+  await core.button('Refresh').click();
+  await expect(page.getByText(/^601 policies as of/)).toBeVisible({ timeout: 120_000 });
+});

@@ -1,0 +1,152 @@
+// An administrator's tasks: users, offices, phones, imports and health checks.
+
+import { expect, test } from '@playwright/test';
+import jsQR from 'jsqr';
+import { lineTo } from './line';
+import { look } from './look';
+import { Office, nodes } from './office';
+
+let core: Office;
+
+test.setTimeout(400_000);
+test.beforeEach(async ({ browser }) => {
+  core = await Office.open(browser, nodes()[0]!);
+  await core.logIn();
+});
+test.afterEach(() => core.close());
+
+test('a user’s role is changed, their password is reset, and they are removed', async () => {
+  const { page } = core;
+  const ann = await core.user('Ann Lee');
+  await ann.go('users');
+  await expect(ann.page.getByText('Only administrators can do this.')).toBeVisible();
+  await core.go('users');
+  await page.getByLabel('Role: Ann Lee').selectOption('Approver');
+  await expect.poll(() => core.get('/v1/users')).toMatchObject({ users: [{ name: 'Ann Lee', role: 'approver' }] });
+
+  await core.button('Reset password: Ann Lee').click();
+  await core.button('Reset password').click();
+  const password = await page.locator('code.secret').nth(2).innerText();
+  await look(page, 'users', true);
+  const expired = ann.page.getByRole('dialog', { name: /session has expired/ });
+  await expired.getByLabel('Username').fill('Ann Lee');
+  await expired.getByLabel('Password').fill(password);
+  await ann.button('Sign in').click();
+  await expect(expired).toBeHidden();
+
+  await core.button('Remove: Ann Lee').click();
+  await core.doItNow();
+  await expect(page.getByText('No users yet.')).toBeVisible();
+  await expect(expired).toBeVisible();
+  await ann.close();
+});
+
+test('phone setup has steps and a QR code that leads back to them', async () => {
+  const kim = await core.user('Kim');
+  const { page } = kim;
+  await kim.go('apps');
+  await expect(page.locator('.device li')).toContainText(['Calendar Accounts', 'Add CalDAV Account']);
+  await expect(page.locator('code.secret')).toHaveText([new URL(core.node.http).host, 'Kim']);
+  await kim.button('Android').click();
+  await expect(page.locator('code.secret').first()).toHaveText(`${core.node.http}/dav/`);
+  await look(page, 'phone-setup', true);
+
+  await page.emulateMedia({ colorScheme: 'dark' });
+  const picture = await page.getByRole('img', { name: 'QR code' }).screenshot();
+  const { pixels, width, height } = await page.evaluate(async (bytes) => {
+    const image = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
+    const context = new OffscreenCanvas(image.width, image.height).getContext('2d')!;
+    context.drawImage(image, 0, 0);
+    return { pixels: context.getImageData(0, 0, image.width, image.height).data.join(), width: image.width, height: image.height };
+  }, [...picture]);
+  expect(jsQR(Uint8ClampedArray.from(pixels.split(','), Number), width, height)?.data).toBe(`${core.node.http}/#/apps`);
+  await kim.close();
+});
+
+test('a dropped calendar file is previewed, and imported only on request', async () => {
+  const { page } = core;
+  const vevent = (uid: string, start: string) => ['BEGIN:VEVENT', `UID:${uid}`, `SUMMARY:Holiday ${uid}`, `DTSTART;VALUE=DATE:${start}`, 'END:VEVENT'];
+  const text = ['BEGIN:VCALENDAR', 'VERSION:2.0', ...vevent('one', '20310704'), ...vevent('two', '20311225'), 'END:VCALENDAR', ''].join('\r\n');
+  const drop = async () => {
+    const dataTransfer = await page.evaluateHandle((content) => {
+      const transfer = new DataTransfer();
+      transfer.items.add(new File([content], 'holidays.ics'));
+      return transfer;
+    }, text);
+    await page.locator('.drop').dispatchEvent('drop', { dataTransfer });
+  };
+  const counts = page.getByRole('region', { name: 'Preview' }).getByRole('definition');
+  await core.go('import');
+  await drop();
+  await expect(counts).toHaveText(['2', '0', '0', '0', '0']);
+  await look(page, 'import', true);
+  expect((await core.get('/v1/search?words=holiday')).events).toEqual([]);
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  expect((await core.get('/v1/search?words=holiday')).events).toHaveLength(2);
+  await drop();
+  await expect(counts).toHaveText(['0', '0', '2', '0', '0']);
+  await expect(core.button('Import now')).toBeDisabled();
+});
+
+test('a spreadsheet of policies reports ambiguous dates and bad rows', async () => {
+  const { page } = core;
+  const choose = (name: string, content: string | Buffer) => page.locator('input[type=file]').setInputFiles({ name, mimeType: 'text/csv', buffer: Buffer.from(content) });
+  await core.go('import');
+  await choose('huge.csv', Buffer.alloc((8 << 20) + 1));
+  await expect(page.getByRole('alert')).toContainText('larger than 8 MB');
+  await page.getByLabel('What to import').selectOption('Policies');
+  await choose('policies.csv', 'policy_id,title,start_date\nA-1,Fees,1/2/2031\nA-2,Broken,someday\n');
+  await expect(page.getByRole('alert')).toContainText(/date/i);
+  await page.getByLabel('Date format').selectOption('Day/month/year');
+  await expect(page.getByRole('region', { name: 'Preview' }).getByRole('listitem')).toContainText(['Line 3']);
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  expect((await core.get('/v1/policies/A-1')).content['fasti:policy'].start).toBe('2031-02-01');
+});
+
+test('an offline office’s integrations are not shown as working', async ({ browser }) => {
+  const denver = await Office.open(browser, nodes()[1]!);
+  await denver.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${denver.node.dir}` });
+  await core.go('systems');
+  const row = core.page.getByRole('row', { name: /^Files/ });
+  await expect(row).toContainText('Active');
+  await core.cut(denver);
+  await expect(row).toContainText('Offline');
+  await core.cut();
+  await denver.close();
+});
+
+test('settings open offline, although their script is loaded on demand', async ({ browser }) => {
+  const line = await lineTo(core.node);
+  const laptop = await Office.open(browser, core.node, { baseURL: line.http });
+  await laptop.logIn();
+  await laptop.page.evaluate(async () => void (await navigator.serviceWorker.ready));
+  line.is('down');
+  await laptop.page.reload();
+  await laptop.go('apps');
+  await expect(laptop.page.getByRole('img', { name: 'QR code' })).toBeVisible();
+  await laptop.close();
+});
+
+test('system health lists the doctor’s findings with their remedies, worst first', async () => {
+  await core.go('health');
+  const checks: { id: string; status: string; remedy: string }[] = (await core.get('/v1/doctor')).checks;
+  // This network has one admin office and no backups.
+  const finding = checks.find(({ status }) => status === 'warning')!;
+  await expect(core.page.locator(`[data-check="${finding.id}"]`).first()).toContainText(finding.remedy.replaceAll('`', ''));
+  await expect(core.page.locator('.checks .badge').first()).toHaveText(/Error|Warning/);
+  await expect(core.page.locator('.checks .badge').last()).toHaveText('OK');
+  await look(core.page, 'health', true);
+});
+
+test('an office is renamed and becomes an approver', async () => {
+  const { page } = core;
+  await core.go('network');
+  await core.button('Edit: Denver').click();
+  await page.getByLabel('Office name').fill('Denver Metro');
+  await page.getByRole('checkbox', { name: /^Approver/ }).check();
+  await look(page, 'edit-office', true);
+  await core.button('Save').click();
+  await expect(page.getByRole('rowheader', { name: /^Denver Metro/ })).toContainText('Approver');
+});
