@@ -6,6 +6,7 @@
 mod acts;
 mod meeting;
 mod menu;
+mod people;
 mod show;
 mod systems;
 mod week;
@@ -39,8 +40,10 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     let equal = acts::compare(&mut show, &cluster)?;
     let complete = systems.compare(&mut show, &cluster)?;
     if args.keep {
+        systems.replace_with_folders(&cluster)?;
         week::fill(&cluster)?;
         menu::show_pages(&mut show, &cluster)?;
+        people::add(&mut show, &cluster)?;
         if !json && std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
             menu::run(&mut show, &cluster)?;
         }

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 
 use super::show::{Show, millis, millis_fact};
-use crate::cluster::{Cluster, Fasti, Node, Stream, wait_for};
+use crate::cluster::{Api, Cluster, Fasti, Node, Stream, wait_for};
 
 pub(crate) const UID: &str = "policy-YSP-2024";
 const PATH: &str = "/v1/events/policy-YSP-2024";
@@ -200,17 +200,11 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
     let answered = AtomicUsize::new(0);
     let from_core = std::thread::scope(|scope| -> anyhow::Result<_> {
         let publishing = scope.spawn(|| {
-            (0..BURST)
-                .filter(|n| {
-                    core.publish(&format!("BURST-{n}"), "2024-06-01", &format!("Burst {n}")).is_ok()
-                })
-                .count()
+            (0..BURST).filter(|n| add_event(&core, &format!("burst-{n}")).is_ok()).count()
         });
-        // The victim publishes as well: what it answered must survive it.
+        // The victim writes as well: what it answered must survive it.
         scope.spawn(|| {
-            let publish =
-                |n| victim.publish(&format!("LAST-WORDS-{n}"), "2024-07-01", "Last words");
-            while publish(answered.load(Relaxed)).is_ok() {
+            while add_event(&victim, &format!("last-{}", answered.load(Relaxed))).is_ok() {
                 answered.fetch_add(1, Relaxed);
             }
         });
@@ -219,7 +213,7 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
         Ok(publishing.join().unwrap_or(0))
     })?;
     let from_victim = answered.into_inner();
-    show.aside(&format!("the core platform answered {from_core} of {BURST} publications, {victim_name} {from_victim} before it died"));
+    show.aside(&format!("the core platform answered {from_core} of {BURST} writes, {victim_name} {from_victim} before it died"));
     let began = Instant::now();
     cluster.nodes[last].start()?;
     let ready = began.elapsed();
@@ -233,15 +227,20 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
     ));
     let mut lost = BURST - from_core;
     for n in 0..from_victim {
-        lost +=
-            usize::from(cluster.nodes[0].api().event(&format!("policy-LAST-WORDS-{n}"))?.is_none());
+        lost += usize::from(cluster.nodes[0].api().event(&format!("last-{n}"))?.is_none());
     }
-    show.verdict(lost == 0, &format!("{lost} answered publications were lost"));
-    anyhow::ensure!(lost == 0, "answered publications were lost");
+    show.verdict(lost == 0, &format!("{lost} answered writes were lost"));
+    anyhow::ensure!(lost == 0, "answered writes were lost");
     show.fact("restart_ms", millis_fact(equal));
     show.fact("answered", from_core + from_victim);
     show.fact("lost", lost);
     Ok(())
+}
+
+/// The burst consists of events, because hundreds of policies would crowd the real ones out of the web UI.
+fn add_event(api: &Api, uid: &str) -> anyhow::Result<Value> {
+    let event = json!({ "@type": "Event", "uid": uid, "title": "Load test", "start": "2024-06-01T09:00:00" });
+    api.send("POST", "/v1/events", &event)
 }
 
 pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use anyhow::Context as _;
+use fasti_api::path_segment;
 use serde_json::{Value, json};
 
 use super::show::{Show, millis, millis_fact};
@@ -112,6 +113,20 @@ impl Systems {
             &format!("back: it has what it was owed after {}, by itself", millis(took)),
         );
         show.fact("system_caught_up_ms", millis_fact(took));
+        Ok(())
+    }
+
+    /// The receivers end with this process, so nodes that keep running deliver to directories instead.
+    pub(crate) fn replace_with_folders(self, cluster: &Cluster) -> anyhow::Result<()> {
+        for node in &cluster.nodes[1..] {
+            let folder = std::path::absolute(node.dir().join("scheduling"))?;
+            std::fs::create_dir(&folder)?;
+            let segments = folder.iter().skip(1).map(|name| path_segment(&name.to_string_lossy()));
+            let url = format!("file:///{}", segments.collect::<Vec<_>>().join("/"));
+            node.api().send("DELETE", &format!("/v1/subscriptions/{NAME}"), &Value::Null)?;
+            let body = json!({ "name": NAME, "callback_url": url, "calendars": ["policies"], "start": "beginning" });
+            node.api().send("POST", "/v1/subscriptions", &body)?;
+        }
         Ok(())
     }
 

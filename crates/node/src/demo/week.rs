@@ -21,23 +21,76 @@ const HARBOR: &str = "Harbor room";
 /// What takes place every week: days after Monday, start, minutes, title, calendar.
 const WEEKLY: [(i64, &str, u32, &str, &str); 11] = [
     (0, "08:30", 15, "Stand-up", "staff"),
-    (0, "10:00", 90, "Coaches’ round", "sports"),
+    (0, "10:00", 90, "Coaches’ meeting", "sports"),
     (0, "13:00", 60, "Payroll", "finance"),
-    (1, "09:00", 120, "Open door for clubs", "public"),
+    (1, "09:00", 120, "Office hours for clubs", "public"),
     (1, "12:00", 60, "Team lunch", "staff"),
     (2, "08:30", 15, "Stand-up", "staff"),
     (2, "09:30", 150, "Grant interviews", "finance"),
     (3, "08:00", 90, "Gym inspection", "sports"),
-    (3, "11:00", 60, "Press hour", "public"),
+    (3, "11:00", 60, "Press briefing", "public"),
     (4, "08:30", 15, "Stand-up", "staff"),
     (4, "10:30", 90, "Swimming lessons", "sports"),
 ];
 
-/// Number, title, first and last day after Monday, text. The last one waits for approval.
-const POLICIES: [(&str, &str, i64, i64, &str); 3] = [
-    ("SNOW", "Snow Closure", -40, 60, "Outdoor courts close when five centimetres have fallen."),
-    ("PARK", "Park Hours", 2, 180, "Parks open at six, and close an hour after sunset."),
-    ("GEAR", "Equipment Grants", 21, 110, "Clubs get half of what they spend on children’s gear."),
+/// Days count from this week's Monday.
+struct Policy {
+    id: &'static str,
+    title: &'static str,
+    text: &'static str,
+    days: (i64, i64),
+    sign_off_due: i64,
+    deadline: (&'static str, i64),
+    /// How many nodes have not signed off. `None` while the policy awaits approval.
+    missing_sign_offs: Option<usize>,
+}
+
+const POLICIES: [Policy; 5] = [
+    Policy {
+        id: "SNOW",
+        title: "Snow Closure",
+        text: "Outdoor courts close when two inches have fallen.",
+        days: (-40, 60),
+        sign_off_due: -30,
+        deadline: ("Signs posted", -35),
+        missing_sign_offs: Some(0),
+    },
+    Policy {
+        id: "CHECK",
+        title: "Background Checks for Coaches",
+        text: "Every coach passes a background check before working with children. The form is at https://example.org/checks.",
+        days: (-21, 344),
+        sign_off_due: -3,
+        deadline: ("Rosters due", 25),
+        missing_sign_offs: Some(1),
+    },
+    Policy {
+        id: "PARK",
+        title: "Park Hours",
+        text: "Parks open at 6 AM and close an hour after sunset.",
+        days: (2, 180),
+        sign_off_due: 16,
+        deadline: ("Website updated", 11),
+        missing_sign_offs: Some(2),
+    },
+    Policy {
+        id: "POOL",
+        title: "Lifeguard Certification",
+        text: "Each pool has two certified lifeguards on duty while it is open.",
+        days: (45, 410),
+        sign_off_due: 39,
+        deadline: ("Training complete", 32),
+        missing_sign_offs: Some(usize::MAX),
+    },
+    Policy {
+        id: "GEAR",
+        title: "Equipment Grants",
+        text: "Clubs get half of what they spend on children’s gear.",
+        days: (21, 110),
+        sign_off_due: 30,
+        deadline: ("Applications due", 53),
+        missing_sign_offs: None,
+    },
 ];
 
 /// Writes it, at several offices. The core platform is left with a policy to approve, and a room that it has lost.
@@ -64,10 +117,12 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
         series["recurrenceRules"] = json!([{ "@type": "RecurrenceRule", "frequency": "weekly" }]);
         post(node, "/v1/events", &series)?;
     }
-    for (id, title, first, last, text) in POLICIES {
+    let date = |days: i64| (monday + days.days()).to_string();
+    for Policy { id, title, text, days, sign_off_due, deadline, .. } in POLICIES {
         let payload = json!({
             "policy_id": id, "title": title, "description": text,
-            "start_date": (monday + first.days()).to_string(), "end_date": (monday + last.days()).to_string(),
+            "start_date": date(days.0), "end_date": date(days.1),
+            "fasti:implement_by": date(sign_off_due), "fasti:deadlines": { deadline.0: date(deadline.1) },
         });
         post(office, "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))?;
         post(office, &format!("/v1/policies/{id}/propose"), &json!({}))?;
@@ -85,9 +140,17 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
     book(office, HALL, "16:00", "Hearing on park hours", "public")?;
     cluster.wait_until_equal()?;
 
-    book(core, HARBOR, "13:30", "Budget round", "finance")?;
-    for (id, ..) in &POLICIES[..POLICIES.len() - 1] {
+    book(core, HARBOR, "13:30", "Budget review", "finance")?;
+    let approved =
+        || POLICIES.iter().filter_map(|policy| Some((policy.id, policy.missing_sign_offs?)));
+    for (id, _) in approved() {
         post(core, &format!("/v1/policies/{id}/approve"), &json!({}))?;
+    }
+    cluster.wait_until_equal()?;
+    for (id, missing) in approved() {
+        for node in cluster.nodes.iter().rev().skip(missing) {
+            post(node, &format!("/v1/policies/{id}/sign-off"), &json!({}))?;
+        }
     }
     cluster.wait_until_equal()?;
     Ok(())
