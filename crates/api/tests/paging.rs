@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 6] = [
+const NOT_LISTS: [&str; 7] = [
+    "/v1/people/busy",
     "/v1/doctor",
     "/v1/status",
     "/v1/members/{office}/addresses",
@@ -19,7 +20,9 @@ const NOT_LISTS: [&str; 6] = [
 ];
 
 /// For each list: its route, a request that finds several items, and the field that has them.
-const LISTS: [(&str, &str, &str); 20] = [
+const LISTS: [(&str, &str, &str); 22] = [
+    ("/v1/people", "/v1/people?", "people"),
+    ("/v1/report/overview", "/v1/report/overview?", "policies"),
     ("/v1/events", "/v1/events?", "events"),
     ("/v1/events/{uid}/history", "/v1/events/event-0/history?", "edits"),
     ("/v1/search", "/v1/search?words=standup&", "events"),
@@ -83,7 +86,10 @@ fn publish(node: &TestNode, count: usize, title: &str) {
 
 /// The fields that identify an item. Others can depend on the time of the request.
 fn identity(item: &Value) -> String {
-    let names = ["id", "uid", "entry", "name", "office", "start", "number", "said", "time"];
+    let names = [
+        "id", "uid", "entry", "name", "office", "start", "number", "said", "time", "policy",
+        "address",
+    ];
     json!(names.map(|name| &item[name])).to_string()
 }
 

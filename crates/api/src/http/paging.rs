@@ -79,6 +79,10 @@ impl Paging {
 }
 
 impl Next {
+    pub(crate) fn is_some(&self) -> bool {
+        self.next.is_some()
+    }
+
     /// For a list that has its own cursor.
     pub(crate) fn at(cursor: Option<impl ToString>) -> Self {
         Self { next: cursor.map(|cursor| cursor.to_string()) }
