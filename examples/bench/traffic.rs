@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::network::{metric, policy};
 
 const OFFICES: usize = 40;
+const ROUND_SECONDS: i64 = 15 * OFFICES as i64;
 const EDITS: u32 = 10;
 const PUBLICATIONS: u32 = 1_000;
 
@@ -29,6 +30,10 @@ pub(crate) fn network(fasti: &Fasti) -> anyhow::Result<Value> {
         &json!({ "title": "Call", "start": "2030-01-01T09:00:00" }),
     )?;
     cluster.wait_until_equal()?;
+    // Keeps the next round out of the measurements of edits.
+    while ROUND_SECONDS - jiff::Timestamp::now().as_second() % ROUND_SECONDS < 200 {
+        sleep(Duration::from_secs(1));
+    }
     sleep(AFTERMATH);
     let sent = || -> anyhow::Result<f64> {
         cluster.nodes.iter().map(|node| metric(node.api(), "fasti_bytes_out_total")).sum()
@@ -48,7 +53,7 @@ pub(crate) fn network(fasti: &Fasti) -> anyhow::Result<Value> {
         Ok(())
     })?;
     let publication = bytes_during(&|| api.send("POST", "/v1/publish", &policy(0)).map(drop))?;
-    // The last edit is acknowledged in the next round, at most 15 seconds per office later.
+    // The last edit is acknowledged in the next round.
     api.send("PATCH", "/v1/events/call", &json!({ "title": "Last call" }))?;
     sleep(AFTERMATH);
     let (before, began) = (sent()?, Instant::now());

@@ -1,4 +1,5 @@
 //! Above 30 offices, each office links only with a few others.
+#![allow(clippy::unwrap_used)]
 
 use fasti_core::OfficeId;
 use fasti_core::command::Reach;

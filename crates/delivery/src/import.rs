@@ -49,7 +49,7 @@ impl Obstacle {
         if *noted != problem {
             match &problem {
                 Some(problem) => {
-                    tracing::warn!(system, problem, "cannot read changes from a system")
+                    tracing::warn!(system, problem, "cannot read changes from a system");
                 }
                 None => tracing::info!(system, "reading from the system has recovered"),
             }

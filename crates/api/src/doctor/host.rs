@@ -175,7 +175,7 @@ mod tests {
             backups(&host, schedule, NOW).map(|check| check.status)
         };
         let daily = Backups { every_s: 86_400, ..Backups::default() };
-        let failing = Backups { problem: Some("no room".into()), ..daily.clone() };
+        let failing = Backups { problem: Some("no room".into()), ..daily };
         assert_eq!(status(&[], None), [Warning, Ok]);
         assert_eq!(status(&[(3, false)], None), [Ok, Ok]);
         assert_eq!(status(&[(8, false)], None), [Warning, Ok]);

@@ -283,7 +283,7 @@ fn recurrence(
                     rules.push(rule);
                 }
                 None => {
-                    bad.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)))
+                    bad.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)));
                 }
             }
         }

@@ -31,7 +31,7 @@ pub(crate) fn joined(dir: &Path, ticket: &Ticket, joined: &Joined, json: bool) -
                 facts["was_member"] = json!(admitted.was_member);
             }
             Joined::NewKey => {
-                (facts["name"], facts["was_member"]) = (json!(ticket.name), json!(false))
+                (facts["name"], facts["was_member"]) = (json!(ticket.name), json!(false));
             }
             Joined::Unconfirmed => {}
         }
