@@ -1,6 +1,5 @@
 //! Arguments for changing and recovering an office.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
@@ -34,7 +33,7 @@ pub struct EditMemberArgs {
 #[derive(Debug, Args)]
 pub struct RecoverArgs {
     /// Any other office's peer address, as HOST:PORT or a multiaddress
-    #[arg(value_parser = peer_address)]
+    #[arg(value_parser = fasti_net::parse_address)]
     pub address: Multiaddr,
     /// Fail unless that office is in the network with this ID
     #[arg(long, value_name = "ID", value_parser = network_id)]
@@ -46,18 +45,6 @@ pub struct RecoverArgs {
     /// How to reach that office.
     #[command(flatten)]
     pub proxy: ProxyArgs,
-}
-
-fn peer_address(text: &str) -> Result<Multiaddr, &'static str> {
-    let multiaddress = match (text.parse::<SocketAddr>(), text.rsplit_once(':')) {
-        _ if text.starts_with('/') => text.to_owned(),
-        (Ok(SocketAddr::V4(address)), _) => format!("/ip4/{}/tcp/{}", address.ip(), address.port()),
-        (Ok(SocketAddr::V6(address)), _) => format!("/ip6/{}/tcp/{}", address.ip(), address.port()),
-        (Err(_), Some((host, port))) => format!("/dns/{host}/tcp/{port}"),
-        (Err(_), None) => text.to_owned(),
-    };
-    let address = multiaddress.parse().ok().filter(|address: &Multiaddr| !address.is_empty());
-    address.ok_or("expected HOST:PORT, or a multiaddress such as /dns4/office.example.org/tcp/8378")
 }
 
 fn network_id(text: &str) -> Result<NetworkId, &'static str> {
