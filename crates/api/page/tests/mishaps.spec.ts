@@ -26,7 +26,7 @@ test('the page opens without its node, and what is done meanwhile is sent later,
   await core.calendar('Day', dayFromToday(1));
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   line.is('down');
-  await core.event('Audit').dblclick();
+  await core.edit(core.event('Audit'));
   await panel.getByLabel('Description').pressSequentially('Bring the books');
   await panel.getByRole('button', { name: 'Close' }).click();
   const quick = page.getByLabel('Add an event');
@@ -60,7 +60,7 @@ test('what arrived while its answer was lost is there once, and can be taken bac
   await expect(page.getByText('“Once” was added.')).toBeVisible();
   expect(await found('once')).toMatchObject([{ event: { priority: 1 } }]);
 
-  await core.event('Once').and(page.locator(':not(.draft)')).dblclick();
+  await core.edit(core.event('Once').and(page.locator(':not(.draft)')));
   line.is('loses answers');
   await core.enter('Title', 'Once more');
   await expect(panel.getByRole('alert')).toContainText('Not saved yet');
@@ -73,7 +73,7 @@ test('on a slow line, field after field is saved, and the panel goes along with 
   const { page, panel } = core;
   await core.post('/v1/events', event('Quick', 3, '10:00', { uid: 'quick' }));
   await core.calendar('Day', dayFromToday(3));
-  await core.event('Quick').dblclick();
+  await core.edit(core.event('Quick'));
   await slow(core);
   await core.enter('Title', 'Quicker');
   await core.enter('Location', 'Yard');
@@ -92,7 +92,7 @@ test('undo takes back nothing that others did, and a date that was left out come
   const { page, panel } = core;
   await core.post('/v1/events', event('Round', 40, '09:00', { uid: 'round', ...daily(4) }));
   await core.calendar('List', dayFromToday(40));
-  await core.event('Round').first().dblclick();
+  await core.edit(core.event('Round').first());
   await core.enter('Title', 'Round one');
   await expect(page.getByText('“Round one” was updated.')).toBeVisible();
   const theirs = { [at(42, '09:00')]: { excluded: true } };
@@ -118,7 +118,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   const booked = async () =>
     (await core.get('/v1/bookings')).bookings.filter((it: any) => it.state !== 'cancelled').map((it: any) => `${it.title} ${it.state}`).sort();
   await core.calendar('List', dayFromToday(50));
-  await core.event('Yoga').nth(2).dblclick();
+  await core.edit(core.event('Yoga').nth(2));
   await core.panel.getByLabel('This and following events').check();
   await core.enter('Title', 'Pilates');
   await expect(core.page.getByText('“Pilates” was updated.')).toBeVisible();
@@ -130,7 +130,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await core.post('/v1/resources', { name: 'Lawn' });
   const rooms = async () => (await core.get('/v1/bookings?state=settled')).bookings.map((it: any) => it.resource_name).sort();
   await core.calendar('List', dayFromToday(50));
-  await core.event('Yoga').nth(1).dblclick();
+  await core.edit(core.event('Yoga').nth(1));
   await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
   await expect.poll(rooms).toEqual(['Gym', 'Gym', 'Gym', 'Lawn']);
   await expect(core.event('Yoga')).toHaveText([/Gym/, /Lawn/, /Gym/, /Gym/]);
@@ -138,7 +138,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await expect.poll(rooms).toEqual(Array(4).fill('Gym'));
 
   // One is deleted, and comes back with its room.
-  await core.event('Yoga').last().dblclick();
+  await core.edit(core.event('Yoga').last());
   await core.panel.getByRole('button', { name: 'Delete' }).click();
   await expect.poll(rooms).toHaveLength(3);
   await core.page.keyboard.press('Control+z');
@@ -152,7 +152,7 @@ test('who changes one of a series and then says "all" is asked, and gets all', a
   await core.panel.getByRole('button', { name: 'Edit' }).click();
   await expect(core.panel.getByLabel('Start date', { exact: true })).toHaveValue(dayFromToday(171));
   await core.calendar('List', dayFromToday(170));
-  await core.event('Swim').nth(1).dblclick();
+  await core.edit(core.event('Swim').nth(1));
   await core.enter('Start time', '10:00');
   await core.panel.getByLabel('Title').pressSequentially('!');
   await core.panel.getByLabel('All events').check();
@@ -164,13 +164,13 @@ test('what others do to a series while somebody types in it makes no double, and
   const { panel } = core;
   await core.post('/v1/events', event('Drill', 90, '09:00', { uid: 'drill', ...daily(4) }));
   await core.calendar('List', dayFromToday(90));
-  await core.event('Drill').nth(1).dblclick();
+  await core.edit(core.event('Drill').nth(1));
   await panel.getByLabel('Title').fill('Drill, outside');
   await core.patch('drill', { start: at(90, '11:00') });
   await panel.getByLabel('Title').press('Enter');
   await expect(core.event('Drill')).toHaveText([/^11:00/, /^11:00.*outside/, /^11:00/, /^11:00/]);
 
-  await core.event('Drill').nth(2).dblclick();
+  await core.edit(core.event('Drill').nth(2));
   await panel.getByLabel('This and following events').check();
   await panel.getByLabel('Title').fill('Drill, later');
   await core.patch('drill', { description: 'With helmets' });
@@ -190,7 +190,7 @@ test('this and following keeps the count in a crowded calendar, also when the re
   // 300 events with 40 occurrences each crowd the series out of a 10,000-occurrence agenda.
   await core.post('/v1/events', Array.from({ length: 300 }, () => event('Filler', 400, '07:00', daily(40))));
   await core.calendar('List', dayFromToday(400 + 40 * 7));
-  await core.event('Review').first().dblclick();
+  await core.edit(core.event('Review').first());
   await panel.getByLabel('This and following events').check();
   await page.evaluate(() => {
     const send = window.fetch;
@@ -214,13 +214,13 @@ test('a series keeps its exceptions when it is moved, and its weekday in another
   const weekly = { '@type': 'RecurrenceRule', frequency: 'weekly' };
   await core.post('/v1/events', event('Tokyo', 135, '08:00', { uid: 'tokyo', timeZone: 'Asia/Tokyo', recurrenceRules: [weekly] }));
   await core.calendar('List', dayFromToday(130));
-  await core.event('Watch').first().dblclick();
+  await core.edit(core.event('Watch').first());
   await core.panel.getByLabel('All events').check();
   await core.enter('Start date', dayFromToday(131));
   const moved = { [at(132, '09:00')]: { title: 'Watch, long' }, [at(133, '09:00')]: { excluded: true } };
   await saved('watch').toEqual(expect.objectContaining({ recurrenceOverrides: moved }));
 
-  await core.event('Tokyo').first().dblclick();
+  await core.edit(core.event('Tokyo').first());
   await core.panel.getByLabel('All events').check();
   await core.enter('Repeat until', dayFromToday(150));
   await saved('tokyo').toEqual(expect.objectContaining({ recurrenceRules: [{ ...weekly, until: `${dayFromToday(150)}T23:59:59` }] }));

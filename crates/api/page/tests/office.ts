@@ -1,7 +1,7 @@
 // An office as a test sees it: its page in a browser, and its node's API beside that.
 
 import { readFileSync } from 'node:fs';
-import { expect, request, test, type APIRequestContext, type Browser, type BrowserContext, type Page, type Route } from '@playwright/test';
+import { expect, request, test, type APIRequestContext, type Browser, type BrowserContext, type Locator, type Page, type Route } from '@playwright/test';
 
 export interface Node {
   name: string;
@@ -133,6 +133,14 @@ export class Office {
   /** What is open beside the calendar. */
   get panel() {
     return this.page.getByRole('complementary', { name: /event/i });
+  }
+
+  /** Opens an event's editor, unless it is open already. */
+  async edit(entry: Locator) {
+    await entry.click();
+    await this.panel.waitFor();
+    const button = this.panel.getByRole('button', { name: 'Edit', exact: true });
+    if (await button.isVisible()) await button.click();
   }
 
   /** Adds an event in one line. */

@@ -240,7 +240,7 @@ test('dragging or deleting an approved series is a pending change that can be un
   await policyAt(core, 'DRILL').toMatchObject({ state: 'approved', changed: false });
   await expect(block).not.toHaveAccessibleName(/Change pending/);
 
-  await block.dblclick();
+  await core.edit(block);
   await expect(core.panel).toContainText('This event is approved.');
   await core.panel.getByLabel('All events').check();
   await core.enter('Title', 'Fire drill');
@@ -262,7 +262,7 @@ test('editing a proposed event never stores its label, note or tentative status'
   await core.post('/v1/events', event('Hearing', 3, '10:00', { uid: 'hearing', description: 'Room 4.' }));
   await core.post('/v1/policies/hearing/propose', {});
   await core.calendar('Day', dayFromToday(3));
-  await core.event('[Proposed] Hearing').dblclick();
+  await core.edit(core.event('[Proposed] Hearing'));
   await expect(core.panel.getByLabel('Title')).toHaveValue('Hearing');
   await core.enter('Title', 'Public hearing');
   await expect(core.event('[Proposed] Public hearing')).toBeVisible();
@@ -284,7 +284,7 @@ test('an offline edit of an approved event is sent later, and keeps another pend
   await core.calendar('Day', dayFromToday(4));
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
   line.is('down');
-  await core.event('Audit').dblclick();
+  await core.edit(core.event('Audit'));
   await panel.getByLabel('Description').press('Control+End');
   await page.keyboard.type(' Bring the books.');
   await panel.getByRole('button', { name: 'Close' }).click();

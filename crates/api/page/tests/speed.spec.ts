@@ -88,7 +88,7 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
   await measure('first visit', 3, () => visit(true));
   await measure('second visit', 5, () => visit(false));
   await measure('next week', 7, () => page.evaluate(() => timed(() => document.querySelector<HTMLElement>('[aria-label=Next]')!.click())));
-  await core.event('Event').first().dblclick();
+  await core.edit(core.event('Event').first());
   await expect(core.panel).toContainText('Last changed');
   await measure('an edit', 3, () => page.evaluate(() => timed(() => {
     const title = document.querySelector<HTMLTextAreaElement>('.panel .title')!;

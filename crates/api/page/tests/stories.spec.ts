@@ -108,7 +108,7 @@ test('an event of several days is drawn in a month, dragged in a week, and given
   await expect(core.event('Fair')).not.toHaveClass(/draft/);
   await drag('2020-01-07', '2020-01-08');
   await expect(page.getByText('“Fair” was moved.')).toBeVisible();
-  await core.event('Fair').dblclick();
+  await core.edit(core.event('Fair'));
   await panel.getByLabel('All day').uncheck();
   await expect.poll(async () => (await core.get('/v1/search?words=fair')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
 });
@@ -173,20 +173,20 @@ test('one of a series is changed, then this and all that follow, then one is del
   await core.calendar('List');
   const series = core.event('Series');
   await expect(series).toHaveCount(5);
-  await series.first().dblclick();
+  await core.edit(series.first());
   await core.panel.getByLabel('Start time').fill('08:00');
   await core.panel.getByLabel('Start time').press('Enter');
   await expect(series.first()).toContainText('8:00');
   await expect(series.nth(1)).toContainText('9:00');
 
-  await series.nth(2).dblclick();
+  await core.edit(series.nth(2));
   await core.panel.getByLabel('This and following events').check();
   await core.panel.getByLabel('Title').fill('Series, anew');
   await core.panel.getByLabel('Title').press('Enter');
   await expect(core.event('Series, anew')).toHaveCount(3);
   await expect(series).toHaveCount(5);
 
-  await core.event('Series, anew').nth(1).dblclick();
+  await core.edit(core.event('Series, anew').nth(1));
   await core.panel.getByRole('button', { name: 'Delete' }).click();
   await expect(core.event('Series, anew')).toHaveCount(2);
   await page.getByText('“Series, anew” was deleted.').getByRole('button', { name: 'Undo' }).click();
@@ -229,7 +229,7 @@ test('an event is deleted at one office and gone at the other, and can be brough
 test('what others change beside it takes nothing that is typed, and only the same field asks', async () => {
   await core.post('/v1/events', event('Contested', 0, '16:00', { uid: 'contested' }));
   await core.calendar('Week');
-  await core.event('Contested').dblclick();
+  await core.edit(core.event('Contested'));
   const { panel } = core;
   const title = panel.getByLabel('Title');
   await title.fill('Contested, by Core');
@@ -251,7 +251,7 @@ test('what others change beside it takes nothing that is typed, and only the sam
 test('what is typed outlives a session, a lost connection and a reload', async () => {
   await core.post('/v1/events', event('Kept', 0, '17:00', { uid: 'kept' }));
   await core.calendar('Week');
-  await core.event('Kept').dblclick();
+  await core.edit(core.event('Kept'));
   const { page, panel } = core;
   const context = page.context();
   await page.evaluate(async () => void (await navigator.serviceWorker.ready));
@@ -287,7 +287,7 @@ test('a field that is edited two ways while offices are cut off is decided by on
   await expect(denver.event('Retreat')).toBeVisible();
   await core.cut(denver);
   for (const [office, title] of [[core, 'Retreat in Rome'], [denver, 'Retreat in Paris']] as const) {
-    await office.event('Retreat').dblclick();
+    await office.edit(office.event('Retreat'));
     await office.panel.getByLabel('Title').fill(title);
     await office.panel.getByLabel('Title').press('Enter');
     await expect(office.event(title)).toBeVisible();
@@ -397,7 +397,7 @@ test('a room says whether it is free before one saves; a time is found, and the 
   await denver.panel.getByRole('button', { name: 'Save', exact: true }).click();
   await expect(denver.event('Interview')).toContainText('Room 1');
 
-  await denver.event('Interview').dblclick();
+  await denver.edit(denver.event('Interview'));
   await room.selectOption({ label: 'Attic — available' });
   const booked = async () => (await core.get('/v1/bookings?state=settled')).bookings.filter((it: any) => it.title === 'Interview').map((it: any) => it.resource_name);
   await expect.poll(booked).toEqual(['Attic']);
