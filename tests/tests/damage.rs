@@ -145,13 +145,27 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
     for n in 2000..2003 {
         assert_eq!(publish(n).unwrap().status, 507);
     }
-    // Reads work as soon as the node has opened its store again, and until then say that they don't.
-    wait_for("reads to work", || {
-        let read = core.api().ask("GET", "/v1/events/policy-P0", &[], "")?;
-        assert!(read.status == 200 || read.status == 503, "{} {}", read.status, read.body);
-        Ok(read.status == 200)
-    })
-    .unwrap();
+    // The node stays readable and unready while Denver has news for it.
+    for n in 0..20 {
+        cluster.nodes[1].api().publish("Denver", "2024-04-01", &format!("news {n}")).unwrap();
+        for path in
+            ["/v1/events/policy-P0", "/v1/policies/P0", "/v1/status", "/v1/report?policy=P0"]
+        {
+            core.api().get(path).unwrap();
+        }
+        let ready = core.api().ask("GET", "/readyz", &[], "").unwrap();
+        assert!(
+            ready.status == 503 && ready.body.to_string().contains("disk is full"),
+            "{}",
+            ready.body
+        );
+    }
+    assert!(core.call(&["status"]).unwrap().contains("disk is full"));
+    let doctor = fasti().says(core.dir(), &["doctor"]).unwrap();
+    assert!(
+        doctor.status == 1 && doctor.out.contains("Writes are refused: the disk is full"),
+        "{doctor:?}"
+    );
     let said = fasti()
         .says(
             core.dir(),
@@ -172,6 +186,7 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
 
     assert!(bound_files(core, None));
     wait_for("the node to write again", || Ok(publish(3000)?.status == 201)).unwrap();
+    assert_eq!(core.api().ask("GET", "/readyz", &[], "").unwrap().status, 200);
     cluster.wait_until_equal().unwrap();
     for node in &cluster.nodes {
         let entries = node.api().entries().unwrap();

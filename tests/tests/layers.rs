@@ -46,6 +46,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "behaviour",
             "driver",
             "start",
+            "contact",
         ],
     ),
     (
@@ -117,7 +118,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "api",
         &[
             "http services",
-            "node",
+            "node doctor",
             "handle",
             "piecewise",
             "listing",

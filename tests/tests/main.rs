@@ -16,6 +16,7 @@ mod damage;
 mod dav;
 mod deliveries;
 mod demo;
+mod doctor;
 #[path = "elsewhere/main.rs"]
 mod elsewhere;
 mod embed;
@@ -45,7 +46,9 @@ mod policy_model;
 mod private;
 mod publish_subscribe;
 mod published;
+mod recovery;
 mod restore;
+mod roles;
 mod secrets;
 mod subscription_urls;
 mod upgrade;

@@ -19,6 +19,7 @@
 
 mod access;
 mod caldav;
+pub mod doctor;
 mod guard;
 mod handle;
 mod http;

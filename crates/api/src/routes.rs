@@ -18,9 +18,9 @@ use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::{
-    backup, bookings, calendars, changes, conflicts, deliveries, erasures, events, faults, feeds,
-    idempotency, import, level, login, me, members, passwords, person_erasures, policies, privacy,
-    probes, publish, records, report, retention, rsvp, sign_off, sign_on, split, stream,
+    backup, bookings, calendars, changes, conflicts, deliveries, doctor, erasures, events, faults,
+    feeds, idempotency, import, level, login, me, members, passwords, person_erasures, policies,
+    privacy, probes, publish, records, report, retention, rsvp, sign_off, sign_on, split, stream,
     subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
@@ -135,9 +135,11 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/status"                       members::{status, STATUS};
         READER   get    "/v1/members"                      members::{list, LIST};
         READER   get    "/v1/members/former"               members::{former, FORMER};
+        OPERATOR patch  "/v1/members/{office}"             members::{edit, EDIT};
         OPERATOR delete "/v1/members/{office}"             members::{remove, REMOVE};
         OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
         OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};
+        OPERATOR get    "/v1/doctor"                       doctor::{diagnose, DIAGNOSE};
         OPERATOR put    "/v1/level"                        level::{activate, ACTIVATE};
         OPERATOR put    "/v1/privacy"                      privacy::{set, SET};
         OPERATOR get    "/v1/users"                        users::{list, LIST};

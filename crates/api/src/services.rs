@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 
 pub use audit::{AuditSink, Record};
 pub use backups::{BackupSource, Backups};
-pub use health::{Health, Metric, MetricKind};
+pub use health::{BackupRecord, Health, HostFacts, Metric, MetricKind};
 pub use targets::{CheckStep, InvalidTarget, Targets};
 
 /// A node's services.

@@ -7,6 +7,7 @@ pub(crate) mod calendars;
 pub(crate) mod changes;
 pub(crate) mod conflicts;
 pub(crate) mod deliveries;
+pub(crate) mod doctor;
 pub(crate) mod erasures;
 pub(crate) mod events;
 pub(crate) mod faults;

@@ -318,6 +318,9 @@ fn members(tour: &mut Tour) {
     let members = tour.get("/v1/members").json();
     let mut members = members["members"].as_array().unwrap().iter();
     let boston = members.find(|it| it["name"] == "Boston").unwrap()["office"].as_str().unwrap();
+    let change = json!({ "name": "Cambridge", "role": "admin", "approver": true });
+    tour.ask(&format!("PATCH /v1/members/{boston}"), change);
+    tour.get("/v1/doctor");
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
     let new = Signer::from_seed(&[1; 32]);

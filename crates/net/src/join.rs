@@ -106,11 +106,24 @@ pub async fn join_v2(
     join_with(ticket_secret, addresses, vec![(Version::V2, request), (Version::V1, fallback)]).await
 }
 
-async fn join_with(
+/// The key of the office that completes a handshake at this address.
+pub(crate) async fn identify(secret: [u8; 32], address: &Multiaddr) -> Result<Key, JoinError> {
+    let mut attempt = start_attempt(secret, std::slice::from_ref(address), Vec::new()).await?;
+    // The transport's handshake timeout ends every dial.
+    while attempt.reached.is_empty() && !attempt.dialling.is_empty() {
+        let event = attempt.swarm.select_next_some().await;
+        attempt.handle_event(event);
+    }
+    let office = attempt.reached.front().and_then(|(peer, _)| identity::key_of(peer));
+    office.ok_or(JoinError::Failed(attempt.failed))
+}
+
+/// Dials all addresses. An attempt without requests also dials those that name no office.
+async fn start_attempt(
     ticket_secret: [u8; 32],
     addresses: &[Multiaddr],
     requests: Requests,
-) -> Result<Vec<u8>, JoinError> {
+) -> Result<Attempt, JoinError> {
     let keys = identity::keypair(ticket_secret)?;
     let settings = Config::new(ticket_secret);
     let transport = transport::build(&keys, settings.silence(), settings.limits.streams)
@@ -144,6 +157,15 @@ async fn join_with(
     if attempt.dialling.is_empty() && attempt.failed.is_empty() {
         return Err(JoinError::NoAddress);
     }
+    Ok(attempt)
+}
+
+async fn join_with(
+    ticket_secret: [u8; 32],
+    addresses: &[Multiaddr],
+    requests: Requests,
+) -> Result<Vec<u8>, JoinError> {
+    let mut attempt = start_attempt(ticket_secret, addresses, requests).await?;
     let answer = tokio::time::timeout(TIME_MAX, attempt.run()).await;
     if let Ok(Some(answer)) = answer {
         return Ok(answer);
@@ -173,15 +195,21 @@ struct Attempt {
 
 impl Attempt {
     fn dial(&mut self, address: &Multiaddr) {
-        let Some(Protocol::P2p(peer)) = address.iter().last() else {
-            self.failed.push((address.clone(), "names no office (/p2p/...)".to_owned()));
-            return;
+        let dial = match address.iter().last() {
+            Some(Protocol::P2p(peer)) => DialOpts::peer_id(peer)
+                .condition(PeerCondition::Always)
+                .override_dial_concurrency_factor(NonZeroU8::MIN)
+                .addresses(vec![address.clone()])
+                .build(),
+            _ if self.requests.is_empty() => {
+                DialOpts::unknown_peer_id().address(address.clone()).build()
+            }
+            _ => {
+                return self
+                    .failed
+                    .push((address.clone(), "names no office (/p2p/...)".to_owned()));
+            }
         };
-        let dial = DialOpts::peer_id(peer)
-            .condition(PeerCondition::Always)
-            .override_dial_concurrency_factor(NonZeroU8::MIN)
-            .addresses(vec![address.clone()])
-            .build();
         let id = dial.connection_id();
         match self.swarm.dial(dial) {
             Ok(()) => self.dialling.push((id, address.clone())),

@@ -35,6 +35,7 @@
 //! | `driver` | the swarm task |
 //! | `transport` | TCP, encryption, dead connections |
 //! | `join` | both ends of `/fasti/join/1` and `/fasti/join/2` |
+//! | `contact` | a temporary link for an office that recovers from its key |
 //! | `counters` | numbers for `/metrics` |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -43,6 +44,7 @@ mod addresses;
 mod admission;
 mod behaviour;
 mod config;
+mod contact;
 mod counters;
 mod driver;
 mod event;
@@ -65,6 +67,7 @@ mod wire;
 
 pub use addresses::{is_local, is_loopback};
 pub use config::{Config, Limits};
+pub use contact::contact;
 pub use counters::{Counters, LaneCounters};
 pub use event::{DownReason, Event, Lane};
 pub use handle::{Gone, Handle, SendError};

@@ -7,6 +7,7 @@ mod calendar;
 pub(crate) mod config;
 mod help;
 mod import;
+mod members;
 mod period;
 mod policy_terms;
 mod run;
@@ -28,6 +29,7 @@ use serde_json::Value;
 pub use self::calendar::*;
 pub use self::help::{command, parse};
 pub use self::import::*;
+pub use self::members::*;
 pub(crate) use self::period::Period;
 pub use self::policy_terms::PolicyTermsArgs;
 pub use self::run::*;
@@ -262,6 +264,19 @@ pub enum Call {
     ///   fasti restore denver.backup --dir D && fasti run --dir D
     #[command(verbatim_doc_comment)]
     Restore(RestoreArgs),
+    /// Recover an office from its key and another office's address
+    ///
+    /// Use this if the data is lost and there is no backup. It needs no ticket. Stop the original node permanently, and
+    /// put the saved office.key in an empty data directory first. Users, subscriptions and private details are lost.
+    ///
+    ///   fasti recover boston.example.org:8378 --dir D && fasti run --dir D
+    #[command(verbatim_doc_comment)]
+    Recover(RecoverArgs),
+    /// Check the node for problems and suggest remedies
+    ///
+    /// Checks admins, backups, peers, the clock, the disk, the HTTPS certificate, external systems and versions. If the
+    /// node is not running, checks its data directory. Exits with status 1 if a check reports an error.
+    Doctor,
     /// Run a local network through a partition and a crash
     ///
     /// Starts a core platform and several offices on this machine, publishes a policy, and partitions two offices. Both
@@ -298,6 +313,11 @@ pub enum MemberCall {
         #[arg(long)]
         former: bool,
     },
+    /// Change an office's role or name; requires an admin office
+    ///
+    /// Actions that needed a revoked role stay valid only if this node has already received them. An admin cannot give
+    /// up its own admin role. Users' calendar addresses keep the office's original name.
+    Edit(EditMemberArgs),
     /// Remove an office permanently; requires an admin office, unless an office removes itself
     ///
     /// The office is disconnected immediately, and its key and unused tickets become invalid. Its changes stay only if

@@ -36,6 +36,7 @@
 
 mod changes;
 mod node;
+mod recovery;
 mod setup;
 
 pub use fasti_api::SignOn;
@@ -49,7 +50,9 @@ pub use fasti_net::Multiaddr;
 
 pub use self::changes::{Change, Changes, ChangesError, Cursor, Since};
 pub use self::node::{InviteError, Node};
+pub use self::recovery::{RecoverError, Recovered, recover};
 pub use self::setup::{InitError, JoinError, init, init_at_level, is_initialized, join};
+pub(crate) use self::setup::{Joined, join_and_report};
 pub use crate::folder::DirectoryError;
 pub(crate) use crate::runtime::SPAN_TARGET;
 pub use crate::runtime::config::{BackupConfig, Config, HttpConfig, TlsFiles};

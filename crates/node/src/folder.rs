@@ -3,11 +3,13 @@
 pub(crate) mod audit;
 pub(crate) mod backup;
 mod error;
+pub(crate) mod host;
 pub(crate) mod keys;
 pub(crate) mod local;
 mod node_file;
 pub(crate) mod pin;
 pub(crate) mod settings;
+pub(crate) mod startup;
 pub(crate) mod trial;
 
 use std::fs;
@@ -23,6 +25,9 @@ const STORE: &str = "fasti.redb";
 
 /// What `fasti restore` makes inside of the folder, until it is whole.
 pub(crate) const RESTORING: &str = ".restoring";
+
+/// The name in the database of a recovered office, until a start finds the real one.
+pub(crate) const UNKNOWN_NAME: &str = "Recovered office";
 
 /// What nobody else may read: secrets, and the calendar with the hashes of people's passwords.
 const PRIVATE: [&str; 7] =

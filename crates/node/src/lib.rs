@@ -35,7 +35,7 @@ pub use folder::NodeFile;
 
 use args::{Call, Cli, KeyCall, ReportCall, Secret, config};
 use cli::client::Client;
-use cli::print::{self, clean};
+use cli::print;
 use cli::{ask, calls, errors};
 
 /// Does what the command line asks: status 0 on success, 1 on failure, 2 on wrong usage.
@@ -108,17 +108,14 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         }
         Call::Join { ticket: Secret(ticket) } => {
             let ticket = Ticket::from_text(&if ticket == "-" { ask::line()? } else { ticket })?;
-            block_on(embed::join(&dir, &ticket))??;
-            let (name, network) = (&ticket.name, ticket.network.to_string());
-            Ok(if json {
-                print::pretty(&serde_json::json!({ "network": network, "name": name }))
-            } else {
-                let (name, dir) = (clean(name), dir.display());
-                format!(
-                    "{name} is a member of network {network} now\nstart its node: fasti run --dir {dir}\n"
-                )
-            })
+            let joined = block_on(embed::join_and_report(&dir, &ticket))??;
+            Ok(calls::join::joined(&dir, &ticket, &joined, json))
         }
+        Call::Recover(args) => {
+            let recovered = block_on(embed::recover(&dir, &args.address, args.network))??;
+            Ok(calls::join::recovered(&dir, &recovered, json))
+        }
+        Call::Doctor => calls::doctor::doctor(&dir, json),
         Call::Member { call } => calls::member::call(&client()?, call, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
         Call::Run(args) => daemon::run(&dir, *args, calls::login::greet).map(|()| String::new()),

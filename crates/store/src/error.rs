@@ -48,8 +48,8 @@ pub enum OpenError {
     },
     /// The bytes are not those that were written.
     #[error(
-        "{} is damaged ({what}): restore the folder from a backup, or move it away and join again \
-         as a new office; the other offices hold whatever had reached them",
+        "{} is damaged ({what}): restore the folder from a backup, or move it away and run `fasti recover` \
+         with its office.key; the other offices hold whatever had reached them",
         path.display()
     )]
     Damaged {
@@ -137,8 +137,8 @@ pub enum CommitError {
 pub enum ReadError {
     /// Something that is lost or unreadable.
     #[error(
-        "the store is damaged ({what}): restore the folder from a backup, or move it away and join \
-         again as a new office"
+        "the store is damaged ({what}): restore the folder from a backup, or move it away and run \
+         `fasti recover` with its office.key"
     )]
     Damaged {
         /// What, and how.

@@ -198,6 +198,10 @@ impl Reopenable {
         guarded(|| drop(open));
     }
 
+    pub(crate) fn has_failed(&self) -> bool {
+        self.writer().as_ref().is_some_and(|open| open.failed)
+    }
+
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }

@@ -215,6 +215,22 @@ impl Store {
         return file.map_or(0, |it| it.len());
     }
 
+    /// Whether a write has failed, on any thread, so that the store needs [`Store::reopen`].
+    pub fn has_failed(&self) -> bool {
+        self.disk.has_failed()
+    }
+
+    /// Changes the office's name in [`Meta`].
+    ///
+    /// # Errors
+    /// As for [`Store::commit`].
+    pub fn rename(&mut self, name: String) -> Result<(), CommitError> {
+        let meta = Meta { name, ..self.meta.clone() };
+        self.disk.write(|txn| tables::put_meta(txn, &meta), || None)?;
+        self.meta = meta;
+        Ok(())
+    }
+
     /// Closes the file and opens it again: the way on after a failed commit. Whether the failed
     /// transaction is there afterwards is seen by reading; it is wholly there or not at all.
     ///

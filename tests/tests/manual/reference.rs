@@ -18,7 +18,7 @@ const AREAS: [(&str, &str); 9] = [
     ("Users and sessions", "users me privacy passwords session sign-on"),
     ("Offices", "members invite successor level"),
     ("Retention and erasure", "retention erasures records"),
-    ("Node", "status healthz readyz metrics openapi.json backup restore faults"),
+    ("Node", "status doctor healthz readyz metrics openapi.json backup restore faults"),
 ];
 
 #[test]

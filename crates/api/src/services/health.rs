@@ -10,6 +10,35 @@ pub trait Health: Send + Sync + 'static {
 
     /// The node's metrics. Those with the same name are adjacent.
     fn metrics(&self) -> Vec<Metric>;
+
+    /// The state of the node's machine. Blocks.
+    fn host(&self) -> HostFacts {
+        HostFacts::default()
+    }
+}
+
+/// The state of a node's machine, for [`crate::doctor`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HostFacts {
+    /// The error that keeps the database from being written, if any.
+    pub write_error: Option<String>,
+    /// The space available in the data directory.
+    pub free_bytes: Option<u64>,
+    /// The space that the database takes.
+    pub database_bytes: u64,
+    /// The latest manual and scheduled backups.
+    pub backups: Vec<BackupRecord>,
+    /// When the first certificate in the HTTPS chain expires (Unix milliseconds).
+    pub certificate_expires: Option<i64>,
+}
+
+/// A backup that was taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct BackupRecord {
+    /// Unix milliseconds.
+    pub time: i64,
+    /// Whether it was written to the data directory's file system.
+    pub is_on_data_disk: bool,
 }
 
 /// A number for operators, in Prometheus' terms.

@@ -5,7 +5,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use axum::extract::State;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, Status, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, Status,
+    StatusView,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -50,6 +51,61 @@ pub(crate) const FORMER: Doc =
 
 pub(crate) async fn former(State(app): State<AppState>) -> Result<Json<FormerMemberList>, Problem> {
     Ok(Json(FormerMemberList { members: app.handle.ask(FormerMembers).await? }))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MemberChange {
+    /// The new name: 1 to 200 bytes without control characters.
+    #[schemars(length(min = 1, max = 200))]
+    name: Option<String>,
+    /// `admin` and `office` leave the approver role as it is, and `auditor` removes it. `approver` is short for `office`
+    /// with `approver` set.
+    role: Option<Role>,
+    /// Whether the office approves policies.
+    approver: Option<bool>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct EditedMember {
+    #[serde(flatten)]
+    member: MemberView,
+    /// Messages to show to the user.
+    warnings: Vec<String>,
+}
+
+pub(crate) const EDIT: Doc = Doc::new("editMember", "Change an office's name or roles")
+    .details("Requires an admin's node and feature level 2. An admin cannot give up its own admin role. Entries that need a revoked role remain valid only if this node has received them.")
+    .path("The office's public key, as 64 hex digits.").errors(&[404, 409, 422]);
+
+pub(crate) async fn edit(
+    State(app): State<AppState>,
+    id: Id,
+    JsonBody(MemberChange { name, role, approver }): JsonBody<MemberChange>,
+) -> Result<(Extension<Did>, Json<EditedMember>), Problem> {
+    let unknown = || CommandError::UnknownMember(id.0.clone());
+    let office = id.0.parse().map_err(|_| unknown())?;
+    let is_renamed = name.is_some();
+    app.handle.ask(EditMember { office, name, role, approver }).await?;
+    let mut members = app.handle.ask(Members).await?;
+    let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
+    let member = members.remove(position);
+    let warnings = duplicate_warning(&members, &member.name).filter(|_| is_renamed);
+    let roles: Vec<String> = member.roles.iter().map(ToString::to_string).collect();
+    let done = audit::did(format!(
+        "set office {office:?} to name {:?} and roles {}",
+        member.name,
+        roles.join(",")
+    ));
+    Ok((done, Json(EditedMember { member, warnings: warnings.into_iter().collect() })))
+}
+
+fn duplicate_warning(others: &[MemberView], name: &str) -> Option<String> {
+    let other = others.iter().find(|other| other.name.to_lowercase() == name.to_lowercase())?;
+    Some(format!(
+        "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
+        other.office, other.name
+    ))
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an office from the network")
@@ -115,6 +171,8 @@ pub(crate) struct NodeStatus {
     core: StatusView,
     /// Why the members no longer admit this office, in which case writes are refused. Null while it is a member.
     not_admitted: Option<String>,
+    /// Why `/readyz` fails. Null if the node is ready.
+    not_ready: Option<String>,
     /// The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer.
     catching_up: bool,
     /// Null if no backups are scheduled.
@@ -158,6 +216,7 @@ pub(crate) async fn status(
     Ok(Json(NodeStatus {
         core: app.handle.ask(Status).await?,
         not_admitted: app.handle.services().health.not_admitted(),
+        not_ready: app.handle.services().health.unready(),
         // Status must keep working when the disk does not.
         catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
         backups: app.handle.services().backups.schedule().map(BackupStatus::from),
@@ -186,6 +245,8 @@ pub(crate) struct Invitation {
     ticket: String,
     /// The expiration time (Unix milliseconds).
     expires: i64,
+    /// Messages to show to the user.
+    warnings: Vec<String>,
 }
 
 fn ttl_s() -> u64 {
@@ -221,9 +282,17 @@ pub(crate) async fn invite(
     // A ticket's id depends on its secret alone, so it is known before the network is.
     let id = ticket(NetworkId([0; 32])).id();
     let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };
+    let warning = duplicate_warning(&app.handle.ask(Members).await?, &asked.name);
     let network = app.handle.ask(invite).await?;
     let done = audit::did(format!("invited office {:?}", asked.name));
-    Ok((done, Created(Json(Invitation { ticket: ticket(network).to_text(), expires }))))
+    Ok((
+        done,
+        Created(Json(Invitation {
+            ticket: ticket(network).to_text(),
+            expires,
+            warnings: warning.into_iter().collect(),
+        })),
+    ))
 }
 
 fn now_ms() -> i64 {

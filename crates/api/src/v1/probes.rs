@@ -26,14 +26,14 @@ pub(crate) async fn healthy() -> PlainText {
 }
 
 pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve requests")
-    .details("A new node also reports the progress of its first sync.");
+    .details("Fails while a full disk, a wrong clock or a lost membership blocks writes. A new node also reports the progress of its first sync.");
 
 pub(crate) async fn ready(State(app): State<AppState>) -> Result<PlainText, Problem> {
+    // A busy core is ready as well. The request also makes the engine notice a failed disk.
+    let status = tokio::time::timeout(PATIENCE, app.handle.ask(Status)).await;
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
-    // A busy core is ready as well.
-    let status = tokio::time::timeout(PATIENCE, app.handle.ask(Status)).await;
     let text = match status {
         Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(

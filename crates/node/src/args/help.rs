@@ -28,7 +28,7 @@ const HEADINGS: [(&str, &[&str]); 4] = [
     ),
     ("Users and integrations", &["login", "user", "audit", "feed", "system"]),
     ("Network", &["init", "join", "member", "keep", "key"]),
-    ("Node", &["run", "backup", "restore", "demo", "completions", "man"]),
+    ("Node", &["run", "doctor", "backup", "restore", "recover", "demo", "completions", "man"]),
 ];
 
 /// What people try that is called otherwise here, as their word for it isn't one of ours.

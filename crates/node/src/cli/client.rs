@@ -10,7 +10,7 @@ use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Agent, Body};
 
-use crate::folder::{NodeFile, local};
+use crate::folder::{NodeFile, local, startup};
 
 /// The node is on this machine: if it doesn't accept by then, it won't.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -22,6 +22,15 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Largest answer, in bytes: a page of events is at most some hundred MiB.
 const ANSWER_BYTES_MAX: u64 = 512 * 1024 * 1024;
+
+/// No node responds in this directory.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NotRunning {
+    #[error("no node is running in {0}\nstart it: fasti run --dir {0}")]
+    Stopped(PathBuf),
+    #[error("the node in {0} is starting; try again when it has loaded its database")]
+    Starting(PathBuf),
+}
 
 /// What the node says of a request that it doesn't do.
 #[derive(Debug, thiserror::Error)]
@@ -269,5 +278,7 @@ fn nobody_is_there(error: &ureq::Error) -> bool {
 }
 
 fn not_running(dir: &Path) -> anyhow::Error {
-    anyhow!("no node is running in {0}\nstart it: fasti run --dir {0}", dir.display())
+    let state =
+        if startup::is_in_progress(dir) { NotRunning::Starting } else { NotRunning::Stopped };
+    state(dir.to_owned()).into()
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use fasti_core::entry::Signer;
-use fasti_core::join::{JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_core::join::{Admitted, JoinAnswer, JoinRequest, JoinRequestV2};
 use fasti_core::level::Level;
 use fasti_core::statement::Admit;
 use fasti_core::ticket::Ticket;
@@ -81,20 +81,41 @@ pub async fn init_at_level(
 ///
 /// # Errors
 /// See [`JoinError`].
-#[tracing::instrument(skip_all, fields(office = ticket.name))]
 pub async fn join(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<(), JoinError> {
+    join_and_report(dir, ticket).await.map(drop)
+}
+
+/// What is known about an office after it joined. A key that was already a member keeps its name and roles.
+pub(crate) enum Joined {
+    Confirmed(Admitted),
+    /// The sponsor runs Fasti 0.1 and reports nothing, but the key was just created.
+    NewKey,
+    Unconfirmed,
+}
+
+#[tracing::instrument(name = "join", skip_all, fields(office = ticket.name))]
+pub(crate) async fn join_and_report(
+    dir: impl AsRef<Path>,
+    ticket: &Ticket,
+) -> Result<Joined, JoinError> {
     if Timestamp::now().as_millisecond() > ticket.expires {
         return Err(JoinError::Expired);
     }
     let dir = dir.as_ref().to_owned();
     let claimed = dir.clone();
-    let signer = blocking(move || claim(&claimed)).await?;
-    let peers = request_admission(ticket, signer.office()).await?;
+    let (had_key, signer) = blocking(move || (keys::exists(&claimed), claim(&claimed))).await;
+    let signer = signer?;
+    let (peers, admitted) = request_admission(ticket, signer.office()).await?;
     let peers = postcard::to_stdvec(&peers).map_err(JoinError::InvalidResponse)?;
-    let meta = Meta { network: ticket.network, office: signer.office(), name: ticket.name.clone() };
+    let (name, joined) = match admitted {
+        Some(admitted) => (admitted.name.clone(), Joined::Confirmed(admitted)),
+        None if had_key => (folder::UNKNOWN_NAME.into(), Joined::Unconfirmed),
+        None => (ticket.name.clone(), Joined::NewKey),
+    };
+    let meta = Meta { network: ticket.network, office: signer.office(), name };
     blocking(move || Store::create(&dir, &meta, &[(settings::BOOTSTRAP, &peers)], &[]).map(drop))
         .await?;
-    Ok(())
+    Ok(joined)
 }
 
 /// The network was not founded.
@@ -152,14 +173,15 @@ fn claim(dir: &Path) -> Result<Signer, DirectoryError> {
 async fn request_admission(
     ticket: &Ticket,
     office: OfficeId,
-) -> Result<BTreeMap<OfficeId, Vec<String>>, JoinError> {
+) -> Result<(BTreeMap<OfficeId, Vec<String>>, Option<Admitted>), JoinError> {
     let admit = Admit::new(&ticket.network, office, &ticket.signer());
     let fallback = JoinRequest { admit: admit.clone() }.encode();
     let version = env!("CARGO_PKG_VERSION").into();
     let request = JoinRequestV2 { level: Level::NEWEST, version, admit }.encode();
     let addresses: Vec<_> = ticket.addresses.iter().filter_map(|text| text.parse().ok()).collect();
     let response = fasti_net::join_v2(*ticket.secret(), &addresses, request, fallback).await?;
-    let JoinAnswer(answer) = JoinAnswer::decode(&response).map_err(JoinError::InvalidResponse)?;
+    let (JoinAnswer(answer), admitted) =
+        JoinAnswer::decode_with(&response).map_err(JoinError::InvalidResponse)?;
     let mut peers = answer.map_err(|reason| JoinError::Refused { reason })?;
     for address in &ticket.addresses {
         if let Some(peer) = office_at(address) {
@@ -167,7 +189,7 @@ async fn request_admission(
         }
     }
     peers.remove(&office);
-    Ok(peers)
+    Ok((peers, admitted))
 }
 
 /// The office that a multiaddress names.
@@ -177,7 +199,7 @@ fn office_at(address: &str) -> Option<OfficeId> {
 }
 
 /// Runs disk I/O without blocking the caller's runtime.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+pub(super) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match tokio::task::spawn_blocking(work).await.map_err(|error| error.try_into_panic()) {
         Ok(result) => result,
         Err(Ok(panic)) => std::panic::resume_unwind(panic),

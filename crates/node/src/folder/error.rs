@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub enum DirectoryError {
     /// The directory holds no node.
     #[error(
-        "{} holds no node yet: begin with `fasti init --office NAME` or `fasti join TICKET`, or say where it is with --dir",
+        "{} holds no node yet: begin with `fasti init --office NAME` or `fasti join TICKET`, or say where it is with --dir; with a saved office.key, use `fasti recover ADDRESS`",
         .0.display()
     )]
     NotInitialized(PathBuf),

@@ -75,6 +75,10 @@ pub(crate) fn find_or_draw_token(dir: &Path) -> Result<Zeroizing<String>, Direct
     Ok(token)
 }
 
+pub(crate) fn exists(dir: &Path) -> bool {
+    dir.join(OFFICE).exists()
+}
+
 /// The key in the folder.
 pub(crate) fn read(dir: &Path) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
     read_as(dir, OFFICE)

@@ -128,12 +128,37 @@ impl Certificate {
         fingerprint(&self.der()).map(|byte| format!("{byte:02X}")).join(":")
     }
 
+    /// When the first certificate in the chain expires, in Unix milliseconds. `None` if none ever does.
+    pub(crate) fn expires(&self) -> Option<i64> {
+        self.key().cert.iter().filter_map(not_after).min()
+    }
+
     fn der(&self) -> CertificateDer<'static> {
         self.key().cert[0].clone()
     }
 
     fn key(&self) -> Arc<CertifiedKey> {
         Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner).key)
+    }
+}
+
+/// rustls has no accessor for the date, but reports it when it verifies a certificate at a later time.
+fn not_after(certificate: &CertificateDer<'_>) -> Option<i64> {
+    /// The year 3000. The node's own certificate is valid beyond it.
+    const FAR_FUTURE: std::time::Duration = std::time::Duration::from_secs(32_503_680_000);
+    let result = verify_server_cert_signed_by_trust_anchor(
+        &ParsedCertificate::try_from(certificate).ok()?,
+        &RootCertStore::empty(),
+        &[],
+        UnixTime::since_unix_epoch(FAR_FUTURE),
+        provider().signature_verification_algorithms.all,
+    );
+    match result {
+        Err(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext {
+            not_after,
+            ..
+        })) => i64::try_from(not_after.as_secs() * 1000).ok(),
+        _ => None,
     }
 }
 

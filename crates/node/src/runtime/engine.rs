@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -19,9 +20,10 @@ use fasti_store::{CommitError, Store};
 use tokio::sync::{mpsc, oneshot};
 
 use super::effects::{Callers, EffectRunner};
-use super::joins;
+use super::joins::{self, Protocol};
 use super::membership::Membership;
 use super::services::NodeServices;
+use crate::folder::host;
 
 /// Inputs that share a step at most: bounds how long the first of them waits for its answer.
 const INPUTS_PER_STEP: usize = 2048;
@@ -34,6 +36,9 @@ const WRITES_PER_STEP: usize = 3000;
 /// the network is taken again. A disk that is still full would refuse that at once, again and again, and nobody
 /// could read meanwhile.
 const REOPEN_PAUSE: Duration = Duration::from_secs(1);
+
+/// After a failed commit, writes resume once the disk has this much room beyond twice the commit's size.
+const RESUME_HEADROOM: usize = 1 << 20;
 
 /// Time for the core.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +67,7 @@ pub(crate) type Reopen = Box<dyn FnMut(Now) -> anyhow::Result<Core> + Send>;
 /// The engine's inputs and outputs, and the clock and the disk.
 pub(crate) struct Io {
     pub(crate) clock: Clock,
+    pub(crate) dir: PathBuf,
     pub(crate) store: Arc<Store>,
     pub(crate) services: Arc<NodeServices>,
     pub(crate) runtime: tokio::runtime::Handle,
@@ -79,6 +85,8 @@ pub(crate) struct Engine {
     io: Io,
     core: Core,
     callers: Callers,
+    /// The queries in the current step, which can still be answered if its commit fails.
+    queries: Vec<(RequestId, Command)>,
     asked: RequestId,
     /// Whose turn it is if several wait.
     turn: usize,
@@ -88,6 +96,16 @@ pub(crate) struct Engine {
     membership: Membership,
     /// The disk failed a moment ago: until then nothing is taken from the network.
     quiet_until: Option<tokio::time::Instant>,
+}
+
+/// Why a step failed.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    /// `bytes` is the size of the step's writes.
+    #[error("{message}")]
+    Commit { message: String, bytes: usize },
+    #[error("the program failed, which it must not; please report this")]
+    Panic,
 }
 
 /// Why the engine goes on.
@@ -105,6 +123,7 @@ impl Engine {
             io,
             core,
             callers: Callers::new(),
+            queries: Vec::new(),
             asked: 0,
             turn: 0,
             linked: BTreeSet::new(),
@@ -137,7 +156,7 @@ impl Engine {
     /// One step: what happened, what waits beside it, and what follows. Whatever fails on the way, a panic
     /// included, has told nobody anything that is not on the disk: so the core is opened again from there, and whoever
     /// sent what it failed at harms only who waited in the same step.
-    fn turn(&mut self, first: Wakeup, going: &mut bool) -> Result<(), String> {
+    fn turn(&mut self, first: Wakeup, going: &mut bool) -> Result<(), Failure> {
         let work = || {
             *going = self.take(first);
             for _ in 1..INPUTS_PER_STEP {
@@ -150,9 +169,7 @@ impl Engine {
             self.io.services.faults.panic_if_requested();
             self.step()
         };
-        catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
-            Err("the program failed, which it must not; please report this".to_owned())
-        })
+        catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Failure::Panic))
     }
 
     async fn next(&mut self, due: tokio::time::Instant) -> Wakeup {
@@ -223,6 +240,9 @@ impl Engine {
         }
         self.asked += 1;
         self.callers.insert(self.asked, reply);
+        if command.is_query() {
+            self.queries.push((self.asked, command.clone()));
+        }
         self.input(Input::Command(self.asked, command));
     }
 
@@ -293,15 +313,25 @@ impl Engine {
             }
             net::Event::Join { ticket, request, reply } => {
                 let request = JoinRequest::decode(&request).map(JoinRequestV2::from);
-                let answer =
-                    joins::answer(self.io.handle.clone(), TicketId(ticket.0), request, reply);
+                let answer = joins::answer(
+                    self.io.handle.clone(),
+                    TicketId(ticket.0),
+                    request,
+                    Protocol::V1,
+                    reply,
+                );
                 self.io.runtime.spawn(answer);
                 None
             }
             net::Event::JoinV2 { ticket, request, reply } => {
                 let request = JoinRequestV2::decode(&request);
-                let answer =
-                    joins::answer(self.io.handle.clone(), TicketId(ticket.0), request, reply);
+                let answer = joins::answer(
+                    self.io.handle.clone(),
+                    TicketId(ticket.0),
+                    request,
+                    Protocol::V2,
+                    reply,
+                );
                 self.io.runtime.spawn(answer);
                 None
             }
@@ -313,71 +343,107 @@ impl Engine {
     }
 
     /// Makes what has come durable, then carries out what follows from it.
-    fn step(&mut self) -> Result<(), String> {
+    fn step(&mut self) -> Result<(), Failure> {
         let Io { clock, store, services, effects: runner, .. } = &mut self.io;
+        let mut bytes = 0;
         let persisted = self.core.step(clock.now()).persist(|writes| {
             let started = std::time::Instant::now();
-            store.commit(writes)?;
+            store.commit(writes).inspect_err(|_| {
+                bytes = writes.iter().filter_map(|write| write.value.as_ref()).map(Vec::len).sum();
+            })?;
             services.monitor.record_commit(started.elapsed());
             Ok(())
         });
-        let effects =
-            persisted.map_err(|error: CommitError| format!("{:#}", anyhow::Error::from(error)))?;
+        let failure = |error: CommitError| Failure::Commit {
+            message: format!("{:#}", anyhow::Error::from(error)),
+            bytes,
+        };
+        let effects = persisted.map_err(failure)?;
         services.monitor.set_entries(self.core.entries());
+        services
+            .monitor
+            .set_write_blocker(self.core.write_blocker().map(|error| error.to_string()));
+        // Other threads save users and feeds, and a step without writes does not notice their failure.
+        let has_failed = store.has_failed();
         runner.run(effects, &mut self.callers);
+        self.queries.clear();
         self.note_membership();
-        Ok(())
+        if has_failed { Err(failure(CommitError::NotReopened)) } else { Ok(()) }
     }
 
-    /// Opens the core again from what is stored, and tells it who is there.
-    fn open_again(&mut self) -> anyhow::Result<()> {
-        self.core = (self.io.reopen)(self.io.clock.now())?;
-        self.input(Input::Listening(self.addresses.clone()));
-        for peer in self.linked.clone() {
-            self.input(Input::Connected(peer));
-        }
-        Ok(())
-    }
-
-    /// A step failed, in most cases as the store refused it: the core is ahead of the disk, so it is opened again from what is
-    /// there. Until that works, whoever asks is told why it doesn't. False if it is time to stop.
-    fn start_again(&mut self, error: &str) -> bool {
+    /// Recovers from a failed step, which left the core ahead of the disk. Returns false if it is time to stop.
+    ///
+    /// The core is reloaded from the disk. Until the disk takes writes again, it gets no input and only answers queries,
+    /// so it has nothing to commit. Frames and delivery results are dropped; anti-entropy and retries make up for them.
+    fn start_again(&mut self, failure: &Failure) -> bool {
+        let error = failure.to_string();
         tracing::error!(error, "a step failed; nothing that was answered is lost, trying again");
-        self.io.services.monitor.record_failure(error);
+        self.io.services.monitor.record_failure(&error);
+        let mut is_loaded = self.reload();
+        let mut queries = std::mem::take(&mut self.queries);
+        if matches!(failure, Failure::Panic) {
+            // One of them may have caused it.
+            queries.clear();
+        }
+        for (request, command) in queries {
+            if let Some(caller) = self.callers.remove(&request) {
+                let _ = caller.send(self.answer_read_only(&mut is_loaded, command, &error));
+            }
+        }
         for (_, caller) in std::mem::take(&mut self.callers) {
-            let _ = caller.send(Err(CommandError::Storage(error.to_owned())));
+            let _ = caller.send(Err(CommandError::Storage(error.clone())));
         }
         let runtime = self.io.runtime.clone();
         self.quiet_until = None;
-        let mut retry = tokio::time::Instant::now();
-        loop {
+        let mut retry = tokio::time::Instant::now() + REOPEN_PAUSE;
+        let mut can_resume = is_loaded && self.has_room(failure);
+        while !can_resume {
             match runtime.block_on(self.next(retry)) {
-                Wakeup::Request(request) => {
-                    let _ = request.reply.send(Err(CommandError::Storage(error.to_owned())));
+                Wakeup::Request(Request { command, reply }) => {
+                    let _ = reply.send(self.answer_read_only(&mut is_loaded, command, &error));
                 }
-                // It is tried again, or read again.
                 Wakeup::Report(_) => {}
-                // Frames are lost; comparing frontiers makes up for it.
                 Wakeup::Event(event) => {
                     self.event(event);
                     self.io.services.addresses.set_own(&self.addresses);
                 }
                 Wakeup::Stop => return false,
-                Wakeup::Due => match self.open_again() {
-                    Ok(()) => break,
-                    Err(error) => {
-                        tracing::error!(
-                            error = format!("{error:#}"),
-                            "the store can't be opened again yet"
-                        );
-                        retry = tokio::time::Instant::now() + REOPEN_PAUSE;
-                    }
-                },
+                Wakeup::Due => {
+                    is_loaded = is_loaded && !self.io.store.has_failed() || self.reload();
+                    can_resume = is_loaded && self.has_room(failure);
+                    retry = tokio::time::Instant::now() + REOPEN_PAUSE;
+                }
             }
+        }
+        self.input(Input::Listening(self.addresses.clone()));
+        for peer in self.linked.clone() {
+            self.input(Input::Connected(peer));
         }
         self.io.services.monitor.record_recovery();
         tracing::warn!("the node works again");
         self.quiet_until = Some(tokio::time::Instant::now() + REOPEN_PAUSE);
         true
+    }
+
+    /// Reopens the store and the core. Returns whether that worked.
+    fn reload(&mut self) -> bool {
+        let core = (self.io.reopen)(self.io.clock.now()).inspect_err(|error| {
+            tracing::error!(error = format!("{error:#}"), "the store can't be opened again yet");
+        });
+        core.map(|core| self.core = core).is_ok()
+    }
+
+    /// Tests the disk with a scratch file, because a failed commit would close the database for readers again.
+    fn has_room(&self, failure: &Failure) -> bool {
+        let Failure::Commit { bytes, .. } = failure else { return true };
+        host::probe_space(&self.io.dir, RESUME_HEADROOM + 2 * bytes).is_ok()
+    }
+
+    /// Answers a query, and refuses any other command with `error`.
+    fn answer_read_only(&mut self, is_loaded: &mut bool, command: Command, error: &str) -> Reply {
+        let query = || is_loaded.then(|| self.core.query(self.io.clock.now(), command)).flatten();
+        let reply = catch_unwind(AssertUnwindSafe(query));
+        *is_loaded &= reply.is_ok();
+        reply.ok().flatten().unwrap_or_else(|| Err(CommandError::Storage(error.to_owned())))
     }
 }

@@ -87,6 +87,10 @@ impl HttpServer {
         self.discovery.file.address.clone().unwrap_or_else(|| self.local_url())
     }
 
+    pub(super) fn certificate(&self) -> Option<Arc<Certificate>> {
+        self.certificate.clone()
+    }
+
     pub(super) fn fingerprint(&self) -> Option<String> {
         self.certificate.as_ref().map(|certificate| certificate.fingerprint_for_people())
     }

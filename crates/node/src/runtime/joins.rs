@@ -2,23 +2,38 @@
 
 use fasti_api::Handle;
 use fasti_core::command::{MemberView, Members, Status};
-use fasti_core::join::{JoinAnswer, JoinRequestV2};
+use fasti_core::join::{Admitted, JoinAnswer, JoinRequestV2};
 use fasti_core::{CommandError, TicketId};
 use tokio::sync::oneshot;
+
+/// Only the second protocol can tell the newcomer its name and roles.
+#[derive(Clone, Copy)]
+pub(crate) enum Protocol {
+    V1,
+    V2,
+}
 
 /// Admits a newcomer, if its ticket is good, and tells it where the others are.
 pub(crate) async fn answer(
     handle: Handle,
     ticket: TicketId,
     request: Result<JoinRequestV2, postcard::Error>,
+    protocol: Protocol,
     reply: oneshot::Sender<Vec<u8>>,
 ) {
+    let mut admitted = None;
     let answer = match request {
         Ok(asked) => {
             let office = asked.admit.office;
             let answer = admit(&handle, ticket, asked).await;
-            answer.map(|all| {
-                let name = all.iter().find(|it| it.office == office).map(|it| it.name.as_str());
+            answer.map(|(all, was_member)| {
+                let member = all.iter().find(|member| member.office == office);
+                admitted = member.map(|member| Admitted {
+                    name: member.name.clone(),
+                    roles: member.roles.clone(),
+                    was_member,
+                });
+                let name = member.map(|member| member.name.as_str());
                 tracing::info!(name, %office, ?ticket, "admitted a new member");
                 all.into_iter().map(|member| (member.office, member.addresses)).collect()
             })
@@ -28,20 +43,26 @@ pub(crate) async fn answer(
     if let Err(why) = &answer {
         tracing::warn!(?ticket, why, "refused a newcomer");
     }
-    let _ = reply.send(JoinAnswer(answer).encode());
+    let _ = reply.send(match (protocol, admitted) {
+        (Protocol::V2, Some(admitted)) => JoinAnswer(answer).encode_with(&admitted),
+        _ => JoinAnswer(answer).encode(),
+    });
 }
 
+/// Returns all members, and whether the newcomer was one before.
 async fn admit(
     handle: &Handle,
     ticket: TicketId,
     request: JoinRequestV2,
-) -> Result<Vec<MemberView>, String> {
+) -> Result<(Vec<MemberView>, bool), String> {
     let JoinRequestV2 { level, version, admit } = request;
     // The connection proved one ticket's key; the request must be about the same.
     if admit.ticket != ticket {
         return Err("the request is about another ticket".into());
     }
-    let active = handle.ask(Status).await.map_err(|error| error.to_string())?.level.active;
+    let status = handle.ask(Status).await.map_err(|error| error.to_string())?;
+    let was_member = status.members.iter().any(|member| member.office == admit.office);
+    let active = status.level.active;
     if level < active {
         return Err(format!(
             "this network requires feature level {active}, but Fasti {version:.32} supports only level {level}; \
@@ -52,5 +73,5 @@ async fn admit(
         CommandError::Ticket(_) => format!("{error}; ask an admin for a new one"),
         error => error.to_string(),
     })?;
-    handle.ask(Members).await.map_err(|error| error.to_string())
+    Ok((handle.ask(Members).await.map_err(|error| error.to_string())?, was_member))
 }

@@ -20,7 +20,7 @@ use tokio::task::spawn_blocking;
 use super::config::BackupConfig;
 use super::services::BackupService;
 use crate::folder::audit::AuditLog;
-use crate::folder::{backup, keys, trial};
+use crate::folder::{backup, host, keys, trial};
 use schedule::Schedule;
 
 /// Where they are, and whose.
@@ -96,7 +96,16 @@ impl Shelf {
         }
         let turn = service.lock().await;
         let (shelf, snapshot, key) = (Arc::clone(self), store.snapshot()?, keys::read(dir)?);
-        *taken = Some(spawn_blocking(move || shelf.take(snapshot, &key, turn)).await??);
+        let dir = dir.to_owned();
+        let take = move || {
+            let time = shelf.take(snapshot, &key, turn)?;
+            // `fasti doctor` reads this while the node is stopped. The backup is good even if it fails.
+            let _ = fs::metadata(&shelf.folder).and_then(|folder| {
+                host::note_backup(&dir, shelf.meta.office, time * 1000, &folder)
+            });
+            anyhow::Ok(time)
+        };
+        *taken = Some(spawn_blocking(take).await??);
         // What it left to be done is seen at once.
         Ok(Duration::ZERO)
     }

@@ -20,11 +20,11 @@ use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
-use super::services::NodeServices;
+use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
 use super::{keeper, notices, successor};
 use crate::folder::audit::AuditLog;
-use crate::folder::settings;
+use crate::folder::{settings, startup};
 
 /// The `tracing` target of the span around a node.
 pub(crate) const SPAN_TARGET: &str = "fasti_node::span";
@@ -98,6 +98,7 @@ fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
 
 /// Starts all parts and background tasks. After a failure, no thread is left running.
 async fn start(mut config: Config) -> Result<(Parts, Option<HttpServer>), StartError> {
+    let _starting = startup::mark(&config.dir);
     let opened = open::open(&config.dir, config.cache_bytes)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, &config.dir));
     let mut http = http.transpose()?;
@@ -155,6 +156,7 @@ impl Parts {
         let reopened = Arc::clone(&store);
         let io = Io {
             clock,
+            dir: config.dir.clone(),
             store: Arc::clone(&store),
             services: Arc::clone(&services),
             runtime,
@@ -189,6 +191,12 @@ impl Parts {
         if let Some(http) = &mut http {
             http.write_node_file(listen.clone())?;
         }
+        services.monitor.set_host(Host {
+            dir: config.dir.clone(),
+            office: store.meta().office,
+            backup_dir: config.backups.as_ref().map(|backups| backups.dir.clone()),
+            certificate: http.as_ref().and_then(|http| http.certificate()),
+        });
         services.monitor.set_ready();
         if let Some(key) = predecessor {
             tokio::spawn(successor::remove_predecessor(key, handle.clone(), Arc::clone(store)));

@@ -18,6 +18,7 @@ use fasti_store::Store;
 
 pub(crate) use backups::BackupService;
 use faults::FaultInjector;
+pub(crate) use health::Host;
 use health::Monitor;
 use network::Addresses;
 use reports::ReportService;

@@ -1,7 +1,7 @@
 //! `fasti backup`: all that an office needs to go on elsewhere, in one file. The running node gives what it has
 //! stored, or else the store is read here; the key comes from the folder, and never goes over HTTP.
 
-use std::fs::{File, Permissions};
+use std::fs::{File, Metadata, Permissions};
 use std::io::{self, Write};
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::PermissionsExt as _;
@@ -15,7 +15,7 @@ use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
-use crate::folder::{self, backup, keys};
+use crate::folder::{self, backup, host, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
 pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Result<String> {
@@ -23,8 +23,10 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     let key = keys::read(dir)?;
     let file = &args.file;
     if file == Path::new("-") {
-        keep_private(&File::from(io::stdout().as_fd().try_clone_to_owned()?))?;
+        let output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
+        keep_private(&output)?;
         let contents = take(dir, *key, io::stdout().lock())?;
+        note(dir, &contents, output.metadata());
         anstream::eprint!("{}", told("standard output", &contents, json));
         return Ok(String::new());
     }
@@ -40,7 +42,14 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     let contents = take(dir, *key, io::BufWriter::new(unfinished.as_file()))?;
     backup::finish(unfinished, file, args.force)
         .with_context(|| format!("{} can't be written", file.display()))?;
+    note(dir, &contents, file.metadata());
     Ok(told(&file.display().to_string(), &contents, json))
+}
+
+/// Records the backup for `fasti doctor`. A full or read-only data directory must not fail the backup.
+fn note(dir: &Path, contents: &Contents, destination: io::Result<Metadata>) {
+    let head = &contents.head;
+    let _ = destination.and_then(|file| host::note_backup(dir, head.office, head.time, &file));
 }
 
 /// The shell makes a file that others can read, and the office's key is going into it.

@@ -1,16 +1,17 @@
 //! `fasti member`: the network.
 
 use anyhow::bail;
+use fasti_api::doctor::duplicate_names;
 use fasti_core::command::{FormerMemberView, MemberView};
 use fasti_core::statement::Role;
 use jiff::Timestamp;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::args::{InviteArgs, MemberCall};
+use crate::args::{EditMemberArgs, InviteArgs, MemberCall};
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
-    Cell, GREEN, PLAIN, RED, YELLOW, ago, cell, fact, plain, pretty, styled, table,
+    Cell, GREEN, PLAIN, RED, YELLOW, ago, cell, clean, fact, plain, pretty, styled, table,
 };
 
 /// Shorter beginnings of ids are more likely to be mistyped names.
@@ -21,6 +22,7 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::Invite(args) => invite(client, &args, json),
         MemberCall::List { former: false } => list(client, json),
         MemberCall::List { former: true } => former(client, json),
+        MemberCall::Edit(args) => edit(client, &args, json),
         MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
         MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
     }
@@ -30,7 +32,30 @@ fn invite(client: &Client, args: &InviteArgs, json: bool) -> anyhow::Result<Stri
     let roles: Vec<String> = args.roles.iter().map(ToString::to_string).collect();
     let asked = json!({ "name": args.office, "roles": roles, "ttl_s": args.ttl.seconds() });
     let answer = client.post("/v1/invite", &asked)?;
-    Ok(if json { pretty(&answer) } else { fact("ticket", &plain(&answer["ticket"]), false) })
+    if json {
+        return Ok(pretty(&answer));
+    }
+    print_warnings(&answer);
+    Ok(fact("ticket", &plain(&answer["ticket"]), false))
+}
+
+fn edit(client: &Client, args: &EditMemberArgs, json: bool) -> anyhow::Result<String> {
+    let office = find(&all(client)?, &args.office)?.office;
+    let approver = (args.approver || args.no_approver).then_some(args.approver);
+    let change = json!({ "name": args.name, "role": args.role, "approver": approver });
+    let (answer, _) = client.ask("PATCH", &format!("/v1/members/{office}"), None, Some(&change))?;
+    if json {
+        return Ok(pretty(&answer));
+    }
+    print_warnings(&answer);
+    let member: MemberView = read(&answer)?;
+    Ok(format!("{}: {}\n", clean(&member.name), roles(&member.roles)))
+}
+
+fn print_warnings(answer: &Value) {
+    for warning in answer["warnings"].as_array().into_iter().flatten() {
+        anstream::eprintln!("{YELLOW}warning:{YELLOW:#} {}", clean(&plain(warning)));
+    }
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
@@ -110,10 +135,16 @@ pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
 pub(crate) fn roster(members: &[MemberView]) -> String {
     let now = Timestamp::now();
     let names = ["NAME", "ROLES", "LINK", "HOLDS", "LAST SEEN", "VERSION", "OFFICE"];
-    table(names, members.iter().map(|member| row(member, now)).collect())
+    let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
+    for name in duplicate_names(members) {
+        text += &format!(
+            "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME\n"
+        );
+    }
+    text
 }
 
-fn roles(roles: &[Role]) -> String {
+pub(super) fn roles(roles: &[Role]) -> String {
     roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 

@@ -37,7 +37,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     let Some(key) = contents.key else {
         bail!(
             "{name} has no key in it, as it was not made by `fasti backup`: take one with that, or put the office's \
-             key into an empty folder and join again"
+             key into an empty folder and run `fasti recover`"
         );
     };
     if args.check {

@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use fasti_api::{Backups, path_segment};
 use fasti_core::command::{
-    Deliveries, OfficeReach, PrivateVisibility, ReachView, StatusView, SystemReach, SystemStatus,
-    SystemView,
+    Deliveries, MemberView, OfficeReach, PrivateVisibility, ReachView, StatusView, SystemReach,
+    SystemStatus, SystemView,
 };
 use jiff::Timestamp;
 
@@ -23,6 +23,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&status));
     }
     let why_not_admitted = status["not_admitted"].as_str();
+    let why_not_ready = status["not_ready"].as_str();
     let is_catching_up = status["catching_up"] == true;
     let own_backups: Option<Backups> = read(&status["backups"])?;
     let status: StatusView = read(&status)?;
@@ -41,6 +42,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         ),
     ];
     facts.extend(super::level::facts(&status.level));
+    facts.extend(time_zones(&status.members).map(|text| ("time zones", text)));
     if status.private_visibility == PrivateVisibility::Office {
         let text = "all users and subscriptions here see private events; to limit them to their owners and \
                     invitees: fasti user privacy user";
@@ -80,6 +82,8 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     // What an operator has to do something about, and only then.
     if let Some(why) = why_not_admitted {
         facts.push(("membership", styled(why, RED)));
+    } else if let Some(why) = why_not_ready {
+        facts.push(("not ready", styled(why, RED)));
     }
     let troubles = [
         ("conflicts", status.to_decide, YELLOW, "need a decision: fasti conflicts"),
@@ -110,6 +114,19 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     };
     let members = roster(&status.members);
     Ok(card(&status.name, facts) + "\n" + &members + &systems(&status.systems) + &kept)
+}
+
+/// This node's time zone database version, and the offices that have another.
+fn time_zones(members: &[MemberView]) -> Option<Cell> {
+    let own = members.iter().find(|member| member.this)?.tzdb.as_deref()?;
+    let differs = |member: &&MemberView| member.tzdb.as_deref().is_some_and(|tzdb| tzdb != own);
+    Some(match members.iter().filter(differs).count() as u64 {
+        0 => cell(own),
+        count => {
+            let offices = counted(count, "office has", "offices have");
+            styled(format!("{own}; {offices} a different database: fasti doctor"), YELLOW)
+        }
+    })
 }
 
 /// Those that the node takes by itself.

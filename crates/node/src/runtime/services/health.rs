@@ -1,13 +1,25 @@
 //! The node's readiness and metrics.
 
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use fasti_api::services::{BackupSource as _, Backups, Health, Metric};
+use fasti_api::services::{BackupRecord, BackupSource as _, Backups, Health, HostFacts, Metric};
+use fasti_core::OfficeId;
 use fasti_net as net;
 
 use super::backups::BackupService;
+use crate::folder::host;
+use crate::runtime::certificate::Certificate;
+
+/// Where to find the facts about the node's machine.
+pub(crate) struct Host {
+    pub(crate) dir: PathBuf,
+    pub(crate) office: OfficeId,
+    pub(crate) backup_dir: Option<PathBuf>,
+    pub(crate) certificate: Option<Arc<Certificate>>,
+}
 
 pub(crate) struct Monitor {
     net: net::Handle,
@@ -16,6 +28,9 @@ pub(crate) struct Monitor {
     /// The error of the last step, until the engine has recovered.
     failure: Mutex<Option<String>>,
     not_admitted: Mutex<Option<String>>,
+    /// Why the core refuses all writes for now.
+    write_blocker: Mutex<Option<String>>,
+    host: OnceLock<Host>,
     entries: AtomicU64,
     commits: AtomicU64,
     commit_micros: AtomicU64,
@@ -30,6 +45,8 @@ impl Monitor {
             ready: AtomicBool::default(),
             failure: Mutex::default(),
             not_admitted: Mutex::default(),
+            write_blocker: Mutex::default(),
+            host: OnceLock::new(),
             entries: AtomicU64::default(),
             commits: AtomicU64::default(),
             commit_micros: AtomicU64::default(),
@@ -39,6 +56,14 @@ impl Monitor {
 
     pub(crate) fn set_ready(&self) {
         self.ready.store(true, Relaxed);
+    }
+
+    pub(crate) fn set_host(&self, host: Host) {
+        self.host.get_or_init(|| host);
+    }
+
+    pub(crate) fn set_write_blocker(&self, reason: Option<String>) {
+        *self.write_blocker.lock().unwrap_or_else(PoisonError::into_inner) = reason;
     }
 
     pub(crate) fn set_entries(&self, entries: u64) {
@@ -72,11 +97,29 @@ impl Health for Monitor {
     fn unready(&self) -> Option<String> {
         self.failure()
             .or_else(|| self.not_admitted())
+            .or_else(|| self.write_blocker.lock().unwrap_or_else(PoisonError::into_inner).clone())
             .or_else(|| (!self.ready.load(Relaxed)).then(|| "the node is starting".into()))
     }
 
     fn not_admitted(&self) -> Option<String> {
         self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn host(&self) -> HostFacts {
+        let Some(Host { dir, office, backup_dir, certificate }) = self.host.get() else {
+            return HostFacts::default();
+        };
+        let mut facts = host::facts(dir, Some(*office));
+        facts.write_error = self.failure();
+        facts.certificate_expires =
+            certificate.as_ref().and_then(|certificate| certificate.expires());
+        if let Some(time) = self.backups.schedule().and_then(|schedule| schedule.last)
+            && let Some(Ok(destination)) = backup_dir.as_ref().map(std::fs::metadata)
+        {
+            let is_on_data_disk = host::is_on_data_disk(dir, &destination);
+            facts.backups.push(BackupRecord { time, is_on_data_disk });
+        }
+        facts
     }
 
     fn metrics(&self) -> Vec<Metric> {

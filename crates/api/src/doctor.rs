@@ -1,0 +1,105 @@
+//! Diagnostic checks for operators. Each is a function of facts that the caller has gathered.
+
+mod host;
+mod network;
+
+use fasti_core::command::{StatusView, SubscriptionView};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use self::host::{backups, disk};
+pub use self::network::duplicate_names;
+use crate::services::{Backups, HostFacts};
+
+/// The maximum number of offices or systems that a summary names.
+const LISTED_MAX: usize = 10;
+
+/// The result of one check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "DoctorCheck")]
+pub struct Check {
+    /// A stable identifier, such as `single_admin`.
+    pub id: String,
+    /// The severity.
+    pub status: CheckStatus,
+    /// The finding.
+    pub summary: String,
+    /// What to do about it. Null if the status is `ok`.
+    pub remedy: Option<String>,
+}
+
+/// The severity of a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "DoctorStatus")]
+pub enum CheckStatus {
+    /// No action is needed.
+    Ok,
+    /// The node works, but is at risk.
+    Warning,
+    /// Something does not work now.
+    Error,
+}
+
+impl Check {
+    /// A check that passed.
+    pub fn ok(id: &str, summary: impl Into<String>) -> Self {
+        Self { id: id.into(), status: CheckStatus::Ok, summary: summary.into(), remedy: None }
+    }
+
+    /// A risk and its remedy.
+    pub fn warning(id: &str, summary: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { status: CheckStatus::Warning, remedy: Some(remedy.into()), ..Self::ok(id, summary) }
+    }
+
+    /// A failure and its remedy.
+    pub fn error(id: &str, summary: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { status: CheckStatus::Error, ..Self::warning(id, summary, remedy) }
+    }
+}
+
+/// The state of a running node.
+pub(crate) struct Facts {
+    /// Unix milliseconds.
+    pub(crate) now: i64,
+    pub(crate) host: HostFacts,
+    pub(crate) schedule: Option<Backups>,
+    pub(crate) not_admitted: Option<String>,
+    pub(crate) is_catching_up: bool,
+    /// The core's status, or the reason that it did not respond.
+    pub(crate) status: Result<StatusView, String>,
+    /// Each subscription, with the error of its last read.
+    pub(crate) subscriptions: Vec<(SubscriptionView, Option<String>)>,
+}
+
+pub(crate) fn run(facts: &Facts) -> Vec<Check> {
+    let mut checks = match &facts.status {
+        Ok(status) => vec![
+            network::membership(status, facts),
+            network::admins(status),
+            network::peers(status, facts),
+            network::clock(status),
+            network::versions(status),
+            network::time_zones(status),
+            network::names(status),
+            host::integrations(&facts.subscriptions),
+        ],
+        Err(error) => vec![Check::error(
+            "node",
+            format!("The node cannot read its data: {error}."),
+            "See the disk check and the node's log.",
+        )],
+    };
+    checks.push(disk(&facts.host));
+    checks.extend(backups(&facts.host, facts.schedule.as_ref(), facts.now));
+    checks.push(host::certificate(&facts.host, facts.now));
+    checks
+}
+
+fn list(items: impl IntoIterator<Item = impl Into<String>>) -> String {
+    let items: Vec<String> = items.into_iter().map(Into::into).collect();
+    match items.split_at_checked(LISTED_MAX) {
+        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => items.join(", "),
+    }
+}

@@ -1,0 +1,196 @@
+//! Checks of the node's disk, backups, certificate and external systems.
+
+use fasti_core::command::SubscriptionView;
+use fasti_core::outbox::SystemState;
+use jiff::Timestamp;
+
+use super::{Check, list};
+use crate::services::{BackupRecord, Backups, HostFacts};
+
+const MIB: u64 = 1 << 20;
+const DAY_MS: i64 = 86_400_000;
+
+/// With less free space, the next write may fail.
+const SPACE_CRITICAL: u64 = 16 * MIB;
+/// Free space should also exceed the database's size, because compaction copies it.
+const SPACE_LOW: u64 = 256 * MIB;
+
+/// Without a schedule, older backups are not recent. With one, the limit is two intervals.
+const BACKUP_AGE_MAX_MS: i64 = 7 * DAY_MS;
+
+/// ACME clients renew earlier than this, so they cause no warning.
+const CERTIFICATE_NOTICE_MS: i64 = 21 * DAY_MS;
+
+/// Checks that the data directory's disk takes writes and has room.
+pub fn disk(host: &HostFacts) -> Check {
+    const ID: &str = "disk";
+    const REMEDY: &str = "Free or add space on the data directory's disk.";
+    if let Some(error) = &host.write_error {
+        return Check::error(
+            ID,
+            format!("Writes are refused: {error}."),
+            "Free space on the data directory's disk, or repair it. The node resumes without a restart.",
+        );
+    }
+    let Some(free) = host.free_bytes else {
+        return Check::ok(ID, "Not checked: the free space is unknown.");
+    };
+    let summary = format!(
+        "{} MiB are free, and the database takes {} MiB.",
+        free / MIB,
+        host.database_bytes.div_ceil(MIB)
+    );
+    if free < SPACE_CRITICAL {
+        Check::error(ID, summary, REMEDY)
+    } else if free < SPACE_LOW.max(host.database_bytes) {
+        Check::warning(ID, summary, format!("{REMEDY} Compaction needs room for a second copy."))
+    } else {
+        Check::ok(ID, summary)
+    }
+}
+
+/// Checks that a recent backup exists, and that one is on another disk. `now` is in Unix milliseconds.
+pub fn backups(host: &HostFacts, schedule: Option<&Backups>, now: i64) -> [Check; 2] {
+    const REMEDY: &str =
+        "Run `fasti backup FILE` now, and schedule backups with `fasti run --backup-dir DIR`.";
+    let age_max = schedule.map_or(BACKUP_AGE_MAX_MS, |schedule| {
+        i64::try_from(schedule.every_s.saturating_mul(2000)).unwrap_or(i64::MAX)
+    });
+    let is_recent = |backup: &BackupRecord| now.saturating_sub(backup.time) <= age_max;
+    let newest = host.backups.iter().max_by_key(|backup| backup.time);
+    let recency = match (schedule.and_then(|schedule| schedule.problem.as_ref()), newest) {
+        (Some(problem), _) => Check::error(
+            "backup",
+            format!("The last scheduled backup failed: {problem}."),
+            "Fix the backup directory. The node retries by itself.",
+        ),
+        (None, None) => {
+            Check::warning("backup", "No backup with the current key is known.", REMEDY)
+        }
+        (None, Some(newest)) => {
+            let summary = format!("The last backup was taken on {}.", date(newest.time));
+            if is_recent(newest) {
+                Check::ok("backup", summary)
+            } else {
+                Check::warning("backup", summary, REMEDY)
+            }
+        }
+    };
+    let has_safe_copy =
+        host.backups.iter().any(|backup| !backup.is_on_data_disk && is_recent(backup));
+    let location = match newest {
+        None => Check::ok("backup_location", "Not checked: no backup is known."),
+        Some(newest) if newest.is_on_data_disk && !has_safe_copy => Check::warning(
+            "backup_location",
+            "The last backup was written to the same file system as the data, so one disk failure would destroy both.",
+            "Write backups to another machine's disk, or make sure that they are copied there.",
+        ),
+        Some(_) => {
+            Check::ok("backup_location", "A backup was written outside the data's file system.")
+        }
+    };
+    [recency, location]
+}
+
+pub(super) fn certificate(host: &HostFacts, now: i64) -> Check {
+    const ID: &str = "certificate";
+    const REMEDY: &str =
+        "Renew it, and replace the files of --tls-cert and --tls-key. The node reloads them.";
+    let Some(expires) = host.certificate_expires else {
+        return Check::ok(ID, "The node has no HTTPS certificate that expires.");
+    };
+    if expires <= now {
+        return Check::error(
+            ID,
+            format!("The HTTPS certificate expired on {}.", date(expires)),
+            REMEDY,
+        );
+    }
+    let summary = format!("The HTTPS certificate expires on {}.", date(expires));
+    if expires - now < CERTIFICATE_NOTICE_MS {
+        Check::warning(ID, summary, REMEDY)
+    } else {
+        Check::ok(ID, summary)
+    }
+}
+
+pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
+    const ID: &str = "integrations";
+    const REMEDY: &str = "Run `fasti system show NAME` for the error. After fixing it, run `fasti system resume NAME`, \
+                          and `fasti system replay NAME` for dead deliveries.";
+    let (mut problems, mut is_error) = (Vec::new(), false);
+    for (system, read_error) in subscriptions {
+        let (problem, is_failure) = match system.state {
+            SystemState::Failing => ("failing", true),
+            SystemState::Gone => ("gone", true),
+            SystemState::Paused => ("paused", false),
+            SystemState::Active if read_error.is_some() => ("unreadable", true),
+            SystemState::Active if system.dead > 0 => ("dead deliveries", true),
+            SystemState::Active if system.problem.is_some() => ("retrying", false),
+            SystemState::Active => continue,
+        };
+        is_error |= is_failure;
+        problems.push(format!("{} ({problem})", system.name));
+    }
+    if problems.is_empty() {
+        return Check::ok(ID, "No external system is failing.");
+    }
+    let summary = format!("External systems need attention: {}.", list(problems));
+    if is_error { Check::error(ID, summary, REMEDY) } else { Check::warning(ID, summary, REMEDY) }
+}
+
+fn date(milliseconds: i64) -> String {
+    let time = Timestamp::from_millisecond(milliseconds).unwrap_or_default();
+    time.strftime("%Y-%m-%d at %H:%M UTC").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::CheckStatus::{Error, Ok, Warning};
+    use super::*;
+
+    const NOW: i64 = 100 * DAY_MS;
+
+    #[test]
+    fn disk_space_is_compared_with_the_database() {
+        let status = |free, database| {
+            let (free_bytes, database_bytes) = (Some(free * MIB), database * MIB);
+            disk(&HostFacts { free_bytes, database_bytes, ..HostFacts::default() }).status
+        };
+        assert_eq!(
+            [status(1, 1), status(100, 1), status(900, 1000), status(900, 1)],
+            [Error, Warning, Warning, Ok]
+        );
+    }
+
+    #[test]
+    fn backups_must_be_recent_and_on_another_disk() {
+        let status = |records: &[(i64, bool)], schedule: Option<&Backups>| {
+            let record = |&(days, is_on_data_disk): &(i64, bool)| BackupRecord {
+                time: NOW - days * DAY_MS,
+                is_on_data_disk,
+            };
+            let host =
+                HostFacts { backups: records.iter().map(record).collect(), ..HostFacts::default() };
+            backups(&host, schedule, NOW).map(|check| check.status)
+        };
+        let daily = Backups { every_s: 86_400, ..Backups::default() };
+        let failing = Backups { problem: Some("no room".into()), ..daily.clone() };
+        assert_eq!(status(&[], None), [Warning, Ok]);
+        assert_eq!(status(&[(3, false)], None), [Ok, Ok]);
+        assert_eq!(status(&[(8, false)], None), [Warning, Ok]);
+        assert_eq!(status(&[(3, false)], Some(&daily)), [Warning, Ok]);
+        assert_eq!(status(&[(0, false)], Some(&failing)), [Error, Ok]);
+        assert_eq!(status(&[(0, true), (1, false)], None), [Ok, Ok]);
+        assert_eq!(status(&[(0, true), (30, false)], None), [Ok, Warning]);
+    }
+
+    #[test]
+    fn a_certificate_is_reported_before_it_expires() {
+        let status = |days: i64| {
+            let certificate_expires = Some(NOW + days * DAY_MS);
+            certificate(&HostFacts { certificate_expires, ..HostFacts::default() }, NOW).status
+        };
+        assert_eq!([-1, 5, 60].map(status), [Error, Warning, Ok]);
+    }
+}

@@ -1,0 +1,219 @@
+//! Checks of this office's place in the network.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_core::command::{MemberView, StatusView};
+use fasti_core::level::Level;
+use fasti_core::statement::Role;
+
+use super::{Check, Facts, list};
+
+/// The names that several members share, ignoring case.
+pub fn duplicate_names(members: &[MemberView]) -> Vec<&str> {
+    let mut by_name: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for member in members {
+        by_name.entry(member.name.to_lowercase()).or_default().push(&member.name);
+    }
+    by_name.into_values().filter_map(|names| names.get(1).copied()).collect()
+}
+
+pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
+    const ID: &str = "membership";
+    if let Some(reason) = &facts.not_admitted {
+        Check::error(
+            ID,
+            format!("This office is not admitted: {reason}."),
+            "After a key rotation, restore a newer backup. Otherwise ask an admin for a ticket, and run `fasti join` \
+             in an empty directory.",
+        )
+    } else if status.elsewhere > 0 {
+        Check::error(
+            ID,
+            "Another node is writing with this office's key.",
+            "Stop one of the two permanently. If the other is not yours, have an admin remove this office.",
+        )
+    } else if facts.is_catching_up {
+        Check::warning(
+            ID,
+            "This node was restored or recovered, and has not caught up with its peers.",
+            "Wait for it to sync. If no other office is reachable, run `fasti restore --skip-catch-up`.",
+        )
+    } else if !status.members.iter().any(|member| member.this) {
+        Check::warning(
+            ID,
+            "This node has not received its admission yet.",
+            "Check that the inviting office's node is running and reachable.",
+        )
+    } else {
+        Check::ok(ID, "This office is a member.")
+    }
+}
+
+pub(super) fn admins(status: &StatusView) -> Check {
+    const ID: &str = "single_admin";
+    // By name, because an office has two keys during a rotation.
+    let admins = status.members.iter().filter(|member| member.roles.contains(&Role::Admin));
+    let admins: BTreeSet<&str> = admins.map(|member| member.name.as_str()).collect();
+    let names = list(admins.iter().copied());
+    if admins.is_empty() {
+        return Check::ok(ID, "Not checked: the member list has not arrived yet.");
+    }
+    if admins.len() > 1 {
+        return Check::ok(ID, format!("The admin offices are {names}."));
+    }
+    let command = if status.members.len() > 1 && status.level.active > Level::BASE {
+        "fasti member edit OFFICE --role admin"
+    } else {
+        "fasti member invite --office NAME --role admin"
+    };
+    Check::warning(
+        ID,
+        format!(
+            "{names} is the only admin. If its key is lost, offices can never be invited or removed again."
+        ),
+        format!("At {names}, run `{command}`, and keep a copy of office.key in a safe place."),
+    )
+}
+
+pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
+    const ID: &str = "peers";
+    const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
+                          changed, run `fasti member address OFFICE ADDRESS`.";
+    let others = status.members.iter().filter(|member| !member.this);
+    let away: Vec<_> = others.clone().filter(|member| !member.connected).collect();
+    let names = list(away.iter().map(|member| &member.name));
+    if others.clone().next().is_none() {
+        Check::ok(ID, "No other offices are known.")
+    } else if facts.host.write_error.is_some() {
+        Check::error(ID, "Replication is suspended because the disk fails.", "See the disk check.")
+    } else if away.is_empty() {
+        Check::ok(ID, "All other offices are reachable.")
+    } else if away.len() == others.count() {
+        Check::error(ID, format!("No other office is reachable: {names}."), REMEDY)
+    } else {
+        Check::warning(ID, format!("Some offices are unreachable: {names}."), REMEDY)
+    }
+}
+
+pub(super) fn clock(status: &StatusView) -> Check {
+    const ID: &str = "clock";
+    match status.clock {
+        None => Check::ok(ID, "Not checked: no peer is connected."),
+        Some(clock) if clock.stops => Check::error(
+            ID,
+            format!("Writes are refused: this clock is {} those of its peers.", clock.words()),
+            "Synchronize this machine's clock with NTP. The node needs no restart.",
+        ),
+        Some(clock) if clock.off => Check::warning(
+            ID,
+            format!("This clock is {} that of a peer.", clock.words()),
+            "Synchronize the clocks of both machines with NTP.",
+        ),
+        Some(_) => Check::ok(ID, "The clock agrees with those of the peers."),
+    }
+}
+
+pub(super) fn versions(status: &StatusView) -> Check {
+    const ID: &str = "versions";
+    const UPGRADE: &str = "Upgrade every office to the newest release in use.";
+    let level = &status.level;
+    if status.deferred > 0 {
+        let count = status.deferred;
+        let summary = format!("This node cannot apply {count} entries from a newer version.");
+        return Check::error(ID, summary, "Upgrade Fasti on this machine.");
+    }
+    if !level.waiting_for.is_empty() {
+        let names = list(level.waiting_for.iter().map(|office| &office.name));
+        let summary = format!("Feature level {} is not supported by {names}.", level.supported);
+        return Check::warning(ID, summary, UPGRADE);
+    }
+    if let Some((own, others)) = differing(status, |member| member.version.as_deref()) {
+        return Check::warning(ID, format!("This node runs {own}, unlike {others}."), UPGRADE);
+    }
+    if level.active < level.supported && !status.members.is_empty() {
+        return Check::warning(
+            ID,
+            format!("All offices support feature level {}, but it is inactive.", level.supported),
+            "At an admin office, run `fasti member activate-level`.",
+        );
+    }
+    Check::ok(ID, "No office reports a different version.")
+}
+
+pub(super) fn time_zones(status: &StatusView) -> Check {
+    const ID: &str = "time_zones";
+    match differing(status, |member| member.tzdb.as_deref()) {
+        Some((own, others)) => Check::warning(
+            ID,
+            format!(
+                "This node has time zone database {own}, unlike {others}. They may show different times for one event."
+            ),
+            "Run the same Fasti release at every office. The database is built in.",
+        ),
+        None => Check::ok(ID, "No office reports a different time zone database."),
+    }
+}
+
+pub(super) fn names(status: &StatusView) -> Check {
+    const ID: &str = "duplicate_names";
+    let duplicates = duplicate_names(&status.members);
+    if duplicates.is_empty() {
+        return Check::ok(ID, "Every office has its own name.");
+    }
+    Check::warning(
+        ID,
+        format!("Several offices share a name: {}.", list(duplicates)),
+        "Find their IDs with `fasti member list`, and run `fasti member edit ID --name NAME` at an admin office. \
+         After a key rotation, restart that office's node instead.",
+    )
+}
+
+/// This node's value, and a list of the members that report another one.
+fn differing(
+    status: &StatusView,
+    value: fn(&MemberView) -> Option<&str>,
+) -> Option<(&str, String)> {
+    let own = status.members.iter().find(|member| member.this).and_then(value)?;
+    let describe = |member: &MemberView| {
+        let other = value(member).filter(|other| *other != own)?;
+        Some(format!("{} ({other:.32})", member.name))
+    };
+    let others: Vec<String> = status.members.iter().filter_map(describe).collect();
+    (!others.is_empty()).then(|| (own, list(others)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::CheckStatus;
+    use super::*;
+
+    /// This office, and others with these program and time zone database versions.
+    fn status(others: &[(&str, Option<&str>)]) -> StatusView {
+        let key = "00".repeat(32);
+        let all = std::iter::once(&("0.2.0", Some("2026b"))).chain(others).enumerate();
+        let members = all.map(|(number, (version, tzdb))| {
+            json!({
+                "office": key, "name": format!("Office {number}"), "roles": [], "self": number == 0, "connected": true,
+                "acknowledged": true, "behind": 0, "addresses": [], "version": version, "tzdb": tzdb, "shared_ticket": false,
+            })
+        });
+        let mut status = json!({
+            "office": key, "name": "", "network": key, "frontier": key, "kept": [], "four_eyes": true, "peers": [],
+            "members": members.collect::<Vec<_>>(), "deliveries": { "pending": 0, "dead": 0 }, "systems": [],
+        });
+        let counts = "events entries awaited merging missing unverified conflicts to_decide deferred rejected forks elsewhere";
+        counts.split(' ').for_each(|name| status[name] = json!(0));
+        serde_json::from_value(status).unwrap()
+    }
+
+    #[test]
+    fn offices_with_other_versions_are_named() {
+        let status = status(&[("0.2.0", Some("2026b")), ("0.1.0", None), ("0.3.0", Some("2027a"))]);
+        let (versions, time_zones) = (versions(&status), time_zones(&status));
+        assert_eq!([versions.status, time_zones.status], [CheckStatus::Warning; 2]);
+        assert!(versions.summary.contains("unlike Office 2 (0.1.0), Office 3 (0.3.0)."));
+        assert!(time_zones.summary.contains("2026b, unlike Office 3 (2027a)."));
+    }
+}

@@ -1,0 +1,35 @@
+//! A temporary link to one member, for an office that has its key and knows only an address.
+
+use libp2p::Multiaddr;
+use tokio::sync::mpsc;
+
+use crate::config::Config;
+use crate::event::Event;
+use crate::handle::Handle;
+use crate::join::{self, JoinError};
+use crate::key::Key;
+use crate::start::start;
+
+/// Finds out which office listens at an address, and starts a network that links with that office alone.
+///
+/// If the address ends in `/p2p/<office>`, only that office is accepted. The link's state arrives as events.
+///
+/// # Errors
+/// [`JoinError::Failed`] if no office completes a handshake there.
+pub async fn contact(
+    secret: [u8; 32],
+    address: &Multiaddr,
+) -> Result<(Key, Handle, mpsc::Receiver<Event>), JoinError> {
+    let office = join::identify(secret, address).await?;
+    let mut config = Config::new(secret);
+    config.mdns = false;
+    // An empty list would listen on all interfaces.
+    config.listen = vec![
+        Multiaddr::from(std::net::Ipv4Addr::LOCALHOST).with(libp2p::multiaddr::Protocol::Tcp(0)),
+    ];
+    let (handle, events) =
+        start(config).await.map_err(|error| JoinError::Transport(error.into()))?;
+    handle.admit([office].into(), [].into());
+    handle.neighbours([(office, vec![address.clone()])].into());
+    Ok((office, handle, events))
+}

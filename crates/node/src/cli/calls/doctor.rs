@@ -1,0 +1,109 @@
+//! `fasti doctor`: the node's diagnostic checks, or those of its directory if it does not respond.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use anyhow::bail;
+use fasti_api::doctor::{self, Check, CheckStatus};
+use fasti_core::entry::Signer;
+use fasti_store::{CACHE_BYTES, OpenError, Store};
+use jiff::Timestamp;
+use serde_json::json;
+
+use crate::cli::client::{Client, NotRunning, read};
+use crate::cli::print::{self, GREEN, RED, YELLOW, clean, word};
+use crate::folder::{self, host, keys};
+
+/// Prints the checks, and fails if any of them is an error.
+pub(crate) fn doctor(dir: &Path, json: bool) -> anyhow::Result<String> {
+    let checks: Vec<Check> = match Client::open(dir).and_then(|client| client.get("/v1/doctor")) {
+        Ok(response) => read(&response["checks"])?,
+        Err(error) => offline(dir, &error),
+    };
+    print::out(&if json { print::pretty(&json!({ "checks": checks })) } else { report(&checks) })?;
+    let failed = checks.iter().filter(|check| check.status == CheckStatus::Error);
+    let failed: Vec<&str> = failed.map(|check| check.id.as_str()).collect();
+    if !failed.is_empty() {
+        bail!("failed checks: {}", failed.join(", "));
+    }
+    Ok(String::new())
+}
+
+fn offline(dir: &Path, error: &anyhow::Error) -> Vec<Check> {
+    if let Err(error) = folder::require_node(dir) {
+        return vec![Check::error(
+            "node",
+            format!("{error}."),
+            "If the data was lost, use `fasti restore` with a backup, or `fasti recover` with a saved office.key.",
+        )];
+    }
+    let seed = keys::read(dir);
+    let office = seed.as_ref().ok().map(|seed| Signer::from_seed(seed).office());
+    let mut checks = match error.downcast_ref() {
+        Some(NotRunning::Stopped(_)) => vec![
+            Check::error(
+                "node",
+                "The node is not running, so peers, clock, versions and external systems were not checked.",
+                format!("Start its service, or run `fasti run --dir {}`.", dir.display()),
+            ),
+            database(dir),
+        ],
+        Some(NotRunning::Starting(_)) => vec![Check::error(
+            "node",
+            "The node is starting. After a crash it first checks the whole database.",
+            "Wait, and run `fasti doctor` again.",
+        )],
+        None => vec![Check::error(
+            "node",
+            format!("The node did not run the checks: {error:#}."),
+            "See the node's log. If Fasti was upgraded, restart the node.",
+        )],
+    };
+    checks.push(match seed {
+        Ok(_) => Check::ok("key", "The office key is readable."),
+        Err(error) => Check::error(
+            "key",
+            format!("{:#}.", anyhow::Error::from(error)),
+            "Run this command as the node's user, or put a saved office.key back.",
+        ),
+    });
+    let host = host::facts(dir, office);
+    checks.push(doctor::disk(&host));
+    checks.extend(doctor::backups(&host, None, Timestamp::now().as_millisecond()));
+    checks
+}
+
+fn database(dir: &Path) -> Check {
+    const ID: &str = "database";
+    match Store::open(dir, CACHE_BYTES) {
+        Ok(_) => Check::ok(ID, "The database opens."),
+        Err(OpenError::InUse { .. }) => Check::warning(
+            ID,
+            "Another process has the database open.",
+            "Wait for a stopping node or a backup to finish. An embedded node needs HTTP to be checked.",
+        ),
+        Err(error) => Check::error(
+            ID,
+            format!("{:#}.", anyhow::Error::from(error)),
+            "If it is damaged, use a new directory: `fasti restore` with a backup, or `fasti recover` with office.key.",
+        ),
+    }
+}
+
+fn report(checks: &[Check]) -> String {
+    let width = checks.iter().map(|check| check.id.len()).max().unwrap_or_default();
+    let mut text = String::new();
+    for Check { id, status, summary, remedy } in checks {
+        let style = match status {
+            CheckStatus::Ok => GREEN,
+            CheckStatus::Warning => YELLOW,
+            CheckStatus::Error => RED,
+        };
+        let _ =
+            writeln!(text, "{style}{:7}{style:#}  {id:width$}  {}", word(status), clean(summary));
+        if let Some(remedy) = remedy {
+            let _ = writeln!(text, "{:7}  {:width$}  Remedy: {}", "", "", clean(remedy));
+        }
+    }
+    text
+}

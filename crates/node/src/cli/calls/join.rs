@@ -1,0 +1,77 @@
+//! The output of `fasti join` and `fasti recover`.
+
+use std::path::Path;
+
+use fasti_core::ticket::Ticket;
+use serde_json::json;
+
+use super::member::roles;
+use crate::cli::print::{self, clean};
+use crate::embed::{Joined, Recovered};
+
+/// The data that only the office's own node and its backups had.
+const LOST: [&str; 6] = [
+    "changes that had not reached another office",
+    "users, app passwords, feeds, and users' reminders and settings",
+    "subscriptions and their credentials",
+    "confidential events, and the details of private events",
+    "the audit log",
+    "the API token and the self-signed HTTPS certificate",
+];
+
+pub(crate) fn joined(dir: &Path, ticket: &Ticket, joined: &Joined, json: bool) -> String {
+    let network = ticket.network;
+    if json {
+        let mut facts =
+            json!({ "network": network, "name": null, "roles": null, "was_member": null });
+        match joined {
+            Joined::Confirmed(admitted) => {
+                facts["name"] = json!(admitted.name);
+                facts["roles"] = json!(admitted.roles);
+                facts["was_member"] = json!(admitted.was_member);
+            }
+            Joined::NewKey => {
+                (facts["name"], facts["was_member"]) = (json!(ticket.name), json!(false));
+            }
+            Joined::Unconfirmed => {}
+        }
+        return print::pretty(&facts);
+    }
+    let as_new = |name: &str| format!("{} is a member of network {network} now\n", clean(name));
+    let outcome = match joined {
+        Joined::Confirmed(admitted) if admitted.was_member => format!(
+            "this key already belongs to {} ({}) in network {network}\n\
+             a ticket changes neither name nor roles; an admin can run `fasti member edit`\n",
+            clean(&admitted.name),
+            roles(&admitted.roles),
+        ),
+        Joined::Confirmed(admitted) => as_new(&admitted.name),
+        Joined::NewKey => as_new(&ticket.name),
+        Joined::Unconfirmed => format!(
+            "this key is a member of network {network}\n\
+             if it was one before, it keeps its name and roles; `fasti status` shows them\n"
+        ),
+    };
+    outcome + &start_hint(dir)
+}
+
+pub(crate) fn recovered(dir: &Path, recovered: &Recovered, json: bool) -> String {
+    let Recovered { office, network, peer } = recovered;
+    if json {
+        return print::pretty(
+            &json!({ "office": office, "network": network, "peer": peer, "lost": LOST }),
+        );
+    }
+    let lost: String = LOST.iter().map(|item| format!("  - {item}\n")).collect();
+    format!(
+        "recovered office {office}\nin network {network}\n\
+         compare that network ID with `fasti status` at another office\n\n\
+         The node will fetch the shared calendar, and keeps its name, roles and rooms.\n\
+         Without a backup, this local data is gone:\n{lost}\n{}",
+        start_hint(dir)
+    )
+}
+
+fn start_hint(dir: &Path) -> String {
+    format!("start its node: fasti run --dir {}\n", dir.display())
+}

@@ -1,0 +1,170 @@
+//! `fasti doctor` and `/readyz` on real nodes.
+#![allow(clippy::unwrap_used)]
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use fasti_tests::{Cluster, Node, fasti, says, wait_for};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde_json::Value;
+
+/// One check of `fasti doctor --json`. Also verifies the exit status and that every finding has a remedy.
+fn check(dir: &Path, id: &str) -> Value {
+    let output = fasti().says(dir, &["doctor", "--json"]).unwrap();
+    let report: Value = serde_json::from_str(&output.out).unwrap();
+    let checks = report["checks"].as_array().unwrap();
+    assert!(checks.iter().all(|check| (check["status"] == "ok") == check["remedy"].is_null()));
+    assert_eq!(output.status == 1, checks.iter().any(|check| check["status"] == "error"));
+    checks.iter().find(|check| check["id"] == id).cloned().unwrap_or_default()
+}
+
+#[track_caller]
+fn assert_check(dir: &Path, id: &str, status: &str, words: &str) {
+    let mut last = Value::Null;
+    let result = wait_for(id, || {
+        last = check(dir, id);
+        Ok(last["status"] == status && last.to_string().contains(words))
+    });
+    assert!(result.is_ok(), "expected {status} with {words:?}: {last}");
+}
+
+#[test]
+fn findings_go_away_with_their_remedies() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let dir = &cluster.nodes[0].dir().to_owned();
+    assert_check(dir, "single_admin", "warning", "fasti member edit OFFICE --role admin");
+    says(dir, &["member", "edit", "Denver", "--role", "admin"]);
+    assert_check(dir, "single_admin", "ok", "Core, Denver");
+
+    assert_check(dir, "backup", "warning", "fasti backup FILE");
+    says(dir, &["backup", cluster.root().join("backup").to_str().unwrap()]);
+    assert_check(dir, "backup", "ok", "");
+    assert_check(dir, "backup_location", "warning", "same file system");
+    assert!(fasti().output(dir, &["backup", "-"]).unwrap().status.success());
+    assert_check(dir, "backup_location", "ok", "outside");
+
+    for id in ["membership", "peers", "clock", "versions", "time_zones", "integrations"] {
+        assert_check(dir, id, "ok", "");
+    }
+    let tzdb = &cluster.nodes[0].api().get("/v1/members").unwrap()["members"][0]["tzdb"];
+    assert!(tzdb.as_str().unwrap().starts_with("20"));
+    assert!(says(dir, &["status"]).contains(tzdb.as_str().unwrap()));
+
+    // Denver's HTTP port is closed once it has stopped.
+    let url = format!("{}/hook", cluster.nodes[1].api().address().0);
+    cluster.nodes[1].stop().unwrap();
+    assert_check(dir, "peers", "error", "fasti member address OFFICE ADDRESS");
+    cluster.nodes[0].call(&["system", "add", "CRM", &url, "--kind", "webhook"]).unwrap();
+    cluster.nodes[0].api().publish("A", "2090-04-01", "Undeliverable").unwrap();
+    wait_for("a failing system", || {
+        Ok(check(dir, "integrations")["summary"].to_string().contains("CRM"))
+    })
+    .unwrap();
+
+    let user: Value = serde_json::from_str(&says(dir, &["user", "add", "ann", "--json"])).unwrap();
+    let login = format!("ann:{}", user["password"].as_str().unwrap());
+    let login = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
+    assert_eq!(
+        cluster.nodes[0].api().without_token("/v1/doctor", Some(&login)).unwrap().status,
+        403
+    );
+}
+
+#[test]
+fn an_expiring_certificate_and_a_failing_backup_schedule_are_reported() {
+    let home = tempfile::tempdir().unwrap();
+    let path = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
+    let key = rcgen::KeyPair::generate().unwrap();
+    fs::write(path("key.pem"), key.serialize_pem()).unwrap();
+    let issue = |days: i64| {
+        let time = Timestamp::from_second(Timestamp::now().as_second() + days * 86_400).unwrap();
+        let date = TimeZone::UTC.to_datetime(time).date();
+        let mut params = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
+        params.not_after =
+            rcgen::date_time_ymd(date.year().into(), date.month() as u8, date.day() as u8);
+        fs::write(path("cert.pem"), params.self_signed(&key).unwrap().pem()).unwrap();
+        date.to_string()
+    };
+    let (dir, date) = (&home.path().join("core"), issue(10));
+    says(dir, &["init", "--office", "Core"]);
+    let mut node = Node::new(&fasti(), "Core", dir);
+    let (certificate, key_file, backups) = (path("cert.pem"), path("key.pem"), path("missing"));
+    node.run_with(&[
+        "--http",
+        "127.0.0.1:0",
+        "--tls-cert",
+        &certificate,
+        "--tls-key",
+        &key_file,
+        "--backup-dir",
+        &backups,
+    ]);
+    node.start().unwrap();
+    assert_check(dir, "certificate", "warning", &date);
+    assert_check(dir, "backup", "error", "missing");
+    assert_check(dir, "certificate", "ok", &issue(90));
+}
+
+#[test]
+fn a_stopped_starting_or_damaged_node_is_diagnosed() {
+    let home = tempfile::tempdir().unwrap();
+    let dir = &home.path().join("core");
+    assert_check(dir, "node", "error", "fasti recover");
+    says(dir, &["init", "--office", "Core"]);
+    assert_check(dir, "node", "error", "not running");
+    assert_check(dir, "database", "ok", "");
+    assert_check(dir, "backup", "warning", "");
+
+    // The node waits at a named pipe in place of its key, in the middle of its startup.
+    let key_file = dir.join("office.key");
+    let key = fs::read(&key_file).unwrap();
+    fs::remove_file(&key_file).unwrap();
+    assert_check(dir, "key", "error", "office.key");
+    assert!(Command::new("mkfifo").args(["-m", "600"]).arg(&key_file).status().unwrap().success());
+    let mut node = Node::new(&fasti(), "Core", dir);
+    std::thread::scope(|scope| {
+        scope.spawn(|| node.start().unwrap());
+        // Opening the pipe returns once the node reads it.
+        let mut pipe = fs::File::options().write(true).open(&key_file).unwrap();
+        let status = fasti().says(dir, &["status"]).unwrap();
+        std::io::Write::write_all(&mut pipe, &key).unwrap();
+        assert!(status.status == 1 && status.err.contains("is starting"), "{status:?}");
+    });
+    node.stop().unwrap();
+    fs::remove_file(&key_file).unwrap();
+    fs::write(&key_file, key).unwrap();
+
+    let database = fs::read(dir.join("fasti.redb")).unwrap();
+    fs::write(dir.join("fasti.redb"), &database[..4096]).unwrap();
+    assert_check(dir, "database", "error", "damaged");
+}
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn a_wrong_clock_fails_readiness_until_it_is_set() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver", "Boston", "Reno"]).unwrap();
+    let offset = cluster.root().join("offset");
+    fs::write(&offset, "+2h").unwrap();
+    let skewed = fasti()
+        // The dynamic linker expands `$LIB`.
+        .with_env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+        .with_env("FAKETIME_TIMESTAMP_FILE", offset.to_str().unwrap())
+        .with_env("FAKETIME_CACHE_DURATION", "1")
+        .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    let reno = &mut cluster.nodes[3];
+    reno.stop().unwrap();
+    reno.upgrade_to(&skewed);
+    reno.start().unwrap();
+    let ready = || reno.api().ask("GET", "/readyz", &[], "");
+    wait_for("an unready node", || Ok(ready()?.status == 503)).unwrap();
+    assert!(ready().unwrap().body.to_string().contains("clock"));
+    assert!(reno.api().publish("A", "2090-04-01", "Refused").is_err());
+    assert_check(reno.dir(), "clock", "error", "NTP");
+
+    fs::write(offset.with_extension("new"), "+0").unwrap();
+    fs::rename(offset.with_extension("new"), &offset).unwrap();
+    wait_for("a ready node", || Ok(ready()?.status == 200)).unwrap();
+    reno.api().publish("A", "2090-04-01", "Accepted").unwrap();
+}
