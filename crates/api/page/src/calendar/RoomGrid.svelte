@@ -38,7 +38,7 @@
   const rooms = reading(() => withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
   const bookings = readBookings(() => range);
   const agenda = reading(
-    () => (withOffices ? withQuery('/v1/events', { expand: 'true', version: 'effective', from, to, zone: readersZone, limit: 1000 }) : null),
+    () => (withOffices ? withQuery('/v1/events', { expand: 'true', version: 'effective', from, to, zone: readersZone, limit: 10_000 }) : null),
     (it: Agenda) => it,
   );
   /** The node's limit for one request. */
@@ -47,7 +47,7 @@
     () => people.length > 0 && withQuery('/v1/people/busy', { addresses: people.slice(0, PEOPLE_MAX).map(({ address }) => address).join(), ...range, except: uid }),
     (answer: FreeBusy) => answer.people,
   );
-  const problem = $derived(schedules.problem ?? rooms.problem ?? bookings.problem ?? agenda.problem);
+  const problem = $derived(schedules.problem ?? rooms.problem ?? bookings.problem ?? agenda.problem ?? (agenda.value?.more ? t.calendar.tooMany : null));
 
   interface Lane {
     id: string | null;

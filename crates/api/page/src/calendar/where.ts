@@ -1,6 +1,7 @@
 // Where an event is now, for whoever knows only its uid, or where it was.
 
 import { get, withQuery } from '../lib/api';
+import { t } from '../lib/texts';
 import { dayAfter, localNow, readersZone, rezoned } from '../lib/time';
 import type { Agenda, Occurrence } from '../lib/types';
 import { hasVersions } from './effective';
@@ -13,7 +14,10 @@ const AHEAD_DAYS = 32;
 /** Those of an event from a day on. */
 async function occurrencesFrom(uid: string, from: string, days: number) {
   const query = { expand: 'true', version: 'effective', from, to: dayAfter(from, days), zone: readersZone, limit: 10_000 };
-  return (await get<Agenda>(withQuery('/v1/events', query))).occurrences.filter((it) => it.uid === uid);
+  const { occurrences, more } = await get<Agenda>(withQuery('/v1/events', query));
+  const found = occurrences.filter((it) => it.uid === uid);
+  if (more && found.length === 0) throw new Error(t.calendar.tooMany);
+  return found;
 }
 
 /** The same one of a series that others may have changed. Throws `SeriesChanged` if it takes place no more. */

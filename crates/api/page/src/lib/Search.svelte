@@ -14,6 +14,7 @@
 
   let words = $state('');
   let found = $state.raw<Found[] | null>(null);
+  let isCut = $state(false);
   let problem = $state<string | null>(null);
   $effect(() => {
     problem = null;
@@ -21,8 +22,11 @@
     if (asked === '') return void (found = null);
     const stop = new AbortController();
     const timer = setTimeout(() => {
-      get<{ events: Found[] }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
-        .then((it) => (found = it.events.map((one) => meant(labeled(one), asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)))))
+      get<{ events: Found[]; next?: string }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
+        .then(({ events, next }) => {
+          found = events.map((one) => meant(labeled(one), asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
+          isCut = next !== undefined;
+        })
         .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
     }, PAUSE_MS);
     return () => {
@@ -70,4 +74,5 @@
       <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
     {/each}
   </ul>
+  {#if found && isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
 </Dialog>

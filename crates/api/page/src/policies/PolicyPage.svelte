@@ -34,7 +34,7 @@
   const policy = reading(() => path, (it: Policy) => it);
   const edits = reading(
     () => policy.value && withQuery(`/v1/events/${segment(policy.value.uid)}/history`, { limit: 100 }),
-    (it: { edits: Edit[] }) => it.edits,
+    (page: { edits: Edit[]; more: boolean }) => page,
   );
   const status = reading(() => withQuery('/v1/status', { policy: id }), (it: Status) => it, () => true, 2000);
 
@@ -228,10 +228,11 @@
       <details class="card">
         <summary>{t.policies.history}</summary>
         <ol class="history">
-          {#each [...(edits.value ?? [])].reverse() as it (it.entry)}
+          {#each [...(edits.value?.edits ?? [])].reverse() as it (it.entry)}
             <li><time class="quiet" datetime={new Date(it.time).toISOString()}>{atMoment(it.time)}</time> <strong>{signer(it)}</strong> {wrote(it)}</li>
           {/each}
         </ol>
+        {#if edits.value?.more}<p class="quiet">{t.calendar.incomplete}</p>{/if}
       </details>
     </aside>
   </div>

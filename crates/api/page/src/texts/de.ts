@@ -134,6 +134,7 @@ const de: Texts = {
     beginsOn: (title, day) => `${title} beginnt ${day}`,
     noEvents: 'An diesen Tagen findet nichts statt.',
     tooMany: 'Es sind mehr Termine, als gezeigt werden können; einige fehlen. Sehen Sie sich weniger Tage an.',
+    incomplete: 'Diese Liste wird nur teilweise angezeigt.',
     cancelledToo: 'Gelöschte Termine',
     changed: 'Geändert',
     colour: (name) => `Farbe von ${name}, für alle`,

@@ -138,6 +138,7 @@ const en = {
     beginsOn: (title: string, day: string) => `${title} starts ${day}`,
     noEvents: 'No events on these days.',
     tooMany: 'There are too many events to show. Choose a shorter date range.',
+    incomplete: 'Only part of this list is shown.',
     cancelledToo: 'Deleted events',
     changed: 'Updated',
     colour: (name: string) => `Color of ${name}, for everyone`,

@@ -134,6 +134,7 @@ const es: Texts = {
     beginsOn: (title, day) => `${title} empieza el ${day}`,
     noEvents: 'No hay nada en estos días.',
     tooMany: 'Hay más eventos de los que se pueden mostrar; faltan algunos. Mire menos días.',
+    incomplete: 'Solo se muestra una parte de esta lista.',
     cancelledToo: 'Eventos eliminados',
     changed: 'Ha cambiado',
     colour: (name) => `Color de ${name}, para todos`,

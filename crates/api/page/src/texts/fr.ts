@@ -134,6 +134,7 @@ const fr: Texts = {
     beginsOn: (title, day) => `${title} commence ${day}`,
     noEvents: 'Rien n’a lieu ces jours-là.',
     tooMany: 'Il y a plus d’événements que l’on ne peut en montrer ; il en manque. Regardez moins de jours.',
+    incomplete: 'Seule une partie de cette liste est affichée.',
     cancelledToo: 'Événements supprimés',
     changed: 'Changé',
     colour: (name) => `Couleur de ${name}, pour tous`,

@@ -28,6 +28,7 @@
   const flags = $derived(schedule.flags.filter((it) => days.includes(it.day)));
 
   let happened = $state<Happened[]>([]);
+  let happenedIsCut = $state(false);
   let hasAsked = false;
   $effect(() => {
     if (hasAsked || (login.isUser && waiting.mine.agenda.askedAt === 0)) return;
@@ -35,6 +36,7 @@
     since(login.now?.office ?? '', login.now?.name ?? null, (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid))
       .then((it) => {
         happened = it.all;
+        happenedIsCut = it.isCut;
         it.seen();
       })
       .catch(() => {});
@@ -69,6 +71,7 @@
     <h2 id="needs" tabindex="-1" bind:this={heading}>{t.today.needsYou}</h2>
     {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
     {#each waiting.needs as need (need.id)}{@render card(need, true)}{/each}
+    {#if waiting.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
     {#if waiting.isKnown && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
     {#if login.isOperator && waiting.others.length > 0}
       <details>
@@ -84,6 +87,7 @@
     <h2 id="next">{t.today.next}</h2>
     {#if schedule.problem}<p class="problem" role="alert">{schedule.problem}</p>{/if}
     <AgendaList {days} entries={next} {flags} {open} {call} />
+    {#if schedule.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
     {#if schedule.isKnown && next.length + flags.length === 0}<p class="empty">{t.today.free}</p>{/if}
   </section>
   {#if happened.length > 0}
@@ -94,6 +98,7 @@
           <li><a href={it.href}>{it.text}</a> <time class="quiet">{ago(it.time)}</time></li>
         {/each}
       </ul>
+      {#if happenedIsCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
     </section>
   {/if}
 </div>

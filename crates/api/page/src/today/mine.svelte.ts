@@ -38,8 +38,8 @@ export function readMine(remind: (reminder: { id: string; text: string; href: st
   let now = $state(Date.now());
   const today = $derived((void now, localNow().slice(0, 10)));
   const query = () => ({ expand: 'true', version: 'effective', mine: 'true', from: today, to: dayAfter(today, AHEAD_DAYS), zone: readersZone, limit: OCCURRENCES_MAX });
-  const agenda = reading(() => login.isUser && withQuery('/v1/events', query()), (answer: Agenda) => occurrencesOf(answer));
-  const upcoming = $derived((agenda.value ?? []).filter(({ event }) => event.status !== 'cancelled').map((occurrence) => ({ occurrence, response: ownResponse(occurrence.event) })));
+  const agenda = reading(() => login.isUser && withQuery('/v1/events', query()), (answer: Agenda) => ({ occurrences: occurrencesOf(answer), more: answer.more }));
+  const upcoming = $derived((agenda.value?.occurrences ?? []).filter(({ event }) => event.status !== 'cancelled').map((occurrence) => ({ occurrence, response: ownResponse(occurrence.event) })));
 
   $effect(() => {
     const timer = setInterval(() => (now = Date.now()), TICK_MS);
@@ -69,10 +69,11 @@ export function readMine(remind: (reminder: { id: string; text: string; href: st
     }
     return Object.values(first);
   });
-  const uids = $derived(Object.fromEntries((agenda.value ?? []).map(({ uid }) => [uid, true])));
+  const uids = $derived(Object.fromEntries((agenda.value?.occurrences ?? []).map(({ uid }) => [uid, true])));
 
   return {
     agenda,
+    get isCut() { return agenda.value?.more === true; },
     get invitations() { return invitations; },
     /** Whether the user has the event, and not as a guest. */
     isOwner: (uid: string | undefined) => upcoming.some(({ occurrence, response }) => occurrence.uid === uid && !response),

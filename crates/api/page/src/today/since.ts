@@ -21,19 +21,21 @@ export interface Happened {
 }
 
 /** Gives what happened, and what says that it was seen. */
-export async function since(office: string, person: string | null, isRelevant: (uid: string) => boolean): Promise<{ all: Happened[]; seen: () => void }> {
+export async function since(office: string, person: string | null, isRelevant: (uid: string) => boolean): Promise<{ all: Happened[]; isCut: boolean; seen: () => void }> {
   const { changes, last } = await get<{ changes: Change[]; last: number }>(withQuery('/v1/changes', { after: before ?? undefined }));
   const seen = () => localStorage.setItem(SEEN, String(last));
   // Whoever comes for the first time has missed nothing.
   if (before === null) {
     before = String(last);
-    return { all: [], seen };
+    return { all: [], isCut: false, seen };
   }
   const byOthers = changes.filter((it) => it.office !== office || (it.person ?? null) !== person);
   const entries = new Set(byOthers.map((it) => it.entry));
-  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid) && isRelevant(uid)).slice(0, SHOWN);
-  const all = await Promise.all(uids.map((uid) => told(uid, entries).catch(() => null)));
-  return { all: all.filter((it) => it !== null), seen };
+  const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid) && isRelevant(uid));
+  // The node returns only its latest changes.
+  const isCut = uids.length > SHOWN || last - Number(before) > changes.length;
+  const all = await Promise.all(uids.slice(0, SHOWN).map((uid) => told(uid, entries).catch(() => null)));
+  return { all: all.filter((it) => it !== null), isCut, seen };
 }
 
 async function told(uid: string, entries: Set<string>): Promise<Happened | null> {

@@ -15,18 +15,23 @@ import { failing, needOf, toSign, type Choice, type Need } from './needs';
 
 const NOTIFY = 'fasti-notify';
 
+interface ConflictPage {
+  conflicts: Conflict[];
+  next?: string;
+}
+
 export class Waiting {
-  #conflicts: Read<Conflict[]>;
+  #conflicts: Read<ConflictPage>;
   #policies: Read<Policy[]>;
   /** Ids of what is decided here, while that can still be taken back. */
   #decided = new SvelteSet<string>();
-  #others: Read<Conflict[]>;
+  #others: Read<ConflictPage>;
   mine = readMine((reminder) => untrack(() => this.#remind(reminder)));
 
   /** To be made in a component, for as long as that is there. */
   constructor() {
     const isIn = () => login.isKnown;
-    const conflicts = (it: { conflicts: Conflict[] }) => it.conflicts;
+    const conflicts = (page: ConflictPage) => page;
     this.#conflicts = reading(() => isIn() && '/v1/conflicts?to_decide=true', conflicts, () => true);
     this.#others = reading(() => login.isOperator && '/v1/conflicts?to_decide=false', conflicts, () => true);
     this.#policies = reading(() => isIn() && '/v1/policies?proposed=true', (it: { policies: Policy[] }) => it.policies);
@@ -43,6 +48,8 @@ export class Waiting {
   }
 
   isKnown = $derived.by(() => this.#conflicts.value !== undefined && this.#policies.value !== undefined && (!login.isUser || this.mine.agenda.value !== undefined));
+
+  isCut = $derived.by(() => this.mine.isCut || [this.#conflicts, this.#others].some((read) => read.value?.next !== undefined));
 
   problem = $derived.by(() => this.#conflicts.problem ?? this.#policies.problem ?? this.mine.agenda.problem);
 
@@ -62,7 +69,7 @@ export class Waiting {
 
   #all: Need[] = $derived.by(() => [
     ...this.mine.invitations,
-    ...(this.#conflicts.value ?? []).filter(this.#isOwn).map(needOf),
+    ...(this.#conflicts.value?.conflicts ?? []).filter(this.#isOwn).map(needOf),
     ...toSign(this.#policies.value ?? []),
     ...(login.isOperator && directory.status.value ? failing(directory.status.value) : []),
   ]);
@@ -70,8 +77,8 @@ export class Waiting {
 
   /** For administrators, who can step in for a colleague. */
   others = $derived.by(() => [
-    ...(this.#conflicts.value ?? []).filter((conflict) => !this.#isOwn(conflict) && !this.#decided.has(conflict.id)).map((conflict) => ({ conflict, mayDecide: conflict.kind !== 'approval' })),
-    ...(this.#others.value ?? []).map((conflict) => ({ conflict, mayDecide: false })),
+    ...(this.#conflicts.value?.conflicts ?? []).filter((conflict) => !this.#isOwn(conflict) && !this.#decided.has(conflict.id)).map((conflict) => ({ conflict, mayDecide: conflict.kind !== 'approval' })),
+    ...(this.#others.value?.conflicts ?? []).map((conflict) => ({ conflict, mayDecide: false })),
   ]);
 
   /** A question that is decided can't be asked again, so the answer is held for a moment. */
