@@ -141,3 +141,14 @@ test('dark mode is a choice, and destructive actions differ in color from primar
   await page.reload();
   await expect(page.locator('html')).toHaveCSS('background-color', 'rgb(21, 23, 27)');
 });
+
+test('search says when it shows only some of the results', async () => {
+  const { page } = core;
+  await core.post('/v1/events', Array.from({ length: 51 }, (_, number) => on(`Inventory ${number}`, '2032-01-05T09:00')));
+  await page.keyboard.press('/');
+  const note = page.getByText('Only part of this list is shown.');
+  await page.getByRole('searchbox').fill('inventory');
+  await expect(note).toBeVisible();
+  await page.getByRole('searchbox').fill('inventory 50');
+  await expect(note).toBeHidden();
+});

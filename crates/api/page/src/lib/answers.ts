@@ -254,9 +254,12 @@ export interface components {
             /** @description Whether the caller has hidden it from their calendar apps. */
             hidden: boolean;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         CalendarList: {
             /** @description Sorted by ID. Events without a calendar are in `default`. */
             calendars: components["schemas"]["Calendar"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description A JSON Merge Patch (RFC 7396) for a calendar. Null removes a property. */
         CalendarPatch: {
@@ -293,14 +296,17 @@ export interface components {
             /** @description The user, if the office recorded one. */
             person?: string;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ChangeList: {
-            /** @description At most the last 200, oldest first. */
+            /** @description Oldest first. */
             changes: components["schemas"]["Change"][];
             /**
              * Format: int64
              * @description The number of this node's latest change.
              */
             last: number;
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         CheckResult: {
             /** @description Whether every step succeeded. */
@@ -356,11 +362,14 @@ export interface components {
             /** @description The office's name. Null if the user is at another office and has an email address. */
             office: string | null;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ColleagueList: {
-            /** @description At most 50, sorted by address. */
+            /** @description Sorted by address. */
             people: components["schemas"]["Colleague"][];
             /** @description Whether more people match. */
             more: boolean;
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -399,7 +408,7 @@ export interface components {
          */
         ConflictKind: "field" | "time" | "cancelled" | "occurrence" | "booking" | "moved" | "approval" | "dispute" | "fork";
         ConflictPage: {
-            /** @description At most 200, grouped by kind. */
+            /** @description Grouped by kind. */
             conflicts: components["schemas"]["Conflict"][];
             /** @description The `after` value for the next page. Absent on the last page. */
             next?: string;
@@ -612,6 +621,9 @@ export interface components {
          * @enum {string}
          */
         DeliveryStatus: "pending" | "confirmed" | "dead" | "behind";
+        Diagnosis: {
+            checks: components["schemas"]["DoctorCheck"][];
+        };
         /**
          * @description The direction in which events flow, seen from this node.
          * @enum {string}
@@ -638,6 +650,26 @@ export interface components {
              */
             end: string;
         };
+        /** @description The result of one check. */
+        DoctorCheck: {
+            /** @description A stable identifier, such as `single_admin`. */
+            id: string;
+            /** @description The severity. */
+            status: components["schemas"]["DoctorStatus"];
+            /** @description The finding. */
+            summary: string;
+            /** @description What to do about it. Null if the status is `ok`. */
+            remedy: string | null;
+        };
+        /**
+         * @description The severity of a finding.
+         *
+         *     - `ok`: No action is needed.
+         *     - `warning`: The node works, but is at risk.
+         *     - `error`: Something does not work now.
+         * @enum {string}
+         */
+        DoctorStatus: "ok" | "warning" | "error";
         /** @description A log entry and the fields that it wrote. */
         Edit: {
             /** @description The office's public key. */
@@ -710,6 +742,43 @@ export interface components {
         };
         EditUserBody: {
             role: components["schemas"]["PersonRole"];
+        };
+        /** @description A member office, as seen from this node. */
+        EditedMember: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The office's roles. */
+            roles: components["schemas"]["Role"][];
+            /** @description Whether it is this node. */
+            self: boolean;
+            /** @description Whether it is reachable, directly or through a peer. True for this node. */
+            connected: boolean;
+            /** @description Whether it has acknowledged every entry that this node holds. */
+            acknowledged: boolean;
+            /**
+             * Format: int64
+             * @description The number of entries that it has not acknowledged.
+             */
+            behind: number;
+            /**
+             * Format: int64
+             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
+             */
+            last_seen: number | null;
+            /** @description Its advertised addresses. */
+            addresses: string[];
+            /** @description Its advertised program version. */
+            version: string | null;
+            /** @description The version of its time zone database, such as `2025b`. Null if it does not report one. */
+            tzdb: string | null;
+            /** @description Whether another office joined with the same ticket during a partition. An admin should check both. */
+            shared_ticket: boolean;
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+            /** @description Messages to show to the user. */
+            warnings: string[];
         };
         EditedUser: {
             name: string;
@@ -806,11 +875,14 @@ export interface components {
              */
             held: number;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ErasureList: {
             /** @description Erasures of events, oldest first. */
             erasures: components["schemas"]["Erasure"][];
-            /** @description Erasures of people. */
+            /** @description Erasures of people. All of them are on the first page. */
             people: components["schemas"]["PersonErasure"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description The events that an operation affects, and those that it spares. */
         ErasurePlan: {
@@ -906,11 +978,14 @@ export interface components {
         } & {
             [key: string]: unknown;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         EventHistory: {
             /** @description The accepted edits, ordered by their authors' clocks. */
             edits: components["schemas"]["Edit"][];
             /** @description Whether there are earlier edits. */
             more: boolean;
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description The data of an `event` message in `/v1/stream`. */
         EventMessage: {
@@ -1001,8 +1076,11 @@ export interface components {
             /** @description For a personal feed: the user whose events it has. */
             user?: string | null;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         FeedList: {
             feeds: components["schemas"]["Feed"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description An office that left or was removed. */
         FormerMember: {
@@ -1027,8 +1105,11 @@ export interface components {
              */
             cut: number;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         FormerMemberList: {
             members: components["schemas"]["FormerMember"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description The four-eyes rule, which bars users from approving policies that they wrote or proposed. A new setting replaces the
@@ -1055,9 +1136,12 @@ export interface components {
             /** @description Addresses that belong to no user are left out. */
             people: components["schemas"]["PersonBusy"][];
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         FreeTimes: {
             resource: components["schemas"]["Id"];
             free: components["schemas"]["Free"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         HeldChanges: {
             /** @description The UIDs of the events that were held. */
@@ -1185,6 +1269,8 @@ export interface components {
              * @description The expiration time (Unix milliseconds).
              */
             expires: number;
+            /** @description Messages to show to the user. */
+            warnings: string[];
         };
         InviteBody: {
             /** @description The new office's name: 1 to 200 bytes without control characters. */
@@ -1328,6 +1414,8 @@ export interface components {
             addresses: string[];
             /** @description Its advertised program version. */
             version: string | null;
+            /** @description The version of its time zone database, such as `2025b`. Null if it does not report one. */
+            tzdb: string | null;
             /** @description Whether another office joined with the same ticket during a partition. An admin should check both. */
             shared_ticket: boolean;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
@@ -1344,8 +1432,22 @@ export interface components {
             /** @description Each is `HOST:PORT` or a multiaddress. An empty list removes the stored addresses. */
             addresses: string[];
         };
+        MemberChange: {
+            /** @description The new name: 1 to 200 bytes without control characters. */
+            name?: string | null;
+            /**
+             * @description `admin` and `office` leave the approver role as it is, and `auditor` removes it. `approver` is short for `office`
+             *     with `approver` set.
+             */
+            role?: components["schemas"]["Role"] | null;
+            /** @description Whether the office approves policies. */
+            approver?: boolean | null;
+        };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         MemberList: {
             members: components["schemas"]["Member"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         NewSubscription: {
             name: string;
@@ -1520,9 +1622,12 @@ export interface components {
              */
             added: number;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PasswordList: {
             /** @description Oldest first. */
             passwords: components["schemas"]["Password"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         PersonBusy: {
             address: string;
@@ -1596,13 +1701,16 @@ export interface components {
                 [key: string]: unknown;
             };
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PersonRecords: {
-            /** @description At most 10,000, oldest first. */
+            /** @description Oldest first within a page. Pages follow the order of arrival at this node. */
             records: components["schemas"]["PersonRecord"][];
-            /** @description Whether records were omitted. If so, request a shorter range. */
+            /** @description Whether records were omitted. */
             more: boolean;
             /** @description The offices whose private events this node cannot search. */
             other_offices: string[];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description A user's role. Each role includes the lower ones, within the limits of the office's roles.
@@ -1672,12 +1780,13 @@ export interface components {
             may?: components["schemas"]["Action"][];
         };
         PolicyEvent: components["schemas"]["Publication"] | components["schemas"]["CloudEvent"];
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PolicyList: {
             /** @description Sorted by event UID. */
             policies: components["schemas"]["Policy"][];
             /** @description Only with a range: whether policies may have been omitted because the range has too many occurrences. */
             more?: boolean;
-            /** @description Only if `limit` cut off further policies: the value of `after` for the next page. */
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
         PolicyMeeting: {
@@ -1928,6 +2037,8 @@ export interface components {
             policies: components["schemas"]["PolicyReport"][];
             /** @description The erasures up to that point. */
             erased: components["schemas"]["Erased"][];
+            /** @description Only if `limit` cut off further policies: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description The format of a report.
@@ -1983,8 +2094,11 @@ export interface components {
          * @enum {string}
          */
         ResourceKind: "room" | "person" | "vehicle";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ResourceList: {
             resources: components["schemas"]["Resource"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         RestoreEventBody: {
             /**
@@ -2026,9 +2140,12 @@ export interface components {
          * @enum {string}
          */
         RsvpResponse: "accepted" | "tentative" | "declined" | "needs-action";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         SearchResults: {
-            /** @description At most 50. Title matches come first, and among them upcoming events. */
+            /** @description Title matches come first, and among them upcoming events. */
             events: components["schemas"]["EventView"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         SeriesParts: {
             preceding: components["schemas"]["EventView"];
@@ -2221,6 +2338,8 @@ export interface components {
             systems: components["schemas"]["System"][];
             /** @description Why the members no longer admit this office, in which case writes are refused. Null while it is a member. */
             not_admitted: string | null;
+            /** @description Why `/readyz` fails. Null if the node is ready. */
+            not_ready: string | null;
             /** @description The node was restored, and suspends deliveries, imports, booking grants and retention until it has synced with a peer. */
             catching_up: boolean;
             /** @description Null if no backups are scheduled. */
@@ -2310,9 +2429,12 @@ export interface components {
          * @enum {string}
          */
         SubscriptionKind: "webhook" | "feed";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         SubscriptionList: {
             /** @description Sorted by name. */
             subscriptions: components["schemas"]["Subscription"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         SucceedBody: {
             /** @description The new public key. */
@@ -2502,9 +2624,12 @@ export interface components {
              */
             signed_on: number | null;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         UserList: {
             /** @description Sorted by name. */
             users: components["schemas"]["User"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description A policy version, and the evidence from each office in its audience. */
         VersionReport: {
@@ -2627,13 +2752,17 @@ export type DeliveryPage = components['schemas']['DeliveryPage'];
 export type DeliveryPreview = components['schemas']['DeliveryPreview'];
 export type DeliveryState = components['schemas']['DeliveryState'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
+export type Diagnosis = components['schemas']['Diagnosis'];
 export type Direction = components['schemas']['Direction'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
+export type DoctorCheck = components['schemas']['DoctorCheck'];
+export type DoctorStatus = components['schemas']['DoctorStatus'];
 export type Edit = components['schemas']['Edit'];
 export type EditMeBody = components['schemas']['EditMeBody'];
 export type EditResourceBody = components['schemas']['EditResourceBody'];
 export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody'];
 export type EditUserBody = components['schemas']['EditUserBody'];
+export type EditedMember = components['schemas']['EditedMember'];
 export type EditedUser = components['schemas']['EditedUser'];
 export type EraseEventsBody = components['schemas']['EraseEventsBody'];
 export type ErasePersonBody = components['schemas']['ErasePersonBody'];
@@ -2681,6 +2810,7 @@ export type Me = components['schemas']['Me'];
 export type Member = components['schemas']['Member'];
 export type MemberAddresses = components['schemas']['MemberAddresses'];
 export type MemberAddressesBody = components['schemas']['MemberAddressesBody'];
+export type MemberChange = components['schemas']['MemberChange'];
 export type MemberList = components['schemas']['MemberList'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type Occurrence = components['schemas']['Occurrence'];
