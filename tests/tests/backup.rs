@@ -352,7 +352,7 @@ fn a_backup_of_a_node_that_is_killed_meanwhile_is_none() {
     let done = taking.wait_with_output().unwrap();
     assert_eq!(done.status.code(), Some(1));
     let said = String::from_utf8(done.stderr).unwrap();
-    assert!(said.contains("no backup was made"), "{said}");
+    assert!(said.contains("the backup failed"), "{said}");
     let file = cluster.root().join("taken");
     fs::write(&file, &taken).unwrap();
     refuses(&dir, &["restore", "--check", text(&file)], "truncated");
@@ -379,7 +379,7 @@ fn a_node_takes_backups_by_itself_tries_them_and_keeps_them_for_their_time() {
     run(core, "1s", "8s");
     wait_for("it to miss the folder", || Ok(status(core)["problem"].is_string())).unwrap();
     let told = "not found; create it";
-    assert!(status(core)["problem"].as_str().unwrap().starts_with(told), "{}", status(core));
+    assert!(status(core)["problem"].as_str().unwrap().contains(told), "{}", status(core));
     assert!(does(&dir, &["status"]).contains(told));
     assert!(fs::read_to_string(core.log()).unwrap().contains(told));
     let number = |core: &Node, name: &str| -> f64 {

@@ -64,7 +64,7 @@ times in America/Denver
     assert!(berlin.contains("  23:30 - ...    Round  Hall  tentative\n"), "{berlin}");
     let other =
         says(core, &["agenda", "--time-zone", "UTC", "--from", "2024-06-01", "--to", "2024-06-01"]);
-    assert_eq!(other, "nothing from 2024-06-01 to 2024-06-01\ntimes in UTC\n");
+    assert_eq!(other, "no events from 2024-06-01 to 2024-06-01\ntimes in UTC\n");
     let policies = says(
         core,
         &[&["agenda", "--time-zone", "UTC", "--calendar", "policies"], &range[..]].concat(),
@@ -119,7 +119,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
         &["policy", "publish", "policy_update", "--policy", "YSP", "--start", "2024-04-02"],
     );
     cluster.wait_until_equal().unwrap();
-    refuses(&core, &["policy", "approve", "YSP", "--if-match", seen], "etag");
+    refuses(&core, &["policy", "approve", "YSP", "--if-match", seen], "ETag");
     assert!(says(&core, &["policy", "approve", "YSP"]).contains("signed     by Core at "));
     cluster.wait_until_equal().unwrap();
     let list = says(&denver, &["policy", "list"]);

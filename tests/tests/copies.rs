@@ -102,7 +102,7 @@ fn two_copies_that_wrote_apart_are_shown_and_lose_nothing() {
     assert_all_show(&cluster, &["A", "B", "C"], 1);
     for node in &cluster.nodes {
         let said = cluster.fasti().call(node.dir(), &["status"]).unwrap();
-        assert!(said.contains("two histories"), "{said}");
+        assert!(said.contains("logs are forked"), "{said}");
     }
     cluster.nodes[1].api().publish("D", "2024-04-01", "afterwards").unwrap();
     cluster.nodes[0].api().publish("E", "2024-04-01", "afterwards").unwrap();

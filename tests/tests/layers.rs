@@ -95,6 +95,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "error blocks",
             "sealed",
             "tables packed",
+            "journal",
             "change snapshot",
             "reopenable",
             "renewal",

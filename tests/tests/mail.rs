@@ -125,7 +125,7 @@ fn people_are_invited_by_mail_and_their_answers_are_in_the_calendar() {
     let shown = fasti().prints(world.denver().dir(), &["system", "show", "People", "--json"]);
     assert!(shown.contains("imap://calendar@") && !shown.contains("secret"), "{shown}");
     let tested = fasti().prints(world.denver().dir(), &["system", "test", "People"]);
-    assert!(tested.contains("takes mail from calendar@denver.example.org"), "{tested}");
+    assert!(tested.contains("accepts mail from calendar@denver.example.org"), "{tested}");
 
     // What another office adds.
     let api = world.core().api();

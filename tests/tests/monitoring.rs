@@ -94,7 +94,7 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
         "link up office=\"Denver (",
         "the operator invited office \"Denver\" from=127.0.0.1",
         "the operator added user \"ann\" from=127.0.0.1",
-        "the operator logged in to the page from=127.0.0.1",
+        "the operator logged in to the web UI from=127.0.0.1",
         "an external system is not confirming deliveries; retrying system=\"Scheduling\"",
     ] {
         assert_eq!(log().matches(line).count(), 1, "{line}: {}", log());

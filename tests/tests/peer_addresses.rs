@@ -18,7 +18,7 @@ fn addresses_are_validated_replaced_and_cleared() {
         (&["Boston", &own], "the ID of another office"),
         (&[&["Boston"][..], &["127.0.0.1:6"; 5]].concat(), "at most 4"),
         (&["Denver", "127.0.0.1:7"], "this node's own office"),
-        (&["Reno", "127.0.0.1:8"], "no member \"Reno\""),
+        (&["Reno", "127.0.0.1:8"], "member \"Reno\" not found"),
     ] {
         refuses(denver, &[&["member", "address"], args].concat(), expected);
     }

@@ -76,8 +76,8 @@ fn a_group_overage_is_looked_up_and_never_drops_a_role() {
     office.provider.set_memberships(Some(&["00000000-0000-4000-8000-000000000003"]));
     assert_eq!(office.sign_in("kim", overage.clone()), "reader");
     office.provider.set_memberships(Some(&[]));
-    office.refuses("kim", overage, "in no group");
-    office.refuses("lee", json!({}), "in no group");
+    office.refuses("kim", overage, "not in a group");
+    office.refuses("lee", json!({}), "not in a group");
     assert!(!office.users().contains("kim") && !office.users().contains("lee"));
 }
 
@@ -123,6 +123,6 @@ fn nested_claims_extra_audiences_and_loose_types_are_understood() {
     // Without user info, the ID token must have everything. A missing claim then removes no user.
     office.provider.refuse_user_info();
     assert_eq!(office.sign_in("1", with(json!({ "upn": "ada@example.org" }))), "approver");
-    office.refuses("kim", json!({}), "say who you are");
+    office.refuses("kim", json!({}), "verify your identity");
     assert!(office.users().contains("kim") && office.users().contains("ada@example.org"));
 }

@@ -339,7 +339,7 @@ mod tests {
         assert!(unanswered.to_string().contains("may or may not"), "{unanswered}");
         drop(core);
         let unasked = handle.ask(Status).await.unwrap_err();
-        assert!(unasked.to_string().contains("nothing was done"), "{unasked}");
+        assert!(unasked.to_string().contains("nothing was changed"), "{unasked}");
         assert!(handle.follow().is_err());
         assert!(follower.recv().await.is_err());
     }

@@ -70,14 +70,14 @@ fn a_person_edits_and_no_more_unless_told_otherwise() {
         "POST /v1/invite",
         "PUT /v1/faults",
     ] {
-        as_ann(request).assert_problem(403, "operator-only", "people who are operators");
+        as_ann(request).assert_problem(403, "operator-only", "only operators");
     }
     let edit = |role: &str| {
         let body = json!({ "role": role }).to_string();
         json(&node, "PATCH /v1/users/ann", &body)
     };
     assert_eq!(edit("reader").json()["role"], "reader");
-    as_ann("POST /v1/publish").assert_problem(403, "editor-only", "people who are editors");
+    as_ann("POST /v1/publish").assert_problem(403, "editor-only", "only editors");
     assert_eq!(edit("operator").status, 200);
     assert_eq!(as_ann("GET /v1/users").status, 200, "with the same password");
     edit("admin").assert_problem(400, "malformed", "approver");

@@ -68,6 +68,6 @@ fn a_reset_replaces_the_password_and_keeps_the_settings() {
     common::json(&node, "POST /v1/users/bob/password", "").assert_problem(
         404,
         "unknown-user",
-        "no user",
+        "user not found",
     );
 }

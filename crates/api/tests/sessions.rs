@@ -147,7 +147,7 @@ fn another_page_can_not_use_a_session() {
         &[("sec-fetch-site", "same-site"), own],
         &[("origin", "null")],
     ] {
-        post(theirs).assert_problem(403, "foreign-origin", "page");
+        post(theirs).assert_problem(403, "foreign-origin", "web UI");
     }
     for ours in [&[OWN][..], &[own], &[OWN, own]] {
         assert_eq!(post(ours).status, 201, "{ours:?}");
@@ -156,7 +156,7 @@ fn another_page_can_not_use_a_session() {
         ask(&node, "GET /v1/events", &[&[("cookie", &*cookie)], more].concat(), "")
     };
     for theirs in [("sec-fetch-site", "same-site"), ("sec-fetch-site", "cross-site"), other] {
-        get(&[theirs]).assert_problem(403, "foreign-origin", "page");
+        get(&[theirs]).assert_problem(403, "foreign-origin", "web UI");
     }
     for ours in [&[][..], &[OWN], &[("sec-fetch-site", "none")]] {
         assert_eq!(get(ours).status, 200, "{ours:?}");
@@ -165,7 +165,7 @@ fn another_page_can_not_use_a_session() {
     let shown = json!({ "token": TestNode::TOKEN }).to_string();
     for theirs in [("sec-fetch-site", "cross-site"), other] {
         let got = ask(&node, "POST /v1/session", &[JSON, theirs], &shown);
-        got.assert_problem(403, "foreign-origin", "page");
+        got.assert_problem(403, "foreign-origin", "web UI");
     }
 }
 

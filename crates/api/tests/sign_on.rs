@@ -119,7 +119,7 @@ fn who_signs_on_has_a_session_and_makes_passwords_that_edit_at_most() {
     ask(&node, &path, &with, "").assert_problem(404, "unknown-password", "not found");
     send(&node, "GET /v1/events", &with_phone, "").assert_problem(401, "unauthorized", "password");
     let records: Vec<String> = node.audited().into_iter().map(|it| it.did).collect();
-    assert!(records.iter().any(|it| it == "signed on to the page"), "{records:?}");
+    assert!(records.iter().any(|it| it == "signed in to the web UI with SSO"), "{records:?}");
 }
 
 #[test]
@@ -221,7 +221,7 @@ fn only_the_proxy_names_people() {
     };
     assert_eq!(post(OWN).status, 201);
     post(("sec-fetch-site", "cross-site")).assert_problem(403, "foreign-origin", "origin");
-    post(("accept", "*/*")).assert_problem(403, "foreign-origin", "cross-origin");
+    post(("accept", "*/*")).assert_problem(403, "foreign-origin", "web UI");
 }
 
 #[test]

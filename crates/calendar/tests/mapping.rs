@@ -261,7 +261,7 @@ fn what_can_not_be_read_is_named_and_the_rest_is_there() {
             "line 2: VFREEBUSY is no event, task or journal, and is not kept",
             "line 5: DTSTART is not a valid date: \"yesterday\"",
             "line 9: expected NAME:VALUE, found \"no line\"",
-            "line 10: RRULE is no rule: \"FREQ=SOMETIMES\"",
+            "line 10: RRULE is not a valid rule: \"FREQ=SOMETIMES\"",
             "line 15: BEGIN:VEVENT without its END",
         ]
     );

@@ -453,7 +453,7 @@ fn errors_name_the_property_and_what_it_may_be() {
         ),
         (
             json!({ "frequency": "daily", "rscale": "hebrew" }),
-            "r/rscale: expected \"gregorian\", the only one known, found \"hebrew\"",
+            "r/rscale: expected \"gregorian\", the only supported value, found \"hebrew\"",
         ),
         (
             json!({ "frequency": "daily", "interval": 0 }),

@@ -103,7 +103,7 @@ fn a_displaced_booking_says_by_whom_and_what_is_free() {
     let second = book(&mut world, denver, "Room 1", "review", &[(9, 11)]).remove(0);
     assert_eq!(second.state, Displaced);
     assert_eq!(second.displaced_by[0].uid, "standup");
-    assert!(second.reason.contains("already booked"), "{}", second.reason);
+    assert!(second.reason.contains("booked before"), "{}", second.reason);
     assert_eq!(second.next_free[0].start, "2030-01-01T10:00:00Z");
     assert_eq!(second.next_free[0].end, "2030-01-01T12:00:00Z");
     world.settle();
@@ -276,7 +276,7 @@ fn an_owner_hands_its_room_on_with_all_that_is_booked() {
     // Only its owner says what it is, and only its owner or an admin whose it is.
     assert!(refused(&mut world, austin, give(austin)).contains("only admins take over"));
     let two = ResourceEdit { capacity: Some(2), ..ResourceEdit::default() };
-    assert!(refused(&mut world, austin, two.clone()).contains("only Office 2"));
+    assert!(refused(&mut world, austin, two.clone()).contains("only its owner, Office 2"));
     let view = edit(&mut world, boston, "Room 2", ResourceEdit { owner: Some(austin), ..two });
     assert_eq!(
         (view.owner.office, &view.owner.name[..], view.owner.member),
@@ -378,7 +378,7 @@ fn the_people_of_an_admins_office_take_nobodys_room_over() {
     for (office, command) in [(denver, give(denver)), (boston, give(denver))] {
         let person = Person { name: "Ann".into(), role: PersonRole::Approver };
         let refused = world.ask(office, Command::By { person, command: Box::new(command) });
-        assert!(refused.unwrap_err().to_string().contains("people who are operators"));
+        assert!(refused.unwrap_err().to_string().contains("only operators"));
     }
     world.ask(denver, give(denver)).unwrap();
 }

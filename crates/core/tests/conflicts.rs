@@ -104,7 +104,7 @@ fn an_edit_of_an_event_that_was_cancelled_meanwhile_is_kept_and_shown() {
         together(&mut world, &ids);
         let conflict = only(&mut world, &ids);
         assert_eq!((conflict.kind, &conflict.uid[..]), (ConflictKind::Cancelled, "policy-A"));
-        assert_eq!(whats(&conflict), ["cancelled", "edited, not knowing that"]);
+        assert_eq!(whats(&conflict), ["cancelled", "edited concurrently"]);
         assert_eq!(conflict.values[0].value, json!({"status": "cancelled"}));
         assert_eq!(conflict.values[1].value, json!({"description": "in room 5"}));
         assert_eq!(conflict.values[1].office, ids[1]);

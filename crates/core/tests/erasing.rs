@@ -314,7 +314,7 @@ fn a_calendar_is_kept_for_as_long_as_an_admin_says() {
     world.settle_for(86_400);
     assert_eq!(world.event(ids[1], "soon"), None);
     let said = world.alarms(ids[0]).last().unwrap();
-    assert!(said.starts_with("an event has been kept"), "{said}");
+    assert!(said.starts_with("an event has passed the retention period"), "{said}");
 }
 
 #[test]

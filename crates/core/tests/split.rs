@@ -94,7 +94,7 @@ fn a_dry_run_or_a_refusal_writes_nothing() {
                 Split { recurrence_id: split.recurrence_id + 1.day(), ..split.clone() },
                 "recurrence ids",
             ),
-            (denver, Split { condition: Condition::Matches(Vec::new()), ..split.clone() }, "etag"),
+            (denver, Split { condition: Condition::Matches(Vec::new()), ..split.clone() }, "ETag"),
         ] {
             let error = world.ask(office, request).unwrap_err().to_string();
             assert!(error.contains(reason), "{error}");

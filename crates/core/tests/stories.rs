@@ -266,7 +266,7 @@ fn a_ticket_is_good_once_and_until_it_expires() {
     let (first, second) = (signer(50).office(), signer(51).office());
     let ticket = signer(60);
     let error = world.admit(ids[0], &ticket, first).unwrap_err();
-    assert_eq!(error, CommandError::Ticket("no admin of this network has made it"));
+    assert_eq!(error, CommandError::Ticket("it was not issued by an admin of this network"));
     let expires = world.wall() + 1000;
     world.invite(ids[0], &ticket, "Denver", expires).unwrap();
     world.settle();

@@ -154,7 +154,7 @@ fn an_event_a_field_and_an_occurrence_are_what_they_were() {
     now.insert("updated".into(), made.event["updated"].clone());
     assert_eq!(now, made.event);
     let before = restore(&mut world, AsOf::Time(0), &[]).unwrap_err();
-    assert!(before.to_string().contains("no event \"round\" yet"), "{before}");
+    assert!(before.to_string().contains("event \"round\" did not exist"), "{before}");
 }
 
 #[test]

@@ -28,7 +28,7 @@ pub enum DeliveryError {
     Address(#[from] AddressError),
     #[error("{address}: {cause}")]
     Connect { address: String, cause: Cause },
-    #[error("{address} can not be reached: {cause}")]
+    #[error("cannot reach {address}: {cause}")]
     Unreachable { address: String, cause: Cause },
     #[error("{0} has no address")]
     NoAddress(String),

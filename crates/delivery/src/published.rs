@@ -155,7 +155,7 @@ impl Published {
         let answer = self.ask(&Version::default()).await?;
         let (events, summary) = events_in(&answer, &self.options)?;
         let findings = describe(&summary).map(|text| format!("; {text}")).unwrap_or_default();
-        Ok(format!("a calendar with {} events is there{findings}", events.len()))
+        Ok(format!("found a calendar with {} events{findings}", events.len()))
     }
 
     async fn ask(&self, known: &Version) -> Result<Answer, DeliveryError> {

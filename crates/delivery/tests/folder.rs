@@ -118,10 +118,7 @@ async fn what_is_wrong_is_said() {
     let url = format!("file://localhost{}/with%20space", home.path().display());
     let mut later = Subscriber::new(&url, &json!({}));
     let problem = later.failure(delivery("a", 1)).await;
-    assert_eq!(
-        problem,
-        format!("there is no folder {}: create it, or mount it", missing.display())
-    );
+    assert_eq!(problem, format!("directory {} not found; create or mount it", missing.display()));
     assert_eq!(later.test().await.unwrap_err(), problem);
     fs::create_dir(&missing).unwrap();
     later.confirmed(delivery("a", 1)).await;

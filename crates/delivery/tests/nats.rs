@@ -77,7 +77,7 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
     nats.stream("fasti", "fasti.>").await;
 
     let mut subscriber = Subscriber::new(&nats.url("fasti.{calendar}.{type}"), &json!({}));
-    assert_eq!(subscriber.test().await.unwrap(), "stream fasti takes fasti.test.event_update");
+    assert_eq!(subscriber.test().await.unwrap(), "stream fasti accepts fasti.test.event_update");
     // What was confirmed and is sent again, as after a crash of ours, is there once.
     subscriber.confirmed(delivery("a\nb", 1)).await;
     subscriber.confirmed(delivery("a\nb", 1)).await;

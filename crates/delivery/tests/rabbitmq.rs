@@ -129,7 +129,7 @@ async fn what_is_confirmed_is_in_a_queue_and_what_is_not_says_why() {
     // To an exchange that binds a queue.
     let options = json!({ "exchange": "fasti", "routing_key": "{calendar}.{type}" });
     let mut bound = Subscriber::new(&rabbit.url(), &options);
-    assert_eq!(bound.test().await.unwrap(), "exchange fasti is there");
+    assert_eq!(bound.test().await.unwrap(), "exchange fasti exists");
     bound.confirmed(delivery("a.b", 1 << 40)).await;
     let [message] = &rabbit.read("inbox").await[..] else { panic!("expected one message") };
     assert_eq!(message["event"]["type"], "event_update");
@@ -141,7 +141,7 @@ async fn what_is_confirmed_is_in_a_queue_and_what_is_not_says_why() {
 
     // To a queue by name.
     let mut queue = Subscriber::new(&rabbit.url(), &json!({ "routing_key": "inbox" }));
-    assert_eq!(queue.test().await.unwrap(), "queue inbox is there");
+    assert_eq!(queue.test().await.unwrap(), "queue inbox exists");
     queue.confirmed(delivery("b", 2)).await;
     assert_eq!(rabbit.read("inbox").await.len(), 1);
 
@@ -259,7 +259,7 @@ fn what_is_wrong_is_said_when_it_is_asked_for() {
     let url = "amqp://rabbit.example.org";
     assert!(check(url, json!({})).starts_with("exchange: expected an exchange"));
     let options = json!({ "exchange": "x", "routing_key": "{id}" });
-    assert!(check(url, options).starts_with("routing_key: the only placeholders"));
+    assert!(check(url, options).starts_with("routing_key: expected no placeholders other"));
     assert!(check(url, json!({ "exchange": "x", "timeout_s": 0 })).starts_with("timeout_s"));
     assert!(check(url, json!({ "exchange": "x", "ca": "none" })).starts_with("ca"));
     assert!(check("amqp://a,b", json!({ "exchange": "x" })).contains("one host"));

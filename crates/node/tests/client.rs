@@ -204,9 +204,9 @@ fn the_network_is_shown() {
 fn a_ticket_is_all_that_an_invitation_prints() {
     let denver = Office::start();
     let ticket =
-        denver.says(&["member", "invite", "--office", "Boston", "--role", "admin", "--ttl", "1h"]);
+        denver.says(&["member", "invite", "--office", "Reno", "--role", "admin", "--ttl", "1h"]);
     assert_eq!(ticket.lines().count(), 1);
-    assert_eq!(Ticket::from_text(&ticket).unwrap().name, "Boston");
+    assert_eq!(Ticket::from_text(&ticket).unwrap().name, "Reno");
     denver.node.fail_next(CommandError::NotAllowed("only admins invite; ask Denver".into()));
     denver.refuses(&["member", "invite", "--office", "Boston"], 1, "ask Denver");
 }
@@ -345,7 +345,7 @@ fn a_backup_that_breaks_off_leaves_no_file_and_nothing_of_what_was_there() {
         office.node.set_backup(pieces);
         let (status, out, err) = office.call(&["backup", path, "--force"], "");
         assert_eq!((status, out.as_str()), (1, ""), "{err}");
-        assert!(err.contains("no backup was made") && err.contains(words), "{words}: {err}");
+        assert!(err.contains("the backup failed") && err.contains(words), "{words}: {err}");
         assert_eq!(std::fs::read(&file).unwrap(), b"the one before");
         assert_eq!(names(), before, "{words}");
     }

@@ -103,7 +103,8 @@ impl Interface {
         for key in flags.iter().filter_map(|flag| flag.strip_prefix("--")) {
             fs::write(&file, format!("{key:?} = {{}}")).unwrap();
             let output = fasti.says(dir, &["run", "--config", file.to_str().unwrap()]).unwrap();
-            if output.err.contains(&format!("{key} takes")) {
+            if ["takes", "must be"].iter().any(|verb| output.err.contains(&format!("{key} {verb}")))
+            {
                 self.add("configuration", key);
             }
         }

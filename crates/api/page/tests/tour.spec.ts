@@ -16,8 +16,8 @@ test('an administrator adds a user, who invites a colleague at another office an
   const password = await page.locator('code.secret').nth(2).innerText();
   await core.button('Administrator').click();
   await core.button('Sign out').click();
-  await page.getByLabel('Password').fill(password);
   await page.getByLabel('Username').fill('Ann');
+  await page.getByLabel('Password').fill(password);
   await core.button('Sign in').click();
 
   await page.getByRole('link', { name: 'Calendar', exact: true }).click();

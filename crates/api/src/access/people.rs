@@ -499,7 +499,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Exists => (
                 StatusCode::CONFLICT,
                 "exists",
-                "a user with this name already exists; choose another name, or reset their password in Settings".into(),
+                "a user with this name already exists; choose another name, reset their password in Settings, or run fasti user remove NAME".into(),
             ),
             PeopleError::Unknown => (
                 StatusCode::NOT_FOUND,

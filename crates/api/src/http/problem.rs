@@ -228,7 +228,7 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::UnknownMember(_) => "GET /v1/members lists them",
         CommandError::Precondition { now: Some(_) } => "fetch it again, then retry the edit",
         CommandError::Precondition { now: None } => "leave out If-Match to create it",
-        CommandError::TooLarge { .. } => "send smaller requests",
+        CommandError::TooLarge { .. } => "shorten it, or split it into several",
         CommandError::FeatureInactive { .. } => "an admin can activate it with PUT /v1/level",
         CommandError::OfficesOutdated { .. } => "upgrade them first, or set force to true",
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {

@@ -193,9 +193,9 @@ fn error_page(problem: Problem) -> Response {
     }
     let page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Not signed on – Fasti</title>\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Not signed in – Fasti</title>\n\
          <link rel=\"icon\" href=\"/assets/icon.svg\">\n<link rel=\"stylesheet\" href=\"/assets/page.css\">\n</head>\n\
-         <body><main class=\"alone\">\n<h1>You are not signed on</h1>\n<p class=\"problem\" role=\"alert\">{said}</p>\n\
+         <body><main class=\"alone\">\n<h1>You are not signed in</h1>\n<p class=\"problem\" role=\"alert\">{said}</p>\n\
          <p><a href=\"/\">Back</a></p>\n</main></body>\n</html>\n"
     );
     let mut response = problem.into_response();

@@ -332,9 +332,7 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
 
 fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
-        Some(State::Waits) => {
-            "the time was already booked; this booking gets it if it becomes free".into()
-        }
+        Some(State::Waits) => "the time was booked before; it gets it if it becomes free".into(),
         Some(State::Out(Why::TooMany)) => {
             format!("its office has reached the limit of {OPEN_MAX} bookings of this resource")
         }
@@ -390,7 +388,7 @@ pub(crate) fn displaced(
     choices.push(ChoiceView {
         keep: json!("cancel"),
         does: format!(
-            "{resource} is released for this time; the event stays (for {name}, and the owner of {resource})"
+            "{resource} is given up for this time; the event stays (for {name}, and the owner of {resource})"
         ),
         may: true,
     });

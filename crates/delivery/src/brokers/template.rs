@@ -17,7 +17,7 @@ impl Template {
         let known = ["{uid}", "{type}", "{calendar}"];
         let rest = known.iter().fold(text.to_owned(), |rest, name| rest.replace(name, ""));
         if rest.contains(['{', '}']) {
-            let problem = format!("the only placeholders allowed are {}", known.join(", "));
+            let problem = format!("expected no placeholders other than {}", known.join(", "));
             return Err(TargetError::new(field, problem));
         }
         if rest.chars().any(|it| it.is_control() || it.is_whitespace()) {

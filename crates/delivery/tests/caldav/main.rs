@@ -94,7 +94,8 @@ impl Node {
                     return tried.outcome;
                 }
                 Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
-                other @ Report::Rotated(..) => panic!("{other:?}"),
+                // This node has no database. The end-to-end tests cover storing the token.
+                Report::Rotated(..) => {}
             }
         }
     }
@@ -254,8 +255,8 @@ async fn cancelled_events_are_marked_and_never_created() {
 async fn what_a_server_answers_instead_is_told_in_words() {
     let told = [
         (401, "", "name or password are wrong"),
-        (403, "<C:supported-calendar-component/>", "this calendar takes no such component"),
-        (507, "<D:quota-not-exceeded/>", "there is no room left on the server"),
+        (403, "<C:supported-calendar-component/>", "does not support this component type"),
+        (507, "<D:quota-not-exceeded/>", "the server is out of storage"),
         (503, "later", "later"),
     ];
     for (status, body, words) in told {
@@ -413,7 +414,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
         &server.text("a.ics").replace("UID:a", "UID:l").replace("SUMMARY:Version 1", &many),
     );
     node.reads();
-    node.has_problem("large.ics can't be taken over: it has 300").await;
+    node.has_problem("large.ics: it has 300").await;
     server.edit("z.ics", "SUMMARY:Version 1", "SUMMARY:Theirs");
     server.delete("b.ics");
     let (edited, gone) = (node.read().await, node.read().await);
@@ -421,7 +422,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
     server.delete("large.ics");
     node.has_problem("private.ics: 403").await;
     server.behave();
-    node.has_problem("private.ics can't be taken over: expected one event").await;
+    node.has_problem("private.ics: expected one event").await;
 }
 
 #[tokio::test]

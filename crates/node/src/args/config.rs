@@ -274,7 +274,7 @@ mod tests {
             ("listen = ['0.0.0.0:8378']", "expected a multiaddress such as /ip4/0.0.0.0/tcp/8378"),
             ("peer-address = ['hub:8378']", "expected OFFICE=ADDRESS"),
             ("peer-address = ['Hub=hub']", "expected HOST:PORT"),
-            ("listen = [1]", "listen takes texts"),
+            ("listen = [1]", "listen must be a list of strings"),
             ("log-format = 'xml'", "[possible values: human, json]"),
             ("no-mdns = true\nhttp = ", "line 2: "),
         ] {

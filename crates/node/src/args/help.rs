@@ -11,7 +11,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use super::Cli;
 
 /// All calls, under their headings: what an office does every day first.
-const HEADINGS: [(&str, &[&str]); 4] = [
+const HEADINGS: [(&str, &[&str]); 3] = [
     (
         "Calendar",
         &[
@@ -27,8 +27,24 @@ const HEADINGS: [(&str, &[&str]); 4] = [
         ],
     ),
     ("Users and integrations", &["login", "user", "audit", "feed", "system"]),
-    ("Network", &["init", "join", "member", "keep", "key"]),
-    ("Node", &["run", "doctor", "backup", "restore", "recover", "demo", "completions", "man"]),
+    (
+        "Network and node",
+        &[
+            "init",
+            "join",
+            "member",
+            "keep",
+            "key",
+            "run",
+            "doctor",
+            "backup",
+            "restore",
+            "recover",
+            "demo",
+            "completions",
+            "man",
+        ],
+    ),
 ];
 
 /// What people try that is called otherwise here, as their word for it isn't one of ours.

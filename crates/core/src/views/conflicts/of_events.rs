@@ -32,10 +32,10 @@ pub(super) fn field(
         let Some(at) = log.graph().index_by_prefix(&written.by) else { continue };
         let value = written.leaf.to_json();
         if choices.iter().all(|choice| choice.keep != value) {
-            choices.push(choice(value.clone(), format!("every office shows {value}")));
+            choices.push(choice(value.clone(), format!("{value} shows at every office")));
         }
         let label =
-            if values.is_empty() { "shown until the conflict is resolved" } else { "also written" };
+            if values.is_empty() { "shows until someone decides" } else { "written as well" };
         values.push(conflict_value(log, at, value, label));
     }
     let problem = format!("{path} was edited concurrently at different offices");
@@ -152,7 +152,7 @@ pub(super) fn moved(
     let (room, booker) = (&register.description().name, log.name_of(office));
     let (path, value) = moved::moved_field(log, calendars, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
-        ("cancelled", format!("{room} is released"))
+        ("cancelled", format!("{room} is given up"))
     } else {
         ("moved", format!("{room} is booked for the event's current time"))
     };
