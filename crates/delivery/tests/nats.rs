@@ -91,7 +91,7 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
     assert_eq!(first["event"]["subject"], "a\nb");
     assert_eq!(second["headers"]["fasti-version"], "2");
 
-    // A subject that no stream takes: that is said, and once one does it works.
+    // A subject that no stream accepts: that is said, and once one does it works.
     let mut missing = Subscriber::new(&nats.url("later.{uid}"), &json!({}));
     let problem = missing.failure(delivery("c.*", 3)).await;
     assert!(problem.contains("no stream accepts later.c%2E%2A: add one"), "{problem}");
