@@ -94,7 +94,7 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
     // A subject that no stream accepts: that is said, and once one does it works.
     let mut missing = Subscriber::new(&nats.url("later.{uid}"), &json!({}));
     let problem = missing.failure(delivery("c.*", 3)).await;
-    assert!(problem.contains("no stream accepts later.c%2E%2A: add one"), "{problem}");
+    assert!(problem.contains("no stream accepts later.c%2E%2A; add one"), "{problem}");
     assert!(missing.test().await.unwrap_err().contains("no stream accepts later.test"));
     nats.stream("later", "later.*").await;
     missing.confirmed(delivery("c.*", 3)).await;
