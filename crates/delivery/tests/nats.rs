@@ -105,7 +105,7 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
         let url = format!("nats://{login}127.0.0.1:{}/fasti.x", nats.port);
         let mut intruder = Subscriber::new(&url, &json!({}));
         let problem = intruder.failure(delivery("d", 4)).await;
-        assert_eq!(problem, "the server refuses the user or the password");
+        assert_eq!(problem, "the server rejected the user name or password");
     }
 
     // Where a node may not go.

@@ -194,14 +194,15 @@ impl Reopenable {
 
     /// Notes from now on what is committed, and gives what was there before that.
     pub(crate) fn note_changes(&self) -> Result<Snapshot, CommitError> {
-        let mut open = self.writer();
-        let Some(open) = open.as_mut().filter(|it| !it.failed) else {
-            return Err(CommitError::NotReopened);
+        let mut before = None;
+        // Deleted rows must leave their tables first, or the copy's free pages would keep them.
+        let checkpoint = |open: &mut Open| {
+            let latest = open.checkpoint(|_| Ok(()))?;
+            (before, open.noted) = (Some(latest.clone()), Some(Vec::new()));
+            Ok(latest)
         };
-        // The copy takes only the tables.
-        let journaled = open.journal.iter().flat_map(|journal| journal.rows().all());
-        open.noted = Some(vec![Change::Rows(journaled.map(|row| Write::clone(row)).collect())]);
-        Ok(self.latest().map_err(DiskError::from)?)
+        self.with_writer(checkpoint, || Some(Change::Rows(Vec::new())))?;
+        before.ok_or(CommitError::NotReopened)
     }
 
     /// What was noted since this was asked last.

@@ -89,13 +89,20 @@ fn small_commits_leave_the_database_file_alone() {
 }
 
 #[test]
-fn compaction_keeps_journaled_rows_and_drops_journaled_secrets() {
+fn compaction_keeps_journaled_rows_and_leaves_no_deleted_ones() {
     let folder = tempfile::tempdir().unwrap();
     let store = store_with_events(folder.path(), 1);
     let secret = b"the mayor's private address";
-    let write = Write { table: Table::Own, key: b"x".to_vec(), value: Some(secret.to_vec()) };
+    let write = Write { table: Table::Views, key: b"x".to_vec(), value: Some(secret.to_vec()) };
+    // One copy reaches its table, and one stays in the journal, as do both deletions.
+    store
+        .commit(&[Write { key: b"y".to_vec(), value: Some(secret.repeat(8000)), ..write.clone() }])
+        .unwrap();
+    store.commit(&events(10..200, 2000)).unwrap();
     store.commit(&[write]).unwrap();
-    store.commit(&[event(1, 100), vec![gone(Table::Own, "x")]].concat()).unwrap();
+    store
+        .commit(&[event(1, 100), vec![gone(Table::Views, "x"), gone(Table::Views, "y")]].concat())
+        .unwrap();
     let has_secret = || {
         let mut files = std::fs::read_dir(folder.path())
             .unwrap()
