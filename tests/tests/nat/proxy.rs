@@ -79,6 +79,21 @@ fn an_office_joins_and_links_over_websocket_on_port_443() {
 
 #[test]
 #[ignore = "needs Tinyproxy and nginx"]
+fn an_office_recovers_from_its_key_through_the_proxy() {
+    let Some(site) = Site::new() else { return };
+    let hub = found(site.office_at("hub", &site.server), &WEBSOCKET);
+    let mut denver = site.office("denver");
+    denver.call(&["join", &invite(&hub, "Denver"), "--proxy", PROXY]).unwrap();
+    hub.publish("FROM-HUB");
+    std::fs::remove_file(denver.dir.join("fasti.redb")).unwrap();
+    denver.call(&["recover", WEBSOCKET[3]]).expect_err("there is no route without the proxy");
+    denver.call(&["recover", WEBSOCKET[3], "--proxy", PROXY]).unwrap();
+    denver.start_with(&["--proxy", PROXY]);
+    denver.wait_for_policy("FROM-HUB");
+}
+
+#[test]
+#[ignore = "needs Tinyproxy and nginx"]
 fn tcp_links_and_plain_http_need_the_right_credentials() {
     let Some(site) = Site::new() else { return };
     let listen = format!("/ip4/0.0.0.0/tcp/{SECOND_PORT}");
