@@ -96,7 +96,11 @@ fn compaction_keeps_journaled_rows_and_leaves_no_deleted_ones() {
     let write = Write { table: Table::Views, key: b"x".to_vec(), value: Some(secret.to_vec()) };
     // One copy reaches its table, and one stays in the journal, as do both deletions.
     store
-        .commit(&[Write { key: b"y".to_vec(), value: Some(secret.repeat(8000)), ..write.clone() }])
+        .commit(&[Write {
+            table: Table::Views,
+            key: b"y".to_vec(),
+            value: Some(secret.repeat(8000)),
+        }])
         .unwrap();
     store.commit(&events(10..200, 2000)).unwrap();
     store.commit(&[write]).unwrap();
