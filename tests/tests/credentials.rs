@@ -140,3 +140,36 @@ fn a_certificate_authenticates_the_client_in_a_government_cloud() {
     );
     assert_eq!(claims["jti"].as_str().unwrap().len(), 36);
 }
+
+#[test]
+#[ignore = "needs OpenSSL: .ci/test installs it"]
+fn the_doctor_warns_before_an_oauth_certificate_expires() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (tokens, calendar) = (TokenServer::start().unwrap(), CalendarServer::start().unwrap());
+    let (dir, root) = (cluster.nodes[0].dir(), cluster.root());
+    let valid_for = |days: u32| {
+        let args = format!(
+            "req -x509 -newkey rsa:2048 -nodes -subj /CN=fasti -keyout key -out crt -days {days}"
+        );
+        let output =
+            Command::new("openssl").args(args.split(' ')).current_dir(root).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let text = |name: &str| fs::read_to_string(root.join(name)).unwrap();
+        oauth_file(
+            &cluster,
+            &tokens,
+            json!({ "certificate": text("crt"), "private_key": text("key") }),
+        )
+    };
+    let finding = || {
+        let report = cluster.nodes[0].api().get("/v1/doctor").unwrap();
+        let mut checks = report["checks"].as_array().unwrap().iter();
+        checks.find(|check| check["id"] == "client_certificates").unwrap().clone()
+    };
+    says(dir, &["system", "add", "Outlook", &calendar.url(), "--oauth", &valid_for(5)]);
+    let warning = finding();
+    assert_eq!(warning["status"], "warning", "{warning}");
+    assert!(warning["summary"].as_str().unwrap().contains("Outlook"), "{warning}");
+    says(dir, &["system", "edit", "Outlook", "--oauth", &valid_for(365)]);
+    assert_eq!(finding()["status"], "ok");
+}

@@ -70,6 +70,8 @@ pub(crate) struct Facts {
     pub(crate) status: Result<StatusView, String>,
     /// Each subscription, with the error of its last read.
     pub(crate) subscriptions: Vec<(SubscriptionView, Option<String>)>,
+    /// Subscriptions that have an OAuth certificate, by name, with its expiry in Unix milliseconds.
+    pub(crate) client_certificates: Vec<(String, i64)>,
 }
 
 pub(crate) fn run(facts: &Facts) -> Vec<Check> {
@@ -93,6 +95,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
     checks.push(disk(&facts.host));
     checks.extend(backups(&facts.host, facts.schedule.as_ref(), facts.now));
     checks.push(host::certificate(&facts.host, facts.now));
+    checks.push(host::client_certificates(&facts.client_certificates, facts.now));
     checks
 }
 

@@ -114,6 +114,24 @@ pub(super) fn certificate(host: &HostFacts, now: i64) -> Check {
     }
 }
 
+pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check {
+    const ID: &str = "client_certificates";
+    const REMEDY: &str = "Upload a new certificate to the application, then run `fasti system edit NAME --oauth FILE`.";
+    let soon = || expiries.iter().filter(|(_, expires)| expires - now < CERTIFICATE_NOTICE_MS);
+    let systems = list(soon().map(|(name, expires)| format!("{name} ({})", date(*expires))));
+    if soon().any(|(_, expires)| *expires <= now) {
+        Check::error(
+            ID,
+            format!("OAuth certificates have expired or expire soon: {systems}."),
+            REMEDY,
+        )
+    } else if soon().next().is_some() {
+        Check::warning(ID, format!("OAuth certificates expire soon: {systems}."), REMEDY)
+    } else {
+        Check::ok(ID, "No OAuth certificate expires soon.")
+    }
+}
+
 pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "integrations";
     const REMEDY: &str = "Run `fasti system show NAME` for the error. After fixing it, run `fasti system resume NAME`, \

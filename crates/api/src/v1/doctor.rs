@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use fasti_core::command::{Status, SubscriptionView, Subscriptions};
+use fasti_core::outbox::Target;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -27,6 +28,12 @@ pub(crate) async fn diagnose(State(app): State<AppState>) -> Result<Json<Diagnos
     let health = Arc::clone(&services.health);
     let host = tokio::task::spawn_blocking(move || health.host()).await;
     let subscriptions = app.handle.ask(Subscriptions).await.unwrap_or_default();
+    let expiry = |subscription: &SubscriptionView| {
+        let target =
+            Target { url: subscription.url.clone(), options: subscription.options.clone() };
+        Some((subscription.name.clone(), services.targets.certificate_expires(&target)?))
+    };
+    let client_certificates = subscriptions.iter().filter_map(expiry).collect();
     let with_read_error = |subscription: SubscriptionView| {
         let error = services.targets.read_problem(subscription.id);
         (subscription, error)
@@ -38,6 +45,7 @@ pub(crate) async fn diagnose(State(app): State<AppState>) -> Result<Json<Diagnos
         is_catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
         status: app.handle.ask(Status).await.map_err(|error| error.to_string()),
         subscriptions: subscriptions.into_iter().map(with_read_error).collect(),
+        client_certificates,
         now: Timestamp::now().as_millisecond(),
     };
     Ok(Json(Diagnosis { checks: doctor::run(&facts) }))

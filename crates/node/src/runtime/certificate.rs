@@ -143,6 +143,11 @@ impl Certificate {
     }
 }
 
+/// When the first of some certificates in PEM expires, in Unix milliseconds.
+pub(super) fn first_expiry(pem: &str) -> Option<i64> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).filter_map(|der| not_after(&der.ok()?)).min()
+}
+
 /// rustls has no accessor for the date, but reports it when it verifies a certificate at a later time.
 fn not_after(certificate: &CertificateDer<'_>) -> Option<i64> {
     /// The year 3000. The node's own certificate is valid beyond it.

@@ -9,6 +9,8 @@ use fasti_delivery::Deliverer;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
+use crate::runtime::certificate;
+
 pub(super) struct TargetService(pub(super) Deliverer);
 
 impl Targets for TargetService {
@@ -31,6 +33,11 @@ impl Targets for TargetService {
 
     fn read_problem(&self, subscription: SubscriptionId) -> Option<String> {
         self.0.problem(subscription)
+    }
+
+    fn certificate_expires(&self, target: &Target) -> Option<i64> {
+        let options: Value = serde_json::from_str(&target.options).ok()?;
+        certificate::first_expiry(options["oauth"]["certificate"].as_str()?)
     }
 
     fn serves_calendar(&self, target: Target) -> Pending<bool> {
