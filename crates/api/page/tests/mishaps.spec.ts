@@ -85,7 +85,8 @@ test('on a slow line, field after field is saved, and the panel goes along with 
   // An address from before leads to where it is now.
   await core.go(`calendar/day/${dayFromToday(3)}/quick`);
   await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
-  await expect(panel.getByRole('heading')).toHaveText('Quicker');
+  // It opens as a card, or in the editor if the response to the last save is still on its way.
+  await expect(panel).toHaveAccessibleName(/Quicker/);
 });
 
 test('undo takes back nothing that others did, and a date that was left out comes back', async () => {
