@@ -57,8 +57,8 @@ pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid
         .unwrap_or_default()
 }
 
-/// The latest edits of an event, and what was said of it as a policy, by when they were written, and the value of `before`
-/// for earlier ones; none if there is no such event.
+/// An event's latest edits and policy decisions in the order of their times, and the `before` value for earlier ones.
+/// `None` if the event does not exist.
 pub(crate) fn history(
     log: &Replica,
     calendars: &CalendarState,
