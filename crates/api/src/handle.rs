@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use fasti_core::command::{self, Person, PlanRead, ReadPlan, ReadScope, ReportView};
 use fasti_core::proof::Evidence;
+use fasti_core::reader::SearchIndex;
 use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Disk, Reader, Reply};
-use tokio::sync::{Semaphore, broadcast, mpsc, oneshot};
+use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
 
 use crate::node::Node;
 use crate::services::{Services, Storage};
@@ -57,6 +58,7 @@ pub struct Handle {
     long_lists: Arc<Semaphore>,
     /// One permit, so that batches of policies leave the other readers and a processor free.
     long_reads: Arc<Semaphore>,
+    search_index: Arc<Mutex<SearchIndex>>,
     services: Arc<Services>,
 }
 
@@ -78,6 +80,7 @@ impl Handle {
             readers,
             long_lists: Arc::new(Semaphore::new(1)),
             long_reads: Arc::new(Semaphore::new(1)),
+            search_index: Arc::default(),
             services,
         };
         (handle, CoreEnd { requests, appended })
@@ -103,6 +106,11 @@ impl Handle {
             read(Reader(&Reader(&*disk).for_user(&user).map_err(CommandError::from)?))
         });
         reading.await?
+    }
+
+    /// Waits for the index that all searches share.
+    pub(crate) async fn search_index(&self) -> OwnedMutexGuard<SearchIndex> {
+        Arc::clone(&self.search_index).lock_owned().await
     }
 
     /// Asks the core for a plan, and executes it on a reader's thread. The snapshot has every write that the plan knows.

@@ -14,6 +14,7 @@ mod paging;
 mod people;
 mod report;
 mod retries;
+mod search;
 mod sessions;
 mod sign_on;
 mod stream;

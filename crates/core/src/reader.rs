@@ -2,7 +2,6 @@
 //! one state of the disk, if that is what the reader was given.
 
 mod collections;
-mod prefilter;
 mod preview;
 mod ranges;
 mod records;
@@ -35,6 +34,7 @@ use crate::state::rows::{
 pub use collections::{Item, ItemHead, News};
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX};
+pub use search::{SearchIndex, SearchQuery};
 pub use users::{Commitments, Snapshot};
 
 /// The number of rows that a scan reads at a time.
@@ -107,17 +107,6 @@ impl Reader<'_> {
         &self,
         after: &str,
         version: Version,
-        visit: impl FnMut(EventView<EventText>) -> bool,
-    ) -> Result<(), DiskError> {
-        self.each_view_where(after, version, |_, _| true, visit)
-    }
-
-    /// Like [`Self::each_view`], but skips a row without decoding it unless `wanted` accepts its key and value.
-    fn each_view_where(
-        &self,
-        after: &str,
-        version: Version,
-        mut wanted: impl FnMut(&[u8], &[u8]) -> bool,
         mut visit: impl FnMut(EventView<EventText>) -> bool,
     ) -> Result<(), DiskError> {
         let mut after = after.to_owned();
@@ -125,7 +114,7 @@ impl Reader<'_> {
             // A disk cannot be read again from inside a range.
             let mut rows = Vec::with_capacity(ROWS_AT_ONCE);
             self.0.range(Table::Views, after.as_bytes(), &mut |key, row| {
-                if key != after.as_bytes() && wanted(key, row) {
+                if key != after.as_bytes() {
                     rows.push((
                         String::from_utf8_lossy(key).into_owned(),
                         decoded(Table::Views, row),

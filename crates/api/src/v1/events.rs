@@ -9,6 +9,7 @@ use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, Once, Patch,
     Put, ReadScope, Restore, Version, Written, WrittenView,
 };
+use fasti_core::reader;
 use fasti_core::{CommandError, Reader};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
@@ -170,7 +171,7 @@ pub(crate) struct SearchResults {
 }
 
 pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
-    .details("Finds events that contain every word in their title, description, locations, policy ID or payload, including overrides.");
+    .details("Finds events that contain every word in their title, description, locations, participants, policy ID or payload, including overrides.");
 
 pub(crate) async fn search(
     State(app): State<AppState>,
@@ -183,14 +184,12 @@ pub(crate) async fn search(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(FOUND_MAX)?.unwrap_or(FOUND_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
+    // Locked before the snapshot is taken, so that the index never moves backward.
+    let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
-        Ok::<_, Problem>(reader.page_of_matches(
-            &words,
-            &now,
-            skip,
-            limit,
-            version.unwrap_or_default(),
-        )?)
+        let version = version.unwrap_or_default();
+        let query = reader::SearchQuery { words: &words, now: &now, skip, limit, version };
+        Ok::<_, Problem>(reader.search_with(&mut index, query)?)
     };
     let (events, more) = app.handle.read(read).await?;
     Ok(Json(SearchResults { events, next: Next::at(more.then(|| skip + limit)) }))

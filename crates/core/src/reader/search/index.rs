@@ -1,0 +1,147 @@
+//! An index in memory of each event's start and word signature. It follows the change numbers, so writes do not pay for it.
+
+use std::collections::BTreeSet;
+
+use super::signature::{Signature, trigrams};
+use super::text::Searchable;
+use crate::disk::{DiskError, Table};
+use crate::events::place::is_calendar;
+use crate::model::Version;
+use crate::reader::Reader;
+use crate::state::rows::{EffectiveRow, Stored, effective_key};
+
+/// Lets [`Reader::search_with`] skip events that cannot match. It takes about 150 bytes per event and holds no event text.
+#[derive(Debug, Default)]
+pub struct SearchIndex {
+    /// The numbering and the last change that the entries reflect.
+    position: Option<(u64, u64)>,
+    entries: Vec<Entry>,
+}
+
+/// One version of an event.
+#[derive(Debug)]
+struct Entry {
+    uid: Box<str>,
+    /// `None` if the event's versions are the same.
+    version: Option<Version>,
+    start: i64,
+    is_recurring: bool,
+    signature: Signature,
+}
+
+/// An event that may match.
+pub(super) struct Candidate<'a> {
+    pub(super) uid: &'a str,
+    pub(super) may_be_in_title: bool,
+    /// Whether the search has listed or rejected it.
+    pub(super) is_settled: bool,
+    /// Whether it is past, and its distance in time.
+    order: (bool, i64),
+}
+
+impl SearchIndex {
+    /// Brings the index to the state that a reader sees. After an error, the next call starts over.
+    pub(super) fn update(&mut self, reader: Reader<'_>) -> Result<(), DiskError> {
+        let (numbering, last) = (reader.numbering()?, reader.last_number()?);
+        let is_close = |(of, seen): &(u64, u64)| {
+            *of == numbering && *seen <= last && last - seen <= self.entries.len() as u64
+        };
+        match self.position.take().filter(is_close) {
+            Some((_, seen)) if seen == last => {}
+            Some((_, seen)) => self.follow(reader, seen)?,
+            None => self.rebuild(reader)?,
+        }
+        self.position = Some((numbering, last));
+        Ok(())
+    }
+
+    /// Upcoming and recurring events by start, then past events with the latest first.
+    pub(super) fn candidates<'a>(
+        &self,
+        words: impl Iterator<Item = &'a String>,
+        now: &str,
+        version: Version,
+    ) -> Vec<Candidate<'_>> {
+        let wanted: Vec<u32> = words.flat_map(|word| trigrams(word)).collect();
+        let now = sortable(now);
+        let matching = self.entries.iter().filter(|entry| {
+            entry.version.is_none_or(|own| own == version) && entry.signature.may_have(&wanted)
+        });
+        let mut candidates = Vec::from_iter(matching.map(|entry| {
+            let is_past = !entry.is_recurring && entry.start < now;
+            Candidate {
+                uid: &entry.uid,
+                may_be_in_title: entry.signature.may_have_in_title(&wanted),
+                is_settled: false,
+                order: (is_past, if is_past { -entry.start } else { entry.start }),
+            }
+        }));
+        candidates.sort_by_key(|candidate| (candidate.order, candidate.uid));
+        candidates
+    }
+
+    fn rebuild(&mut self, reader: Reader<'_>) -> Result<(), DiskError> {
+        self.entries.clear();
+        let (prefix, mut with_two_versions) = (effective_key(""), BTreeSet::new());
+        reader.0.range(Table::Meta, &prefix, &mut |key, row| {
+            let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
+            if let Some(text) = EffectiveRow::text_in(row) {
+                self.add(&String::from_utf8_lossy(uid), Some(Version::Effective), text);
+                with_two_versions.insert(uid.to_vec());
+            }
+            true
+        })?;
+        reader.0.range(Table::Views, &[], &mut |uid, row| {
+            let version = with_two_versions.contains(uid).then_some(Version::Working);
+            self.add_row(&String::from_utf8_lossy(uid), version, row);
+            true
+        })?;
+        self.entries.shrink_to_fit();
+        Ok(())
+    }
+
+    fn follow(&mut self, reader: Reader<'_>, after: u64) -> Result<(), DiskError> {
+        let mut changed = BTreeSet::new();
+        reader.each_change(after, |_, _, uids| {
+            changed.extend(uids);
+            true
+        })?;
+        if !changed.is_empty() {
+            self.entries.retain(|entry| !changed.contains(&*entry.uid));
+        }
+        for uid in changed {
+            let Some(row) = reader.0.get(Table::Views, uid.as_bytes())? else { continue };
+            let effective = reader.0.get(Table::Meta, &effective_key(&uid))?;
+            let effective = effective.as_deref().and_then(EffectiveRow::text_in);
+            if let Some(text) = effective {
+                self.add(&uid, Some(Version::Effective), text);
+            }
+            self.add_row(&uid, effective.map(|_| Version::Working), &row);
+        }
+        Ok(())
+    }
+
+    fn add_row(&mut self, uid: &str, version: Option<Version>, row: &[u8]) {
+        self.add(uid, version, Stored::text_in(row).unwrap_or_default());
+    }
+
+    fn add(&mut self, uid: &str, version: Option<Version>, json: &str) {
+        if is_calendar(uid) {
+            return;
+        }
+        let text = Searchable::parse(json);
+        self.entries.push(Entry {
+            uid: uid.into(),
+            version,
+            start: sortable(&text.start),
+            is_recurring: text.is_recurring(),
+            signature: Signature::new(&text, self.entries.len() as u32),
+        });
+    }
+}
+
+/// The digits of a local date-time, down to seconds, as one number. Zero for an event without a start.
+fn sortable(time: &str) -> i64 {
+    let digits = time.bytes().filter(u8::is_ascii_digit).chain(std::iter::repeat(b'0'));
+    digits.take(14).fold(0, |number, digit| number * 10 + i64::from(digit - b'0'))
+}

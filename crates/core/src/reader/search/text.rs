@@ -1,0 +1,77 @@
+//! The parts of an event that a search looks at.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::Value;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Searchable {
+    pub(super) title: String,
+    pub(super) start: String,
+    description: String,
+    locations: BTreeMap<String, Named>,
+    participants: Value,
+    #[serde(rename = "fasti:policy")]
+    policy: Named,
+    #[serde(rename = "recurrenceRules")]
+    rules: Vec<IgnoredAny>,
+    #[serde(rename = "recurrenceOverrides")]
+    overrides: Option<BTreeMap<String, Value>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Named {
+    name: String,
+    id: String,
+    payload: Value,
+}
+
+impl Searchable {
+    pub(super) fn parse(json: &str) -> Self {
+        serde_json::from_str(json).unwrap_or_default()
+    }
+
+    pub(super) fn is_recurring(&self) -> bool {
+        !self.rules.is_empty()
+    }
+
+    /// The texts other than the title.
+    pub(super) fn details(&self) -> impl Iterator<Item = &str> {
+        let places = self.locations.values().map(|place| &*place.name);
+        let people = members(&self.participants)
+            .flat_map(|participant| [&participant["name"], &participant["email"]]);
+        let overrides = self.overrides.iter().flat_map(BTreeMap::values);
+        let overridden = overrides.flat_map(|patch| [&patch["title"], &patch["description"]]);
+        let values = members(&self.policy.payload).chain(people).chain(overridden);
+        let fixed = [&*self.policy.id, &self.description];
+        fixed.into_iter().chain(places).chain(values.filter_map(Value::as_str))
+    }
+
+    /// Whether the title alone has all words, or `None` if the event lacks one.
+    pub(super) fn has_in_title(&self, words: &[String]) -> Option<bool> {
+        let title = plain(&self.title);
+        let mut missing: Vec<&String> =
+            words.iter().filter(|word| !title.contains(*word)).collect();
+        if missing.is_empty() {
+            return Some(true);
+        }
+        for text in self.details().map(plain) {
+            missing.retain(|word| !text.contains(*word));
+        }
+        missing.is_empty().then_some(false)
+    }
+}
+
+/// Without case and punctuation, so that "standup" finds "Stand-up".
+pub(super) fn plain(text: &str) -> String {
+    let letters = text.chars().filter(|letter| letter.is_alphanumeric() || letter.is_whitespace());
+    letters.flat_map(char::to_lowercase).collect()
+}
+
+fn members(object: &Value) -> impl Iterator<Item = &Value> {
+    object.as_object().into_iter().flat_map(serde_json::Map::values)
+}
