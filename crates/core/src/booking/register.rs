@@ -158,7 +158,12 @@ impl<'a> ResourceBookings<'a> {
 
     /// How a claim is named on every node.
     pub(crate) fn id(self, key: Key) -> ClaimId {
-        ClaimId { entry: self.book(key.book).hash, slot: key.slot }
+        ClaimId { entry: self.rows.origin(self.summary.defined, key.book).1, slot: key.slot }
+    }
+
+    /// The office that made a claim.
+    pub(crate) fn author(self, key: Key) -> OfficeId {
+        self.rows.origin(self.summary.defined, key.book).0
     }
 
     /// What became of a claim that counts.
@@ -186,6 +191,12 @@ impl<'a> ResourceBookings<'a> {
             true
         });
         keys
+    }
+
+    /// Whether [`Self::displaced`] lists a claim.
+    pub(crate) fn is_displaced(self, key: Key, since: i64) -> bool {
+        let booked = self.rows.find(self.summary.defined, key.book);
+        booked.is_some_and(|booked| booked.is_displaced(key) && booked.relevant_until(key) >= since)
     }
 
     /// The occurrences of an event that an office booked, and that were released without booking another time.

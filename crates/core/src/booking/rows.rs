@@ -28,6 +28,7 @@ use serde::{Deserialize, Serialize};
 use super::claim::Key;
 use super::said::Booked;
 use crate::disk::{Memory, Pages, Table, decoded};
+use crate::ids::{EntryHash, OfficeId};
 use crate::log::graph::Index;
 use crate::person::Tag;
 
@@ -79,6 +80,8 @@ type BookingId = (Index, Index);
 pub(super) struct Rows {
     pub(super) pages: Pages,
     cache: RefCell<Cache>,
+    /// Outlives a step, because every status request needs these for all displaced bookings.
+    origins: RefCell<BTreeMap<BookingId, (OfficeId, EntryHash)>>,
     /// Bookings as stored and as edited. One operation can edit a series a thousand times, so they wait for
     /// [`Self::flush`].
     edited: BTreeMap<BookingId, (Arc<Booked>, Arc<Booked>)>,
@@ -94,7 +97,12 @@ struct Cache {
 
 impl Rows {
     pub(super) fn new(pages: Pages) -> Self {
-        Self { pages, cache: RefCell::default(), edited: BTreeMap::new() }
+        Self {
+            pages,
+            cache: RefCell::default(),
+            origins: RefCell::default(),
+            edited: BTreeMap::new(),
+        }
     }
 
     pub(super) fn in_memory() -> Self {
@@ -107,6 +115,7 @@ impl Rows {
 
     pub(super) fn remove_all(&mut self) {
         self.pages.remove_all(TABLE, &PREFIX);
+        self.origins.take();
         self.clear_cache();
     }
 
@@ -192,6 +201,22 @@ impl Rows {
         found.unwrap_or_else(|| Arc::new(Booked::empty(book)))
     }
 
+    /// The author and the entry of a booking that must exist.
+    pub(super) fn origin(&self, resource: Index, book: Index) -> (OfficeId, EntryHash) {
+        let id = (resource, book);
+        if let Some((_, edited)) = self.edited.get(&id) {
+            return (edited.author, edited.hash);
+        }
+        let origins = &mut *self.origins.borrow_mut();
+        if origins.len() > CACHED_MAX {
+            origins.clear();
+        }
+        *origins.entry(id).or_insert_with(|| {
+            let booked = self.booking(resource, book);
+            (booked.author, booked.hash)
+        })
+    }
+
     pub(super) fn insert(&mut self, resource: Index, booked: Booked) {
         let ids = [resource, booked.at].map(Index::to_be_bytes);
         self.put(&Kind::Uid.key(&[&Tag::of(&booked.uid).0, &ids[0], &ids[1]]), &());
@@ -271,6 +296,7 @@ impl Rows {
 
     fn store(&mut self, resource: Index, booked: &Arc<Booked>) {
         self.put(&Kind::Booking.at(resource, booked.at), &**booked);
+        self.origins.get_mut().remove(&(resource, booked.at));
         self.remember((resource, booked.at), booked);
     }
 

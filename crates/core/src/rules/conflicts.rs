@@ -81,7 +81,7 @@ pub(crate) fn open<'a>(
     calendars: &'a CalendarState,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    let since = now.div_euclid(1000) - DISPLACED_LISTED;
+    let since = displaced_since(now);
     let index = calendars.conflicts();
     let of_events = index.marks().filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
     let policies = index.policies().keys().map(|uid| Conflict::Policy { uid: uid.clone() });
@@ -89,7 +89,7 @@ pub(crate) fn open<'a>(
         // No one decides on the bookings of a removed office.
         let mut is_member = BTreeMap::new();
         let displaced = register.displaced(since).into_iter().filter(move |key| {
-            let author = register.book(key.book).author;
+            let author = register.author(*key);
             *is_member.entry(author).or_insert_with(|| log.roster().has_member(&author))
         });
         displaced.map(move |key| Conflict::Booking { resource: register.id, key })
@@ -101,6 +101,31 @@ pub(crate) fn open<'a>(
     });
     let forks = forks.map(|(log, seq)| Conflict::Fork { log, seq });
     of_events.chain(policies).chain(bookings).chain(forks)
+}
+
+/// Whether [`open`] lists a conflict.
+pub(crate) fn is_open(
+    log: &Replica,
+    calendars: &CalendarState,
+    conflict: &Conflict,
+    now: i64,
+) -> bool {
+    match (conflict, conflict.event()) {
+        (Conflict::Policy { uid }, _) => calendars.conflicts().policies().contains_key(uid),
+        (_, Some(uid)) => (calendars.conflicts().marks_of(uid))
+            .any(|mark| from_mark(log, calendars, uid, mark).as_ref() == Some(conflict)),
+        (Conflict::Booking { resource, key }, _) => {
+            calendars.bookings().register(resource).is_some_and(|register| {
+                register.is_displaced(*key, displaced_since(now))
+                    && log.roster().has_member(&register.author(*key))
+            })
+        }
+        _ => open(log, calendars, now).any(|other| other == *conflict),
+    }
+}
+
+fn displaced_since(now: i64) -> i64 {
+    now.div_euclid(1000) - DISPLACED_LISTED
 }
 
 /// Whether concurrent edits of an event await a decision.

@@ -140,7 +140,7 @@ pub(crate) fn check_claim_change(
     is_cancellation: bool,
 ) -> Result<(), CommandError> {
     let (office, register) = (log.origin(), bookings::register(calendars, resource)?);
-    let (author, owner) = (register.book(key.book).author, register.owner());
+    let (author, owner) = (register.author(key), register.owner());
     if author == office || is_cancellation && owner == office {
         return Ok(());
     }

@@ -4,8 +4,6 @@ mod of_events;
 mod of_policies;
 mod of_schedules;
 
-use std::cell::LazyCell;
-
 use serde_json::json;
 
 use super::bookings;
@@ -77,16 +75,9 @@ pub(crate) fn describe(
     selected: &[ConflictRef],
     now: i64,
 ) -> Vec<ConflictView> {
-    let is_selected =
-        |conflict: &Conflict| selected.iter().any(|found| found.conflict == *conflict);
-    let open =
-        LazyCell::new(|| Vec::from_iter(conflicts::open(log, calendars, now).filter(is_selected)));
-    let is_open = |conflict: &Conflict| match conflict {
-        Conflict::Policy { uid } => calendars.conflicts().policies().contains_key(uid),
-        other => open.contains(other),
-    };
     (selected.iter().map(|found| &found.conflict))
-        .filter(|conflict| is_open(conflict) && is_visible(log, calendars, actor, conflict))
+        .filter(|conflict| conflicts::is_open(log, calendars, conflict, now))
+        .filter(|conflict| is_visible(log, calendars, actor, conflict))
         .filter_map(|conflict| view(log, calendars, actor, conflict))
         .collect()
 }
