@@ -205,6 +205,8 @@ fn write_postfix(home: &Path, port: u16, people: &[&str]) -> anyhow::Result<()> 
     let shown = home.display();
     let boxes: String = people.iter().map(|it| format!("{it}@{DOMAIN} {it}/\n")).collect();
     fs::write(home.join("etc/people"), boxes)?;
+    // After a kill, `postfix start` logs leftover queue files as the postfix user, and fails if it cannot.
+    fs::File::create(home.join("spool/log"))?.set_permissions(fs::Permissions::from_mode(0o666))?;
     fs::write(
         home.join("etc/main.cf"),
         format!(
