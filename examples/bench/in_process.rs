@@ -11,7 +11,7 @@ use fasti_core::message::Message;
 use fasti_core::policy::PolicyEvent;
 use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::{
-    Command, Config, Core, DiskError, Input, Memory, NetworkId, Now, OfficeId, TicketId,
+    Command, Config, Core, DiskError, Input, Memory, NetworkId, Now, OfficeId, TicketId, Write,
 };
 use serde::Serialize;
 use serde_json::json;
@@ -60,9 +60,14 @@ impl Office {
     }
 
     fn step(&mut self) {
+        self.step_with(|_| {});
+    }
+
+    fn step_with(&mut self, observe: impl FnOnce(&[Write])) {
         let disk = &self.disk;
         let step = self.core.step(self.now);
         let done = step.persist(|writes| {
+            observe(writes);
             disk.commit(writes);
             Ok::<_, DiskError>(())
         });
@@ -70,17 +75,16 @@ impl Office {
     }
 }
 
-/// Runs it for these sizes, ascending.
-pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
+/// An author, and a receiver with this key that is connected to it.
+fn offices(reader: &Signer) -> anyhow::Result<(NetworkId, Office, Office)> {
     let signer = Signer::from_seed(&[1; 32]);
-    let reader = Signer::from_seed(&[2; 32]);
     let now = Now { wall: 1_700_000_000_000, ..Now::default() };
     let (network, writes) = fasti_core::found(&signer, "Core", [3; 16], now.wall)?;
     let disk = Arc::new(Memory::default());
     disk.commit(&writes);
     let core = Core::open(Config::new(network, signer.clone(), [4; 32]), disk.clone(), now)?;
     let mut author = Office { core, disk, now };
-    admit(&mut author, network, &reader);
+    admit(&mut author, network, reader);
 
     let mut config = Config::new(network, reader.clone(), [5; 32]);
     config.bootstrap = BTreeMap::from([(signer.office(), Vec::new())]);
@@ -89,7 +93,40 @@ pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
     let mut receiver = Office { core, disk, now };
     receiver.handle(Input::Connected(signer.office()));
     receiver.step();
+    Ok((network, author, receiver))
+}
 
+/// The time that a receiver's core takes for so many publications, up to each commit, and the rows of its commits.
+pub(crate) fn receive_burst(count: u64) -> anyhow::Result<(Duration, Vec<Vec<Write>>)> {
+    let (_, mut author, mut receiver) = offices(&Signer::from_seed(&[2; 32]))?;
+    for number in 1..=count {
+        publish(&mut author, number);
+        if number % 100 == 0 || number == count {
+            author.step();
+        }
+    }
+    let (mut took, mut commits) = (Duration::ZERO, Vec::new());
+    for bundle in chunks(&author, 0)? {
+        let frame = Message::Push(bundle).encode();
+        let start = Instant::now();
+        receiver.handle(Input::Received(author.core.office(), frame));
+        receiver.step_with(|writes| {
+            took += start.elapsed();
+            commits.push(writes.to_vec());
+        });
+    }
+    anyhow::ensure!(
+        receiver.core.frontier() == author.core.frontier(),
+        "the receiver lacks entries"
+    );
+    Ok((took, commits))
+}
+
+/// Runs it for these sizes, ascending.
+pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
+    let reader = Signer::from_seed(&[2; 32]);
+    let (network, mut author, mut receiver) = offices(&reader)?;
+    let sender = author.core.office();
     let mut figures =
         Figures { apply_one: Vec::new(), apply_batched: Vec::new(), open: Vec::new() };
     let mut published = 0;
@@ -105,7 +142,7 @@ pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
         let mut took = Duration::ZERO;
         let count = author.core.entries() - sent;
         for bundle in chunks(&author, sent)? {
-            took += receive(&mut receiver, signer.office(), bundle);
+            took += receive(&mut receiver, sender, bundle);
         }
         sent = author.core.entries();
         let changes_per_second = count as f64 / took.as_secs_f64();
@@ -117,7 +154,7 @@ pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
             published += 1;
             author.step();
             for change in chunks(&author, sent)? {
-                single.push(receive(&mut receiver, signer.office(), change));
+                single.push(receive(&mut receiver, sender, change));
             }
             sent = author.core.entries();
         }

@@ -2,9 +2,9 @@
 //! progress goes to stderr.
 //!
 //! ```sh
-//! cargo run --release --example bench               # all of it, some minutes
-//! cargo run --release --example bench -- propagate --receivers 10
-//! cargo run --release --example bench -- large edits --beside ../before/target/release/fasti
+//! cargo run --profile dist --example bench          # all benchmarks; over an hour
+//! cargo run --profile dist --example bench -- propagate --receivers 10
+//! cargo run --profile dist --example bench -- large edits --beside ../before/target/release/fasti
 //! ```
 //! Figures depend on the machine, so each run measures the machine as well: what a sync of its disk and
 //! an HTTP request cost.
@@ -12,6 +12,7 @@
 mod caldav;
 mod decades;
 mod deliver;
+mod floor;
 mod growth;
 mod in_process;
 mod large;
@@ -47,6 +48,9 @@ struct Args {
     /// Changes that a fresh node has to get, or that are backed up; repeat for several [default: 10000 and 100000]
     #[arg(long, value_name = "N")]
     changes: Vec<u64>,
+    /// Simulated offices, from 31 to 360; repeat for several
+    #[arg(long, value_name = "N", default_values = ["40", "100", "300"])]
+    offices: Vec<usize>,
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
     edits: u64,
@@ -61,10 +65,12 @@ enum What {
     Propagate,
     /// 10,000 publications, each its own change, until all nodes show all
     Burst,
-    /// Propagate and burst beside NATS JetStream with SQLite receivers; needs nats-server and Python
+    /// Propagate and burst beside NATS JetStream with SQLite receivers, and their lower bounds; needs nats-server and Python
     Nats,
     /// Network bytes of an edit and of a publication among 40 offices; up to 15 minutes
     Traffic,
+    /// Network bytes of an edit in the simulator; 300 offices take several minutes
+    Simulated,
     /// Bytes written to disk for each publication
     Disk,
     /// A fresh node gets everything
@@ -148,6 +154,11 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Traffic) {
         note("traffic", traffic::network(fasti).context("traffic")?);
+    }
+    if wants(What::Simulated) {
+        let all: anyhow::Result<Vec<Value>> =
+            args.offices.iter().map(|n| traffic::simulated(*n)).collect();
+        note("simulated", json!(all.context("simulated")?));
     }
     if wants(What::Disk) {
         note("disk", traffic::disk(fasti).context("disk")?);

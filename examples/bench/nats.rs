@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use fasti_tests::{Fasti, free_port, wait_for};
 use serde_json::{Value, json};
 
+use crate::floor;
 use crate::network::{self, round};
 
 const ROUNDS: usize = 3;
@@ -30,7 +31,11 @@ pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> 
         let rate = number(&network::burst(fasti, receivers)?["events_per_second"])?;
         latencies.push(p50 / number(&nats["p50_ms"])?);
         rates.push(rate / number(&nats["events_per_second"])?);
-        rounds.push(json!({ "fasti": { "p50_ms": p50, "events_per_second": rate }, "nats": nats }));
+        rounds.push(json!({
+            "fasti": { "p50_ms": p50, "events_per_second": rate },
+            "nats": nats,
+            "floor": { "p50_ms": floor::relay(receivers)?, "burst": floor::burst(receivers)? },
+        }));
     }
     Ok(json!({
         "receivers": receivers,

@@ -10,8 +10,8 @@ use fasti_store::{CACHE_BYTES, Store};
 use fasti_tests::{Api, Cluster, Fasti, Node};
 use serde_json::{Value, json};
 
-const PUBLISHES: u64 = 300;
-const BURST: u64 = 10_000;
+pub(crate) const PUBLISHES: u64 = 300;
+pub(crate) const BURST: u64 = 10_000;
 const MISSED: u64 = 1_000;
 /// Publications in one request of a burst.
 const BATCH: u64 = 100;

@@ -1,9 +1,11 @@
 //! Bytes on the network and on disk for one change.
 
+use std::path::Path;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use fasti_sim::{Options, Scenario, Stats};
 use fasti_tests::{Cluster, Fasti, Node, wait_for};
 use serde_json::{Value, json};
 
@@ -16,6 +18,33 @@ const PUBLICATIONS: u32 = 1_000;
 
 /// Long enough for receipts and for the notices that do not wait for a round.
 const AFTERMATH: Duration = Duration::from_secs(20);
+
+/// Bytes per ordinary edit in a simulated network, with one edit every 30 seconds for two round intervals. Includes
+/// the rounds of acknowledgments, and excludes what the network sends without edits.
+pub(crate) fn simulated(offices: usize) -> anyhow::Result<Value> {
+    let run = |scenario: &Scenario| -> anyhow::Result<Stats> {
+        let outcome = fasti_sim::run(scenario, 1, Options::default());
+        outcome.result.map_err(|failure| anyhow::anyhow!("{failure}"))?;
+        Ok(outcome.stats)
+    };
+    let file = "../crates/sim/scenarios/large/edits.toml";
+    let mut scenario = Scenario::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join(file))?;
+    let interval = 15 * offices as u64;
+    (scenario.offices, scenario.seconds) = (offices, 2 * interval);
+    scenario.heal_seconds = interval + 300;
+    let busy = run(&scenario)?;
+    scenario.seconds = busy.simulated_us / 1_000_000;
+    scenario.clients.edit_every_ms = 0;
+    let idle = run(&scenario)?;
+    let bytes = (busy.bytes - idle.bytes) / busy.edits;
+    Ok(json!({
+        "offices": offices,
+        "edits": busy.edits,
+        "bytes_per_edit": bytes,
+        "bytes_per_edit_and_office": bytes / offices as u64,
+        "of_which_notices": (busy.notices - idle.notices) / busy.edits,
+    }))
+}
 
 /// Bytes sent in a network of 40 offices, including heartbeats, without TCP and Noise framing.
 pub(crate) fn network(fasti: &Fasti) -> anyhow::Result<Value> {
