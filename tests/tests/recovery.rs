@@ -118,6 +118,9 @@ fn failed_attempts_explain_themselves_and_can_be_repeated() {
     // Without a peer the node has none of the log, and says so.
     cluster.nodes[0].stop().unwrap();
     let mut node = Node::new(&fasti(), "Denver", &dir);
+    let backups = cluster.root().join("backups");
+    fs::create_dir(&backups).unwrap();
+    node.run_with(&["--http", "127.0.0.1:0", "--backup-dir", backups.to_str().unwrap()]);
     node.start().unwrap();
     let ready = node.api().ask("GET", "/readyz", &[], "").unwrap();
     assert!(
@@ -125,4 +128,12 @@ fn failed_attempts_explain_themselves_and_can_be_repeated() {
         "{}",
         ready.body
     );
+
+    // The first scheduled backup waits for the log.
+    cluster.nodes[0].start().unwrap();
+    wait_for("a backup", || Ok(!node.api().get("/v1/status")?["backups"]["last"].is_null()))
+        .unwrap();
+    let backup = fs::read_dir(&backups).unwrap().next().unwrap().unwrap().path();
+    let checked = says(&dir, &["restore", "--check", backup.to_str().unwrap()]);
+    assert!(checked.contains(" entries") && !checked.contains(" 0 entries"), "{checked}");
 }

@@ -65,6 +65,14 @@ pub fn require_rebuild() -> Write {
     Write { value: Some(REBUILDING.into()), ..require_catch_up() }
 }
 
+/// Whether the node of this disk was recovered from its key alone and is still fetching the log.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn is_rebuilding(disk: &dyn Disk) -> Result<bool, DiskError> {
+    Ok(disk.get(Table::Meta, CATCHING_UP)?.is_some_and(|value| value == REBUILDING))
+}
+
 /// Whether the node of this disk was restored and has not caught up yet.
 ///
 /// # Errors

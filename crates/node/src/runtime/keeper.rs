@@ -23,6 +23,8 @@ use crate::folder::audit::AuditLog;
 use crate::folder::{backup, host, keys, trial};
 use schedule::Schedule;
 
+const REBUILD_POLL: Duration = Duration::from_secs(1);
+
 /// Where they are, and whose.
 struct Shelf {
     folder: PathBuf,
@@ -91,6 +93,10 @@ impl Shelf {
         if let Some(pause) = self.schedule.pause(last, now()) {
             service.update_schedule(|it| it.problem = None);
             return Ok(pause);
+        }
+        // A backup of part of the log would pass its check, and let complete older ones expire.
+        if fasti_core::backup::is_rebuilding(store)? {
+            return Ok(REBUILD_POLL);
         }
         let turn = service.lock().await;
         let (shelf, snapshot, key) = (Arc::clone(self), store.snapshot()?, keys::read(dir)?);
