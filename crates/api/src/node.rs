@@ -142,12 +142,14 @@ pub trait Node: Send + Sync + 'static {
 
     /// Asks a system whether it could be delivered to; gives what it answered, or why it could not.
     fn target_tested(&self, _: Arc<Subscription>) -> Tested {
-        Box::pin(async { Err("nobody is there".into()) })
+        Box::pin(async { Err("this node does not support deliveries".into()) })
     }
 
     /// Tries all that is asked of a system, and leaves nothing there.
     fn target_checked(&self, _: Arc<Subscription>) -> Checked {
-        Box::pin(async { vec![("it answers".into(), Err("nobody is there".into()))] })
+        Box::pin(async {
+            vec![("connect".into(), Err("this node does not support deliveries".into()))]
+        })
     }
 
     /// Begins a bundle: the same, and all that proves it, piece by piece as for [`Node::back_up`].

@@ -88,7 +88,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
             && calendars.merge_queue_mut().mark_failed(&uid, last_entry)
         {
             finished.alarms.push(format!(
-                "this version fails at merging event {uid:?}, which stays as it was; please report this: {problem}"
+                "this version cannot merge event {uid:?}, which is left unchanged; please report this: {problem}"
             ));
         }
     }

@@ -104,7 +104,7 @@ pub enum CommandError {
         problem: String,
     },
     /// It doesn't fit into one entry.
-    #[error("the event takes {size} bytes to store, and at most {max} fit{}", size_remedy(*max))]
+    #[error("the event takes {size} bytes to store, and the limit is {max}{}", size_remedy(*max))]
     TooLarge {
         /// Its size in bytes.
         size: usize,
@@ -132,7 +132,7 @@ pub enum CommandError {
     #[error("member {0:?} not found")]
     UnknownMember(String),
     /// It is for others to do.
-    #[error("only {who} {what}")]
+    #[error("only {who} can {what}")]
     Only {
         /// Who may.
         who: Who,
@@ -194,8 +194,7 @@ pub enum CommandError {
     },
     /// An activation would leave members behind.
     #[error(
-        "these offices have not advertised support for feature level {level}: {}. After activation they will see no \
-         later work, including removals of members, until they upgrade",
+        "these offices have not advertised support for feature level {level}: {}. After activation they will see no later changes, including removals of members, until they upgrade",
         offices.join(", ")
     )]
     OfficesOutdated {
@@ -258,7 +257,7 @@ impl fmt::Display for Who {
             Self::People(PersonRole::Editor) => "editors",
             Self::People(PersonRole::Approver) => "approvers",
             Self::People(PersonRole::Operator) => "operators",
-            Self::Others => "others",
+            Self::Others => "other users",
         })
     }
 }

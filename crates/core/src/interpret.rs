@@ -258,7 +258,7 @@ fn edit_current_version(
     let uid = target.uid();
     if let Some(problem) = calendars.documents().problem(log.graph(), uid) {
         return Err(CommandError::NotAllowed(format!(
-            "this version of the program fails at merging event {uid:?} ({problem}): upgrade this node, then edit it"
+            "this version of Fasti cannot merge event {uid:?} ({problem}): upgrade this node, then edit it"
         )));
     }
     schedule_input::normalize(target.fields(), &mut edits)?;

@@ -44,7 +44,7 @@ impl Paging {
     /// The requested limit, if any.
     pub(crate) fn limit(&self, max: usize) -> Result<Option<usize>, Problem> {
         if self.limit.is_some_and(|limit| !(1..=max).contains(&limit)) {
-            return Err(Problem::malformed(format!("limit is a number from 1 to {max}")));
+            return Err(Problem::malformed(format!("limit must be from 1 to {max}")));
         }
         Ok(self.limit)
     }

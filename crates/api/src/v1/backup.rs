@@ -38,7 +38,7 @@ pub(crate) struct CatchUpSkipped {
 }
 
 pub(crate) const SKIP_CATCH_UP: Doc = Doc::new("skipCatchUp", "Let a restored node deliver and grant bookings without catching up")
-    .details("Use this when no other office is reachable. The node may resend erased text or grant a time twice.");
+    .details("Use this when no other office is reachable. The node may resend erased text or double-book a resource.");
 
 pub(crate) async fn skip_catch_up(
     State(app): State<AppState>,

@@ -101,6 +101,6 @@ pub(crate) async fn resolve(
         "" => String::new(),
         uid => format!(" about event {uid:?}"),
     };
-    let done = audit::did(format!("decided conflict {conflict:?}{about}: {what}"));
+    let done = audit::did(format!("resolved conflict {conflict:?}{about}: {what}"));
     Ok((done, events::write_result(written)?))
 }

@@ -115,7 +115,9 @@ pub(crate) async fn events(
 ) -> Result<ImportResponse, Problem> {
     let EventFileQuery { calendar, dry_run, overwrite, time_zone, date_order, encoding } = query;
     if time_zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
-        return Err(Problem::malformed("time_zone is an IANA time zone, such as America/Denver"));
+        return Err(Problem::malformed(
+            "time_zone must be an IANA time zone, such as America/Denver",
+        ));
     }
     let mut options = Options::new(Subject::Events);
     options.default_zone = app.zone.name().to_owned();

@@ -241,7 +241,7 @@ impl Follower {
                 return Some(message);
             }
             let done = if self.changes.is_empty() { self.take().await } else { self.tell().await };
-            done.inspect_err(|error| tracing::debug!(%error, "a stream ends"))
+            done.inspect_err(|error| tracing::debug!(%error, "an event stream ended"))
                 .ok()
                 .filter(|goes_on| *goes_on)?;
         }

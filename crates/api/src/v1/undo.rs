@@ -82,10 +82,10 @@ pub(crate) async fn undo(
         true => (None, answer),
         false => {
             let whose = match undo.person.is_empty() {
-                true => "was done with the node's token".to_owned(),
-                false => format!("{:?} did", undo.person),
+                true => "made with the node's token".to_owned(),
+                false => format!("of {:?}", undo.person),
             };
-            let what = format!("undid what {whose} since {}", asked.since);
+            let what = format!("undid the edits {whose} since {}", asked.since);
             (Some(audit::did(what)), answer)
         }
     })

@@ -490,7 +490,7 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
             Some(_) => {
                 return Err(invalid(
                     "start",
-                    "expected a local date-time such as \"2024-04-01T00:00:00\", without zone (that goes into timeZone)",
+                    "expected a local date-time such as \"2024-04-01T00:00:00\", without an offset (set the zone in timeZone)",
                 ));
             }
         }
@@ -550,7 +550,7 @@ const CHECKS: &[Check] = &[
         |value| value.as_i64().is_some_and(|n| (0..=9).contains(&n)),
         "a number from 0 to 9",
     ),
-    ("sequence", |value| value.as_i64().is_some_and(|n| n >= 0), "a number from 0"),
+    ("sequence", |value| value.as_i64().is_some_and(|n| n >= 0), "a non-negative number"),
     ("recurrenceRules", is_array_of_objects, "an array of RecurrenceRule objects"),
     ("excludedRecurrenceRules", is_array_of_objects, "an array of RecurrenceRule objects"),
     ("recurrenceOverrides", is_map_of_objects, "an object of PatchObjects by local date-time"),
@@ -559,8 +559,8 @@ const CHECKS: &[Check] = &[
     ("participants", is_map_of_objects, "an object of Participant objects by id"),
     ("alerts", is_map_of_objects, "an object of Alert objects by id"),
     ("links", is_map_of_objects, "an object of Link objects by id"),
-    ("keywords", is_set, "an object of true by keyword"),
-    ("categories", is_set, "an object of true by category"),
+    ("keywords", is_set, "an object that maps each keyword to true"),
+    ("categories", is_set, "an object that maps each category to true"),
 ];
 
 fn is_local(value: &Value) -> bool {

@@ -117,7 +117,7 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
     }
     let is_own_key = |key: &OfficeId| *key == own || roster.succeeds(&own, key);
     if !is_admin && !is_own_key(&office) {
-        return Err(only(Who::Admins, "remove others"));
+        return Err(only(Who::Admins, "remove other offices"));
     }
     if is_admin && office == own {
         return Err(CommandError::NotAllowed(

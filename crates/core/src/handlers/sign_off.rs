@@ -83,7 +83,7 @@ fn select<'a>(
 ) -> Result<&'a PolicyVersion, CommandError> {
     let Some(current) = versions.current(log.graph(), policy) else {
         return Err(CommandError::NotAllowed(format!(
-            "policy {:?} has no version in force to sign off",
+            "policy {:?} has no version in effect to sign off",
             policy.policy
         )));
     };
@@ -92,7 +92,7 @@ fn select<'a>(
     let Some(digest) = digest.filter(|digest| digest != shown) else { return Ok(current) };
     versions.listed.iter().rev().find(|version| version.digest == digest).ok_or_else(|| {
         let problem = format!(
-            "{digest:?} is not an approved or published version of policy {:?}; version {shown} is in force",
+            "{digest:?} is not an approved or published version of policy {:?}; version {shown} is in effect",
             policy.policy
         );
         invalid("version", problem)

@@ -108,7 +108,7 @@ impl<'a> Target<'a> {
         if let Some(other) = event.get("uid").filter(|other| *other != uid) {
             return Err(invalid(
                 "uid",
-                format!("the event's uid is {other}, but it is put at {uid:?}"),
+                format!("the event's uid is {other}, but the request is for {uid:?}"),
             ));
         }
         check_condition(condition, self.current())?;

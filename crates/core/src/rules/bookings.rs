@@ -110,7 +110,7 @@ impl Times {
         }
         if let Some(Slot { start, end, .. }) = slots.iter().find(|slot| !slot.is_sound()) {
             let problem = format!(
-                "{start} to {end} can't be booked: it must end after it begins, and within 367 days"
+                "cannot book {start} to {end}: it must end after it begins, and within 367 days"
             );
             return Err(invalid("slots", problem));
         }

@@ -61,7 +61,7 @@ pub(crate) fn check_erasure(
 ) -> Result<(), CommandError> {
     if let Some(Hold { reason, .. }) = on_event(log, calendars, rules, uid).first() {
         return Err(CommandError::NotAllowed(format!(
-            "event {uid:?} must be kept: {reason}; an admin who ends that hold can erase it"
+            "event {uid:?} must be kept: {reason}; an admin must release the legal hold before erasing it"
         )));
     }
     match rules.calendar_holds().next() {

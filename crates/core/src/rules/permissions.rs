@@ -146,10 +146,12 @@ pub(crate) fn check_claim_change(
     }
     let (author, owner) = (log.name_of(&author), log.name_of(&owner));
     Err(CommandError::NotAllowed(if is_cancellation {
-        format!("only {author}, which booked, or {owner}, which owns the resource, gives that up")
+        format!(
+            "only {author}, which booked it, or {owner}, which owns the resource, can release this booking"
+        )
     } else {
         format!(
-            "only {author}, which booked, moves its booking; \"cancel\" gives it up, for the owner of the resource"
+            "only {author}, which booked it, can move this booking; the resource's owner can release it with \"cancel\""
         )
     }))
 }
@@ -161,7 +163,7 @@ pub(crate) fn check_decision(
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<(), CommandError> {
-    actor.require(PersonRole::Editor, "decide this")?;
+    actor.require(PersonRole::Editor, "resolve this conflict")?;
     // Only public events can be approved.
     let is_about_details = !matches!(conflict, Conflict::Moved { .. } | Conflict::Policy { .. });
     if let Some(uid) = conflict.event().filter(|_| is_about_details) {

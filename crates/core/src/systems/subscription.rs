@@ -191,13 +191,14 @@ impl Filter {
         for (name, values) in [("types", &self.types), ("calendars", &self.calendars)] {
             let bytes: usize = values.iter().map(String::len).sum();
             if values.len() > FILTER_VALUES_MAX || bytes > FILTER_BYTES_MAX {
-                let problem =
-                    format!("at most {FILTER_VALUES_MAX} of {FILTER_BYTES_MAX} bytes together");
+                let problem = format!(
+                    "expected at most {FILTER_VALUES_MAX} values of {FILTER_BYTES_MAX} bytes in total"
+                );
                 return Err(CommandError::Invalid { path: name.into(), problem });
             }
         }
         if self.offices.len() > FILTER_VALUES_MAX {
-            let problem = format!("at most {FILTER_VALUES_MAX}");
+            let problem = format!("expected at most {FILTER_VALUES_MAX} values");
             return Err(CommandError::Invalid { path: "offices".into(), problem });
         }
         Ok(())

@@ -195,7 +195,7 @@ pub(crate) fn free(
     let (id, start, end) = (bookings::find(calendars, &query.resource)?, query.from, query.to);
     // The limit on a slot's length also bounds the response.
     if !(Slot { start, end, occurrence: String::new() }).is_sound() {
-        return Err(invalid("to", "from and to are moments in order, at most 367 days apart"));
+        return Err(invalid("to", "to must be after from, by at most 367 days"));
     }
     let spans = bookings::register(calendars, &id)?.free(Span { start, end });
     Ok((id, spans.iter().map(free_view).collect()))

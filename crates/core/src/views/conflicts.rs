@@ -229,11 +229,11 @@ fn fork(log: &Replica, forked: &LogId, seq: u64) -> ConflictView {
         choices: vec![
             choice(
                 "both",
-                format!("{name} remains a member, and all its entries are kept (for admins)"),
+                format!("{name} remains a member, and all its entries are kept (admins only)"),
             ),
             choice(
                 "remove",
-                format!("{name} is permanently removed from the network (for admins)"),
+                format!("{name} is permanently removed from the network (admins only)"),
             ),
         ],
         title: name,

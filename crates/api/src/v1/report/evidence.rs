@@ -8,7 +8,7 @@ pub(super) fn heading(version: &VersionReport) -> String {
     format!(
         "{}{}, {} by {} at {}",
         version.version,
-        if version.current { " (in force)" } else { "" },
+        if version.current { " (in effect)" } else { "" },
         if version.approved { "approved" } else { "published" },
         signer(&version.by),
         utc(version.by.time)
@@ -39,7 +39,7 @@ pub(super) fn describe(evidence: &EvidenceView) -> String {
         evidence.person.as_ref().map(|person| format!("by {person}")),
         evidence.note.as_ref().map(|note| format!("with the note {note:?}")),
         evidence.entry.is_none().then(|| "(acknowledgment)".into()),
-        evidence.cut_off.then(|| "(CUT OFF by its removal)".into()),
+        evidence.cut_off.then(|| "(VOIDED by the office's removal)".into()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }

@@ -26,7 +26,7 @@ pub(super) fn html(report: &ReportView) -> String {
         out,
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width\"><title>Policies as of {as_of}</title>\
-         <style>{STYLE}</style></head>\n<body><h1>Policies</h1>\n<p>As of {as_of}. Made at {made} by {name}.</p>\n\
+         <style>{STYLE}</style></head>\n<body><h1>Policies</h1>\n<p>As of {as_of}. Created at {made} by {name}.</p>\n\
          <p>Network <code>{network}</code></p>\n",
         as_of = escaped(&as_of_words(report)),
         made = utc(report.made),
@@ -41,13 +41,15 @@ pub(super) fn html(report: &ReportView) -> String {
     }
     if !report.erased.is_empty() {
         let all = report.erased.iter().map(|it| format!("<li>{}</li>", escaped(&erased(it))));
-        let _ = writeln!(out, "<h2>Erased by then</h2>\n<ul>{}</ul>", all.collect::<String>());
+        let _ = writeln!(out, "<h2>Erased events</h2>\n<ul>{}</ul>", all.collect::<String>());
     }
     if !report.heads.is_empty() {
         let heads: Vec<String> = report.heads.iter().map(ToString::to_string).collect();
         let under = heads.join(" ");
-        let _ =
-            writeln!(out, "<h2>Entries</h2>\n<p>All of this lies under <code>{under}</code></p>");
+        let _ = writeln!(
+            out,
+            "<h2>Entries</h2>\n<p>This report covers these log entries and their ancestors: <code>{under}</code></p>"
+        );
     }
     out.push_str("</body></html>\n");
     out
@@ -107,19 +109,18 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
     }
     let held = policy.holders.len() - missing(policy).count();
     if policy.versions.iter().any(|version| version.current) {
-        let _ = writeln!(out, "<p>Held by {held} of {} offices</p>", policy.holders.len());
+        let _ = writeln!(out, "<p>Received by {held} of {} offices</p>", policy.holders.len());
     } else if !policy.holders.is_empty() {
         let _ = writeln!(
             out,
-            "<table><caption>Held by {held} of {} offices</caption><thead><tr><th>Office</th><th>Holds it since, at the \
-             latest</th><th>Known by</th></tr></thead><tbody>",
+            "<table><caption>Received by {held} of {} offices</caption><thead><tr><th>Office</th><th>Received no later than</th><th>Evidence</th></tr></thead><tbody>",
             policy.holders.len()
         );
         for holder in &policy.holders {
             let (since, known_by) = match (holder.since, holder.entry) {
                 (Some(since), Some(entry)) => (utc(since), format!("<code>entry {entry}</code>")),
-                (Some(since), None) => (utc(since), "its signed word".into()),
-                (None, _) => ("<span class=\"missing\">not known</span>".into(), String::new()),
+                (Some(since), None) => (utc(since), "signed acknowledgment".into()),
+                (None, _) => ("<span class=\"missing\">not confirmed</span>".into(), String::new()),
             };
             let _ = writeln!(
                 out,
@@ -157,7 +158,7 @@ fn html_version(out: &mut String, version: &VersionReport) {
             out,
             "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>",
             escaped(&office_name(office)),
-            cell(office.received.as_ref(), Some("not known")),
+            cell(office.received.as_ref(), Some("not confirmed")),
             cell(office.confirmed.as_ref(), None),
             cell(office.signed_off.as_ref(), office.overdue.then_some("overdue"))
         );

@@ -16,14 +16,14 @@ const COLUMNS: usize = 80;
 /// The label of a continuation line.
 const INDENT: &str = "            ";
 
-const NO_RECEIPT: &str = "NOT KNOWN TO HOLD IT";
+const NO_RECEIPT: &str = "RECEIPT NOT CONFIRMED";
 
 /// The report for the terminal.
 pub fn text(report: &ReportView) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "Policies of network\n  {}", report.network);
     wrap(&mut out, "", &format!("as of {}", as_of_words(report)));
-    wrap(&mut out, "", &format!("made at {} by {}", utc(report.made), report.name));
+    wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
     for policy in &report.policies {
         let view = &policy.policy;
         let title = format!("{}  {}  ({})", view.policy, content(policy, "title"), state(policy));
@@ -77,11 +77,11 @@ pub fn text(report: &ReportView) -> String {
         let _ = writeln!(out, "\n{NO_POLICY}");
     }
     if !report.erased.is_empty() {
-        out.push_str("\nerased by then\n");
+        out.push_str("\nerased events\n");
     }
     report.erased.iter().for_each(|it| wrap(&mut out, "  ", &erased(it)));
     if !report.heads.is_empty() {
-        out.push_str("\nas of the entries\n");
+        out.push_str("\nas of these log entries\n");
     }
     report.heads.iter().for_each(|head| wrap(&mut out, "  ", &head.to_string()));
     clean(&out)
@@ -92,7 +92,7 @@ fn holders(out: &mut String, policy: &PolicyReport) {
         return;
     }
     let held = policy.holders.len() - missing(policy).count();
-    let _ = writeln!(out, "  held by   {held} of {} offices", policy.holders.len());
+    let _ = writeln!(out, "  received  by {held} of {} offices", policy.holders.len());
     // The version in force lists the same offices.
     if policy.versions.iter().any(|version| version.current) {
         return;
@@ -100,10 +100,10 @@ fn holders(out: &mut String, policy: &PolicyReport) {
     for holder in &policy.holders {
         let since = match (holder.since, holder.entry) {
             (Some(since), Some(_)) => {
-                format!("since {} at the latest, shown by a later entry", utc(since))
+                format!("no later than {}, shown by a later entry", utc(since))
             }
             (Some(since), None) => {
-                format!("since {} at the latest, by its acknowledgment", utc(since))
+                format!("no later than {}, shown by its acknowledgment", utc(since))
             }
             (None, _) => NO_RECEIPT.into(),
         };

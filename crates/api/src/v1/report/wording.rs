@@ -111,7 +111,7 @@ fn field_name(path: &str) -> Option<&str> {
 pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> String {
     let names: BTreeSet<&str> = paths.filter_map(field_name).collect();
     match names.is_empty() {
-        true => "its form".into(),
+        true => "metadata".into(),
         false => names.into_iter().collect::<Vec<_>>().join(", "),
     }
 }
@@ -206,6 +206,6 @@ mod tests {
         let paths =
             ["@type", "title", "fasti:policy/payload/budget", "start", "fasti:policy/start"];
         assert_eq!(field_names(paths.into_iter()), "budget, start, title");
-        assert_eq!(field_names(["@type"].into_iter()), "its form");
+        assert_eq!(field_names(["@type"].into_iter()), "metadata");
     }
 }

@@ -37,7 +37,7 @@ impl Direction {
         options: &mut Map<String, Value>,
     ) -> Result<(), Problem> {
         if !is_calendar(url) {
-            return Err(invalid("direction", "only a synced calendar has a choice of direction"));
+            return Err(invalid("direction", "only a synced calendar can have a direction"));
         }
         options.shift_remove("direction");
         options.extend((self != Self::Both).then(|| ("direction".to_owned(), json!(self))));

@@ -68,7 +68,7 @@ pub(super) fn guest(
         ],
         choices: vec![
             choice(Value::Null, format!("{name} stays removed")),
-            choice(edited, format!("{name} takes part, as edited")),
+            choice(edited, format!("{name} remains a participant, as edited")),
         ],
         ..base(log, calendars, uid, ConflictKind::Field, problem)
     })
@@ -126,13 +126,14 @@ pub(super) fn orphan(
         mover.map(|at| conflict_value(log, at, start, "changed the schedule of the series")),
     ];
     let nearest = fasti_calendar::nearest(&event, id).map(|start| {
-        choice(start.to_string(), format!("what was changed holds for the occurrence of {start}"))
+        choice(start.to_string(), format!("apply the change to the occurrence at {start}"))
     });
     let others = [
         choice(DROP, "keep the series as it is, and discard the changed occurrence"),
         choice(ADD, "keep the changed occurrence in addition to the series"),
     ];
-    let problem = format!("its occurrence of {id} was changed while somebody moved the series");
+    let problem =
+        format!("the occurrence at {id} was changed while another office moved the series");
     ConflictView {
         values: values.into_iter().flatten().collect(),
         choices: nearest.into_iter().chain(others).collect(),
@@ -152,19 +153,20 @@ pub(super) fn moved(
     let (room, booker) = (&register.description().name, log.name_of(office));
     let (path, value) = moved::moved_field(log, calendars, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
-        ("cancelled", format!("{room} is given up"))
+        ("canceled", format!("{room} is released"))
     } else {
         ("moved", format!("{room} is booked for the event's current time"))
     };
     let deciders = format!("for {booker}, and the owner of {room}");
     let mover = log.name_of(&log.graph().author(at));
-    let problem = format!("{mover} {action} it, which {room} doesn't follow: {booker} booked that");
+    let problem =
+        format!("{mover} {action} the event, but {booker}'s booking of {room} did not change");
     Some(ConflictView {
         resource: room.clone(),
         values: vec![conflict_value(log, at, value, action)],
         choices: vec![
             choice("follow", format!("{effect} ({deciders})")),
-            choice("cancel", format!("{room} is given up; the event stays as it is ({deciders})")),
+            choice("cancel", format!("{room} is released; the event stays as it is ({deciders})")),
         ],
         ..base(log, calendars, uid, ConflictKind::Moved, problem)
     })

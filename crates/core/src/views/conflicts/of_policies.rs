@@ -63,11 +63,12 @@ fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
     }
     let versions = policy.approved.iter().map(|approved| {
         let version = &approved.version;
-        let effect =
-            format!("version {version} shows, and is approved by your office (for approvers)");
+        let effect = format!(
+            "your office approves version {version}, and calendars show it (approvers only)"
+        );
         choice(version.clone(), effect)
     });
-    versions.chain([choice("withdraw", "no version remains approved (for approvers)")]).collect()
+    versions.chain([choice("withdraw", "no version remains approved (approvers only)")]).collect()
 }
 
 /// The fields in which the working copy and the approved versions are not all equal.

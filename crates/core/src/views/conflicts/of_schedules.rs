@@ -27,7 +27,7 @@ pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str
         is_policy |= Policy::of(&time.schedule).is_some();
         let summary = summary(&time.schedule);
         let source = match time.writer {
-            Some(at) => format!("as {} meant it", author(log, at)),
+            Some(at) => format!("as set by {}", author(log, at)),
             None => "combining both".into(),
         };
         choices.push(choice(time.name, format!("it is {summary}, {source}")));
@@ -38,7 +38,7 @@ pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str
     } else if id.is_empty() {
         "concurrent edits gave it a schedule that no office wrote".into()
     } else {
-        format!("concurrent edits gave its occurrence of {id} a time that no office wrote")
+        format!("concurrent edits gave the occurrence at {id} a time that no office wrote")
     };
     ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
 }
@@ -63,7 +63,7 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
             None => "split".into(),
         };
         values.push(side(log, at, following.as_ref().unwrap_or(&outcome.time.schedule), &summary));
-        let mut effect = format!("it is {summary}, as {} meant it", author(log, at));
+        let mut effect = format!("it is {summary}, as set by {}", author(log, at));
         if !outcome.removed.is_empty() {
             effect += "; the other office's continuation is deleted";
         }
@@ -83,7 +83,7 @@ pub(super) fn dropped(
     let prefix = overrides::prefix(id).len();
     let patch: Flat =
         fields.into_iter().map(|(path, leaf)| (path[prefix..].into(), leaf)).collect();
-    let problem = format!("its occurrence of {id} was canceled while another office edited it");
+    let problem = format!("the occurrence at {id} was canceled while another office edited it");
     let view = base(log, calendars, uid, ConflictKind::Cancelled, problem);
     Some(ConflictView {
         title: format!("{} ({})", view.title, id.get(..10).unwrap_or(id)),
@@ -105,7 +105,7 @@ fn side(log: &Replica, at: Index, schedule: &Object, summary: &str) -> ConflictV
     let [start, end] = span.map_or([None; 2], |(start, end)| [Some(start), Some(end)]);
     let text = |time: Option<DateTime>| time.map(|time| time.to_string()).unwrap_or_default();
     let value = json!({ "start": text(start), "end": text(end), "summary": summary });
-    conflict_value(log, at, value, "meant this time")
+    conflict_value(log, at, value, "set this time")
 }
 
 /// A schedule in words.
@@ -128,7 +128,7 @@ fn summary(event: &Object) -> String {
     parts.extend(rules.take(LISTED_MAX).map(rule_summary));
     let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
     let exceptions = listed(overrides.filter_map(|(id, patch)| match patch["start"].as_str() {
-        _ if patch[EXCLUDED] == true => Some(format!("not {id}")),
+        _ if patch[EXCLUDED] == true => Some(format!("except {id}")),
         start => Some(format!("{id} moved to {}", start?)),
     }));
     parts.extend(Some(exceptions).filter(|text| !text.is_empty()));
@@ -138,7 +138,7 @@ fn summary(event: &Object) -> String {
 fn rule_summary(rule: &Value) -> String {
     let mut text = rule["frequency"].as_str().unwrap_or("recurring").to_owned();
     if let Some(interval) = rule["interval"].as_u64().filter(|interval| *interval > 1) {
-        text += &format!(" (1 in {interval})");
+        text += &format!(" (interval {interval})");
     }
     let days = rule["byDay"].as_array().into_iter().flatten().take(7);
     let days: Vec<String> =
