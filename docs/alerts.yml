@@ -1,4 +1,4 @@
-# Prometheus rules for Fasti: see operations.md for what to do about each.
+# Prometheus alert rules for Fasti. See operations.md for troubleshooting.
 groups:
   - name: fasti
     rules:
@@ -7,28 +7,28 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The node at {{ $labels.instance }} doesn't answer"
-          description: "journalctl -u fasti says why it ended. People there can't work with the calendar; other offices can."
+          summary: "The node at {{ $labels.instance }} is not responding"
+          description: "Check `journalctl -u fasti`. This office's users cannot use the calendar; other offices are not affected."
       - alert: FastiNotAdmitted
         expr: fasti_admitted == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No member admits the office at {{ $labels.instance }} any more"
-          description: "fasti status says who refuses it, and what to do."
+          summary: "All members refuse the key of the office at {{ $labels.instance }}"
+          description: "The office was removed, or its key was rotated. Run `fasti status` for the remedy."
       - alert: FastiSystemDoesNotConfirm
         expr: fasti_deliveries_oldest_seconds > 900
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.system }} has not confirmed a change for {{ $value | humanizeDuration }}"
-          description: "fasti system list says what it answers."
+          description: "Run `fasti system deliveries` to see the error."
       - alert: FastiDeliveriesGivenUp
         expr: fasti_deliveries_dead > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} deliveries to {{ $labels.system }} were dead-lettered"
-          description: "Mend the system, then: fasti system replay"
+          description: "Fix the external system, then run `fasti system replay {{ $labels.system }}`."
       - alert: FastiSystemOff
         expr: fasti_system_active == 0
         for: 30m
@@ -40,8 +40,8 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "what is changed at {{ $labels.system }} can't be read, or not all of it"
-          description: "fasti system show {{ $labels.system }}"
+          summary: "Some or all changes in {{ $labels.system }} cannot be imported"
+          description: "Run `fasti system show {{ $labels.system }}` to see the error."
       - alert: FastiMemberAway
         expr: fasti_member_connected == 0
         for: 1h
@@ -49,46 +49,51 @@ groups:
         annotations:
           summary: "{{ $labels.office }} has been unreachable for an hour"
       - alert: FastiMemberBehind
-        # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as away.
+        # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as offline.
         expr: >-
           fasti_member_behind_entries > 0 and on (office, instance) fasti_member_connected == 1
           and on (instance) count by (instance) (fasti_member_connected) < 30
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.office }} is connected, and {{ $value }} entries behind"
+          summary: "{{ $labels.office }} is connected but {{ $value }} entries behind"
       - alert: FastiConflicts
         expr: fasti_conflicts > 0
         for: 4h
         labels: {severity: info}
         annotations:
-          summary: "{{ $value }} conflicts wait for a person: fasti conflicts"
+          summary: "{{ $value }} conflicts need a decision"
+          description: "Resolve them in the web UI or with `fasti conflicts`."
       - alert: FastiFork
         expr: fasti_forks > 0
         labels: {severity: critical}
         annotations:
-          summary: "An office signed two histories: a copied data directory, a restored backup, or a stolen key"
+          summary: "An office's log has forked"
+          description: "Its data directory was copied or restored, or its key was stolen. Run `fasti conflicts` at an admin office."
       - alert: FastiClock
         expr: abs(fasti_clock_ahead_seconds) > 300
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "This machine's clock is {{ $value | humanizeDuration }} ahead of other offices': set it, or nothing can be written here"
+          summary: "The clock at {{ $labels.instance }} differs from other offices' clocks by {{ $value | humanizeDuration }}"
+          description: "Synchronize it with NTP. A wrong clock can block writes."
       - alert: FastiUpgrade
         expr: fasti_deferred_entries > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Others write what this version can't read: upgrade this node"
+          summary: "The node at {{ $labels.instance }} has entries that need a newer version"
+          description: "Upgrade Fasti on this node."
       - alert: FastiBackupOverdue
         expr: time() - fasti_backup_last_timestamp_seconds > 2 * fasti_backup_interval_seconds
         for: 1h
         labels: {severity: critical}
         annotations:
-          summary: "There is no good backup of the node at {{ $labels.instance }}, or none of late"
-          description: "fasti status says why."
+          summary: "The node at {{ $labels.instance }} has no recent verified backup"
+          description: "Run `fasti status` to see the error."
       - alert: FastiDiskFails
         expr: increase(fasti_commit_failures_total[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The disk refused to store something"
+          summary: "Database writes are failing at {{ $labels.instance }}"
+          description: "Check the disk and its free space, and run `fasti doctor`."
