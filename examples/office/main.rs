@@ -33,16 +33,16 @@ use secrets::Secrets;
 use store::Store;
 use web::{Chaos, Office};
 
-/// Shows how an office's own system works with Fasti: takes deliveries, and posts changes.
+/// An example of an office's own system: it receives deliveries from Fasti and posts changes.
 #[derive(Debug, Parser)]
 struct Args {
-    /// Where to listen; port 0 picks a free one. The URL is printed once it listens
+    /// Listen address; port 0 picks a free port. The URL is printed at startup
     #[arg(long, default_value = "127.0.0.1:8400", value_name = "ADDR")]
     listen: String,
-    /// The database
+    /// The database file
     #[arg(long, default_value = "office.db", value_name = "FILE")]
     db: PathBuf,
-    /// The subscription's secret; with a comma, several of which each is good
+    /// The subscription's signing secret, or several separated by commas
     #[arg(
         long,
         env = "FASTI_SECRET",
@@ -52,22 +52,22 @@ struct Args {
         value_name = "whsec_…"
     )]
     secret: Vec<Secret>,
-    /// A file with such secrets, one a line; read again where a signature is by none that is known
+    /// A file with one secret per line; reloaded when a signature matches no known secret
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// The folder of the node that changes are posted to
+    /// The data directory of the node to post changes to
     #[arg(long, value_name = "DIR", conflicts_with_all = ["node", "token_file"])]
     dir: Option<PathBuf>,
-    /// The node's HTTP API, in place of its folder
+    /// The node's URL, instead of --dir
     #[arg(long, value_name = "http://…", requires = "token_file")]
     node: Option<String>,
-    /// A file with the node's token
+    /// A file that contains the node's token
     #[arg(long, value_name = "FILE", requires = "node")]
     token_file: Option<PathBuf>,
-    /// How many of the deliveries fail, from 0 to 1: half of those before they are applied, half only say so
+    /// The fraction of deliveries to fail, from 0 to 1; half fail before they are applied, and half after
     #[arg(long, default_value_t = 0.0, value_parser = share, value_name = "SHARE")]
     fail_rate: f64,
-    /// How long to wait before each answer to a delivery
+    /// Delay before each response to a delivery
     #[arg(long, default_value_t = 0, value_name = "MS")]
     delay_ms: u64,
 }
@@ -91,7 +91,7 @@ pub(crate) async fn main() -> ExitCode {
 async fn run(args: Args) -> anyhow::Result<()> {
     let secrets = Secrets::new(args.secret, args.secret_file)?;
     let store = Store::open(&args.db)
-        .with_context(|| format!("{} can't be opened as a database", args.db.display()))?;
+        .with_context(|| format!("cannot open the database {}", args.db.display()))?;
     let office = Office {
         secrets,
         store,
@@ -101,7 +101,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
     };
     let listener = TcpListener::bind(&args.listen)
         .await
-        .with_context(|| format!("can't listen at {}; try --listen 127.0.0.1:0", args.listen))?;
+        .with_context(|| format!("cannot listen on {}; try --listen 127.0.0.1:0", args.listen))?;
     println!("http://{}", listener.local_addr()?);
     web::serve(listener, Arc::new(office)).await
 }

@@ -32,16 +32,15 @@ impl Node {
 
     fn file(&self) -> anyhow::Result<NodeFile> {
         match self {
-            Self::Folder(dir) => {
-                NodeFile::read(dir).with_context(|| format!("no node runs in {}", dir.display()))
-            }
+            Self::Folder(dir) => NodeFile::read(dir)
+                .with_context(|| format!("no node is running in {}", dir.display())),
             Self::At { url, token_file } => Ok(NodeFile {
                 http: url.trim_end_matches('/').to_owned(),
                 socket: None,
                 address: None,
                 certificate: None,
                 token: std::fs::read_to_string(token_file)
-                    .with_context(|| format!("{} can't be read", token_file.display()))?
+                    .with_context(|| format!("cannot read {}", token_file.display()))?
                     .trim()
                     .to_owned(),
                 listen: Vec::new(),

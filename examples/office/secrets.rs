@@ -35,7 +35,7 @@ impl Secrets {
             return Ok(());
         };
         let text = std::fs::read_to_string(file)
-            .with_context(|| format!("{} can't be read", file.display()))?;
+            .with_context(|| format!("cannot read {}", file.display()))?;
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
         let secrets: Result<_, _> = lines.map(Secret::from_text).collect();
         self.take(secrets.with_context(|| file.display().to_string())?);

@@ -60,14 +60,14 @@ impl Store {
         let written = Arc::clone(&database);
         let thread = std::thread::Builder::new().name("writer".into());
         let writer = thread.spawn(move || write(&written, &taken));
-        let writer = writer.context("no thread for the database")?;
+        let writer = writer.context("cannot start the database thread")?;
         Ok(Self { orders: Some(orders), writer: Some(writer), database })
     }
 
     /// Applies a delivery unless that version of the event, or a newer one, is there; answers once that is durable.
     pub(crate) async fn apply(&self, delivery: Box<Delivery>) -> Answer {
         let gone =
-            || Arc::new(anyhow::anyhow!("the database's thread has ended; restart the office"));
+            || Arc::new(anyhow::anyhow!("the database thread has stopped; restart this program"));
         let (answer, answered) = oneshot::channel();
         let orders = self.orders.as_ref().ok_or_else(gone)?;
         orders.send(Order { delivery, answer }).map_err(|_| gone())?;

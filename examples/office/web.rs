@@ -87,14 +87,14 @@ async fn deliver(State(office): State<Arc<Office>>, headers: HeaderMap, body: By
     let failure = office.chaos.failure();
     if failure == Some(Failure::BeforeApplied) {
         counts.failed.fetch_add(1, Relaxed);
-        return (StatusCode::SERVICE_UNAVAILABLE, "fails at random").into_response();
+        return (StatusCode::SERVICE_UNAVAILABLE, "simulated failure").into_response();
     }
     let stored = match office.store.apply(delivery).await {
         Ok(stored) => stored,
         Err(error) => {
             counts.failed.fetch_add(1, Relaxed);
             anstream::eprintln!("error: {error:#}");
-            let problem = format!("it can't be stored: {error:#}");
+            let problem = format!("cannot store the delivery: {error:#}");
             return (StatusCode::INTERNAL_SERVER_ERROR, problem).into_response();
         }
     };
@@ -106,7 +106,8 @@ async fn deliver(State(office): State<Arc<Office>>, headers: HeaderMap, body: By
     count.fetch_add(1, Relaxed);
     if failure == Some(Failure::AfterApplied) {
         counts.failed.fetch_add(1, Relaxed);
-        return (StatusCode::BAD_GATEWAY, "applied it, and fails at random").into_response();
+        return (StatusCode::BAD_GATEWAY, "simulated failure after applying the delivery")
+            .into_response();
     }
     ([(CONTENT_TYPE, "application/json")], confirm(stored.version)).into_response()
 }

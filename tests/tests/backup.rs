@@ -77,7 +77,10 @@ fn a_restored_office_has_all_that_was_answered() {
     cluster.nodes[2].stop().unwrap();
     let elsewhere = cluster.root().join("elsewhere");
     let said = does(&elsewhere, &["restore", text(&file)]);
-    assert!(said.contains("fasti run --dir") && said.contains("two nodes with one key"), "{said}");
+    assert!(
+        said.contains("fasti run --dir") && said.contains("two nodes cannot share a key"),
+        "{said}"
+    );
     cluster.nodes[1] = Node::new(&fasti(), "Denver", &elsewhere);
     cluster.nodes[1].start().unwrap();
     assert_holds(cluster.nodes[1].api(), &before);

@@ -50,7 +50,7 @@ fn own_rooms_are_settled_at_once_and_others_soon() {
     assert!(late.contains("Lunch"), "{late}");
     wait_for("a decision", || Ok(state_of(&core, "Lunch")? == "displaced")).unwrap();
     let shown = says(&core, &["booking", "list", "Room 1", "--time-zone", "America/Denver"]);
-    assert!(shown.contains("displaced") && shown.contains("held by Core from"), "{shown}");
+    assert!(shown.contains("displaced") && shown.contains("booked by Core for"), "{shown}");
     assert!(shown.contains("free 2024-05-06"), "{shown}");
     assert!(says(&core, &["conflicts"]).contains("Lunch"));
     let free = says(

@@ -292,12 +292,14 @@ fn a_server_that_loses_all_events_cancels_none() {
     world.radicale.go_on().unwrap();
     world.radicale.make().unwrap();
     let shown = || fasti().prints(world.denver().dir(), &["system", "show", "Calendar"]);
-    world.wait_for("the problem", || shown().contains("12 events were gone there at once"));
+    world.wait_for("the problem", || {
+        shown().contains("12 events were deleted from the remote calendar")
+    });
     assert_eq!(event(world.core(), "policy-P3")["status"], "confirmed");
     fasti().prints(world.denver().dir(), &["system", "replay", "Calendar", "--since", "beginning"]);
     world.wait_for("all events there again", || all(&world));
     assert_eq!(event(world.core(), "policy-P3")["status"], "confirmed");
-    world.wait_for("the end of the problem", || !shown().contains("were gone there"));
+    world.wait_for("the end of the problem", || !shown().contains("were deleted"));
 }
 
 #[test]
@@ -384,10 +386,10 @@ impl World {
         backup.iter().for_each(|(path, bytes)| std::fs::write(path, bytes).unwrap());
         std::fs::remove_file(file(4)).unwrap();
         world.radicale.go_on().unwrap();
-        world.wait_for_problem("3 events went back");
+        world.wait_for_problem("3 events were reverted");
         world.cluster.nodes[1].stop().unwrap();
         world.cluster.nodes[1].start().unwrap();
-        world.wait_for_problem("3 events went back");
+        world.wait_for_problem("3 events were reverted");
         let dry_run = ["system", "resolve", "Calendar", "--keep", "remote", "--dry-run"];
         assert!(world.denver().call(&dry_run).unwrap().starts_with("4 events"));
         assert_eq!(world.policies::<5>(), ["New", "New", "cancelled", "Old", "New"]);
@@ -444,7 +446,7 @@ fn slow_emptying_is_held_across_a_restart() {
     world.cluster.nodes[1].start().unwrap();
     for at in 4..8 {
         delete(&world, at);
-        world.wait_for_problem(&format!("{} events were gone", at - 3));
+        world.wait_for_problem(&format!("{} events were deleted", at - 3));
     }
     world.wait_for_problem("4 recent deletions were already applied");
     assert_eq!(world.policies::<8>()[4..], ["Old"; 4]);
@@ -467,7 +469,7 @@ fn steady_emptying_cancels_nothing_at_the_default_polling_interval() {
         world.radicale.delete(&format!("policy-P{at}.ics")).unwrap();
         std::thread::sleep(std::time::Duration::from_millis(500));
     }
-    world.wait_for_problem("60 events were gone");
+    world.wait_for_problem("60 events were deleted");
     assert_eq!(world.policies::<60>(), ["Old"; 60]);
     world.resolve("fasti");
     assert!(world.there("policy-P0.ics").contains("SUMMARY:Old"));

@@ -23,8 +23,12 @@ fn the_agenda_tells_days_times_and_states_in_the_readers_zone() {
         ],
     );
     let undone = says(core, &["undo", "--since", "2020-01-01", "--preview"]);
-    assert!(undone.contains("would be cancelled"), "{undone}");
-    refuses(core, &["policy", "approve", "YSP"], "only others approve a change that you wrote");
+    assert!(undone.contains("would be canceled"), "{undone}");
+    refuses(
+        core,
+        &["policy", "approve", "YSP"],
+        "only other users can approve a change that you wrote",
+    );
     assert!(says(core, &["policy", "four-eyes", "off"]).contains("can approve their own changes"));
     says(core, &["policy", "approve", "YSP"]);
     edits_approved(
@@ -46,15 +50,15 @@ fn the_agenda_tells_days_times_and_states_in_the_readers_zone() {
     let agenda = says(core, &[&["agenda", "--time-zone", "America/Denver"], &range[..]].concat());
     // In Denver clocks changed weeks before: an hour later after Berlin's did.
     let wanted = "\
-Friday, 29 March 2024
+Friday, March 29, 2024
   02:00 - 03:00  Round  Hall  tentative
 
-Monday, 1 April 2024
+Monday, April 1, 2024
   all day        Youth sports  approved, change pending
   01:00 - 02:00  Round  Hall  tentative
   17:00          Report  to do
 
-Friday, 5 April 2024
+Friday, April 5, 2024
   15:30 - 16:30  Round  Hall  tentative
 
 times in America/Denver
@@ -103,7 +107,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
         ],
     );
     assert!(says(&denver, &["policy", "propose", "YSP"]).contains("state      proposed"));
-    refuses(&denver, &["policy", "approve", "YSP"], "only approvers approve policies");
+    refuses(&denver, &["policy", "approve", "YSP"], "only approvers can approve policies");
     refuses(&core, &["policy", "approve", "OTHER"], "not found");
     cluster.wait_until_equal().unwrap();
     let shown: Value =
@@ -194,8 +198,8 @@ fn compliance_reports_what_was_approved_and_who_has_it_and_who_has_not() {
     assert!(!holds("Boston").unwrap());
     let text = says(&core, &["report", "--policy", "YSP"]);
     assert!(text.contains("YSP  =Youth <sports>  (approved)"), "{text}");
-    assert!(text.contains("held by   2 of 3 offices"), "{text}");
-    assert!(text.contains("Boston: NOT KNOWN TO HOLD IT"), "{text}");
+    assert!(text.contains("received  by 2 of 3 offices"), "{text}");
+    assert!(text.contains("Boston: RECEIPT NOT CONFIRMED"), "{text}");
     assert!(text.contains("written   by Denver at "), "{text}");
     let csv = says(&core, &["report", "--format", "csv"]);
     assert!(
@@ -276,7 +280,7 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
         "by Denver",
         "YSP  Youth sports  (approved)",
         "by Core at",
-        "held by   2 of 2 offices",
+        "received  by 2 of 2 offices",
     ] {
         assert!(told.contains(part), "{part}: {told}");
     }
@@ -294,7 +298,7 @@ fn a_bundle_is_checked_where_there_is_no_node_and_tells_what_is_wrong_with_it() 
         &["report", "verify", &path("report.fasti"), "--network", &other],
         "belongs to another network",
     );
-    refuses(&empty, &["report", "verify", &path("nothing")], "can't be read");
+    refuses(&empty, &["report", "verify", &path("nothing")], "cannot read");
     for (name, change, why) in [
         ("short", (|it: &mut Vec<u8>| it.truncate(it.len() - 40)) as fn(&mut Vec<u8>), "truncated"),
         (

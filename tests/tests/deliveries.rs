@@ -67,8 +67,8 @@ fn each_office_s_system_gets_a_policy_and_every_office_sees_that() {
     // Those that go on are told once more when it is settled.
     let is_shown = || {
         let shown = fasti().prints(core.dir(), &["status", "--policy", "YSP-2024"]);
-        let reach = "held by 3 of 3 offices, confirmed by 2 of 3 systems";
-        Ok(shown.contains(reach) && shown.contains("not yet, due "))
+        let reach = "received by 3 of 3 offices, confirmed by 2 of 3 systems";
+        Ok(shown.contains(reach) && shown.contains("pending, queued "))
     };
     wait_for("the command line to show that", is_shown).unwrap();
     let boston = &cluster.nodes[2];

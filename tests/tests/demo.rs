@@ -15,7 +15,7 @@ fn a_meeting_moves_only_after_approval_and_is_reported() {
         "✔ every calendar now shows Thursdays at 14:00",
         "Mondays at 09:00 no 5 of 5 offices -",
         "Thursdays at 14:00 yes 5 of 5 offices Denver",
-        "✔ all frontiers are equal",
+        "✔ all nodes have the same data",
         "✔ every system has every event",
     ] {
         rest =

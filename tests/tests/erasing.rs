@@ -47,7 +47,7 @@ fn what_is_erased_is_in_no_folder_afterwards() {
         assert!(node.api().get(&path).is_err(), "{} shows it", node.name);
     }
     let listed = says(&boston, &["event", "erase"]);
-    assert!(listed.contains("destroyed") && !listed.contains("waits"), "{listed}");
+    assert!(listed.contains("destroyed") && !listed.contains("waiting"), "{listed}");
     let report = says(&boston, &["report"]);
     assert!(report.contains("1 event by Core"), "{report}");
     // Nor is it in what is made from now on.
@@ -84,7 +84,7 @@ fn what_is_held_of_a_person_is_told_and_erased() {
         "{told}"
     );
     let none = says(&core, &["report", "--person", "Kim Lee", "--to", "2024-01-01"]);
-    assert!(none.contains("nothing is held"), "{none}");
+    assert!(none.contains("has no records about"), "{none}");
 
     says(&core, &["event", "erase", "--person", "Kim Lee", "--yes"]);
     cluster.wait_until_equal().unwrap();
@@ -94,12 +94,19 @@ fn what_is_held_of_a_person_is_told_and_erased() {
     }
     let left = cluster.nodes[1].api().get("/v1/events/talk").unwrap();
     assert_eq!(left["participants"].as_object().unwrap().len(), 1, "{left}");
-    assert!(says(&denver, &["report", "--person", "Kim Lee"]).contains("nothing is held"));
+    assert!(says(&denver, &["report", "--person", "Kim Lee"]).contains("has no records about"));
 
     let said = says(&core, &["keep", "default", "7y", "--yes"]);
     assert!(said.contains("calendar default") && said.contains("7 years"), "{said}");
     let status = says(&core, &["status"]);
-    assert!(status.contains("nothing within a month"), "{status}");
+    assert!(status.contains("none within a month"), "{status}");
+    for unlimited in ["forever", "ever"] {
+        says(&core, &["keep", "default", "7y", "--yes"]);
+        assert_eq!(
+            says(&core, &["keep", "default", unlimited]),
+            "all calendars are kept forever\n"
+        );
+    }
 }
 
 #[test]

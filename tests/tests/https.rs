@@ -173,15 +173,15 @@ fn certificates_that_cannot_be_used_are_refused_with_a_remedy() {
     let half = |text: &str| text[..text.len() / 2].to_owned();
     let encrypted = key.replace("PRIVATE", "ENCRYPTED PRIVATE");
     let cases = [
-        (root.join("none"), pair.key.clone(), "check its name"),
-        (pair.certificate.clone(), root.join("none"), "check its name"),
-        (root.clone(), pair.key.clone(), "can't be read"),
-        (pair.certificate.clone(), other.key, "doesn't fit"),
+        (root.join("none"), pair.key.clone(), "check its path"),
+        (pair.certificate.clone(), root.join("none"), "check its path"),
+        (root.clone(), pair.key.clone(), "cannot read the certificate"),
+        (pair.certificate.clone(), other.key, "does not match"),
         (file("half", &half(&certificate)), pair.key.clone(), "copy the whole file"),
         (pair.certificate.clone(), file("half.key", &half(&key)), "copy the whole file"),
         (file("empty", ""), pair.key.clone(), "BEGIN CERTIFICATE"),
         (pair.key.clone(), pair.key.clone(), "BEGIN CERTIFICATE"),
-        (pair.certificate.clone(), pair.certificate.clone(), "no private key"),
+        (pair.certificate.clone(), pair.certificate.clone(), "no unencrypted PEM private key"),
         (pair.certificate.clone(), file("encrypted", &encrypted), "passphrase"),
         (
             pair.certificate,

@@ -40,13 +40,14 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
     let name = file.to_str().unwrap();
     std::fs::write(&file, FILE).unwrap();
 
-    let problem = format!("{name}:13: VFREEBUSY is no event, task or journal, and is not kept\n");
+    let problem =
+        format!("{name}:13: skipped VFREEBUSY: only events, tasks and journals are supported\n");
     assert_eq!(
         imports(&core, &[name, "--dry-run"], &problem),
-        "2 events can be imported: 2 new, 0 known before\n"
+        "2 events can be imported: 2 new, 0 existing\n"
     );
     let said = imports(&core, &[name, "--calendar", "other"], &problem);
-    assert_eq!(said, "2 events imported: 2 new, 0 known before\n");
+    assert_eq!(said, "2 events imported: 2 new, 0 existing\n");
     let again = fasti().says(&core, &["event", "import", name, "--json"]).unwrap();
     assert_eq!(again.status, 1);
     let error: Value = serde_json::from_str(&again.err).unwrap();
@@ -112,7 +113,7 @@ fn a_file_without_events_says_so() {
     );
     assert!(said.err.contains("has no event or task that could be imported"), "{}", said.err);
     let said = fasti().says(core, &["event", "import", "/no/such/file.ics"]).unwrap();
-    assert!(said.status == 1 && said.err.contains("can't be read"), "{}", said.err);
+    assert!(said.status == 1 && said.err.contains("cannot read"), "{}", said.err);
 }
 
 #[test]
@@ -121,7 +122,7 @@ fn an_unknown_zone_is_reported_books_no_room_and_is_repaired() {
     let core = cluster.nodes[0].dir();
     let file = tests_dir().join("cases/import/zone-unknown.ics");
     let said = fasti().says(core, &["event", "import", file.to_str().unwrap()]).unwrap();
-    assert_eq!((said.status, said.out.as_str()), (1, "1 event imported: 1 new, 0 known before\n"));
+    assert_eq!((said.status, said.out.as_str()), (1, "1 event imported: 1 new, 0 existing\n"));
     assert!(
         said.err.contains(":4: \"Budget hearing\": time zone \"Europe/Berlim\""),
         "{}",
@@ -157,10 +158,10 @@ fn a_long_list_of_policies_is_imported_once() {
     std::fs::write(&file, format!("Policy ID;Title;Start\n{rows}")).unwrap();
     let import = ["policy", "import", file.to_str().unwrap(), "--date-order", "dmy"];
     refuses(core, &import[..3], "set --date-order to dmy, mdy or ymd");
-    assert_eq!(says(core, &import), "250 policies imported: 250 new, 0 known before\n");
+    assert_eq!(says(core, &import), "250 policies imported: 250 new, 0 existing\n");
     let api = cluster.nodes[0].api();
     assert_eq!(api.event("policy-HB%20249").unwrap().unwrap()["start"], "2027-02-01T00:00:00");
-    assert_eq!(says(core, &import), "250 policies imported: 0 new, 250 known before\n");
+    assert_eq!(says(core, &import), "250 policies imported: 0 new, 250 existing\n");
     let events = api.get("/v1/events/policy-HB%20249/history").unwrap();
     assert_eq!(events["edits"].as_array().unwrap().len(), 1);
 }

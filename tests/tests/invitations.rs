@@ -383,7 +383,7 @@ fn the_text_lists_the_dates_of_a_rule_that_outlook_cannot_import() {
     assert_eq!(line(&office.last(GUEST), "RRULE"), rule.trim());
     let message = office.sink.messages_to(GUEST).remove(0);
     let text = MessageParser::default().parse(&message).unwrap().body_text(0).unwrap().into_owned();
-    for part in ["Outlook cannot import", " 2 March 2036", "15 March 2036", " 2 April 2036"] {
+    for part in ["Outlook cannot import", "March 2, 2036", "March 15, 2036", "April 2, 2036"] {
         assert!(text.contains(part), "{text}");
     }
 }

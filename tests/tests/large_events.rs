@@ -137,7 +137,7 @@ fn a_file_import_keeps_an_event_whose_attachments_are_too_large() {
     let four = ["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| attachment(data, 200_000)).concat();
     for (uid, lines, message) in [
         ("four", four, "replaced with a note"),
-        ("one", attachment("QUJD", 700_000), "a line of more than"),
+        ("one", attachment("QUJD", 700_000), "the line is longer than"),
     ] {
         std::fs::write(&file, single(uid, &lines)).unwrap();
         let output =

@@ -83,7 +83,7 @@ fn an_admin_is_warned_before_leaving_an_office_behind() {
 
     for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, 2)] {
         let output = fasti().says(&dir, args).unwrap();
-        assert!(output.err.contains("no later work, including removals"), "{output:?}");
+        assert!(output.err.contains("no later changes, including removals"), "{output:?}");
         assert_eq!(output.status, exit_status);
         assert_eq!(status(&denver)["level"]["active"], level);
     }
@@ -187,7 +187,7 @@ fn previous_release_left_behind_shows_all_later_work_once_upgraded() {
     cluster.wait_until_equal().unwrap();
     boston.api().publish("OLD", "2090-04-01", "Written by 0.1").unwrap();
     wait_for_event(denver, "policy-OLD");
-    assert!(says(denver.dir(), &["status"]).contains("Boston (0.1.0) cannot see new work"));
+    assert!(says(denver.dir(), &["status"]).contains("Boston (0.1.0) cannot see new changes"));
     assert!(boston.call(&["status"]).unwrap().contains("upgrade this node"));
     assert_eq!(boston.api().event("policy-NEW").unwrap(), None);
     assert_eq!(status(boston)["members"].as_array().unwrap().len(), 3);

@@ -203,7 +203,7 @@ fn people_are_told_once_what_waits_for_their_office() {
     fasti().prints(denver, &["policy", "propose", "YSP"]);
     let told = wait(1);
     assert!(
-        told.contains("Youth sports") && told.contains("Denver asks for your approval"),
+        told.contains("Youth sports") && told.contains("Denver requests your approval"),
         "{told}"
     );
     assert!(told.contains("/#/today"), "{told}");

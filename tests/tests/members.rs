@@ -29,7 +29,7 @@ fn a_removed_office_is_cut_off_at_once_and_gets_nothing_in_any_more() {
         .says(cluster.nodes[1].dir(), &["member", "remove", "--yes", "Boston"])
         .unwrap();
     assert_eq!(refused.status, 1);
-    assert!(refused.err.contains("only admins remove others"), "{}", refused.err);
+    assert!(refused.err.contains("only admins can remove other offices"), "{}", refused.err);
     let said = cluster
         .fasti()
         .call(cluster.nodes[0].dir(), &["member", "remove", "--yes", "Boston"])
@@ -169,7 +169,7 @@ fn an_office_goes_on_under_a_new_key() {
     let said = cluster.fasti().call(&dir, &["status"]).unwrap();
     let log = std::fs::read_to_string(restored.log()).unwrap();
     for text in [&refused.to_string(), &said, &log] {
-        assert!(text.contains("no member admits this office any more"), "{text}");
+        assert!(text.contains("no member accepts this office anymore"), "{text}");
         assert!(text.contains("Core (") || text.contains("Boston ("), "{text}");
     }
     assert_eq!(status(&cluster.nodes[1])["not_admitted"], json!(null));

@@ -153,13 +153,13 @@ fn a_published_calendar_is_followed_and_harms_nothing() {
         assert_eq!(titles(core), now);
     };
     server.publish(&[]);
-    problem("are gone there at once");
+    problem("disappeared from the feed at once");
     server.answer_with("<html>Please log in</html>");
     problem("not a complete calendar");
     server.answer_with("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:1\r\n");
     problem("not a complete calendar");
     server.shelf.lock().unwrap().is_endless = true;
-    problem("longer than");
+    problem("larger than");
     server.shelf.lock().unwrap().is_endless = false;
     server.publish(&holidays);
     wait("the holidays again", &all);

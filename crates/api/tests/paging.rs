@@ -221,9 +221,9 @@ fn a_page_continues_after_its_last_item_is_removed() {
 fn bad_paging_parameters_are_refused_by_name() {
     let node = TestNode::start();
     for (path, words) in [
-        ("/v1/members?limit=0", "limit is a number from 1 to 1000"),
-        ("/v1/report?limit=1001", "limit is a number from 1 to 1000"),
-        ("/v1/search?words=a&limit=51", "limit is a number from 1 to 50"),
+        ("/v1/members?limit=0", "limit must be from 1 to 1000"),
+        ("/v1/report?limit=1001", "limit must be from 1 to 1000"),
+        ("/v1/search?words=a&limit=51", "limit must be from 1 to 50"),
         ("/v1/members?after=!", "previous page"),
         ("/v1/search?words=a&after=x", "previous page"),
         ("/v1/report?format=csv&limit=1", "format=json"),

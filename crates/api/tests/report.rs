@@ -59,7 +59,7 @@ fn sign_off_refuses_bad_requests_by_name() {
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     assert_eq!(sign_off("YSP", "").status, 404);
     approve_policy(&node);
-    sign_off("YSP", r#"{"version":"0000"}"#).assert_problem(422, "invalid", "is in force");
+    sign_off("YSP", r#"{"version":"0000"}"#).assert_problem(422, "invalid", "is in effect");
     sign_off("YSP", r#"{"notes":"typo"}"#).assert_problem(422, "invalid", "\"note\"");
     assert_eq!(common::json(&node, "GET /v1/report?format=receipts", "").status, 400);
     assert_eq!(sign_off("YSP", "").json()["repeated"], false);
@@ -75,7 +75,7 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
     let text = flat_text(&node);
     for part in [
         "1 of 3 received, 0 confirmed by systems, 1 signed off; due 2020-05-01, 2 overdue",
-        "Boston: NOT KNOWN TO HOLD IT SIGN-OFF OVERDUE",
+        "Boston: RECEIPT NOT CONFIRMED SIGN-OFF OVERDUE",
         NOTE,
         "meeting Check-in: 09:00 America/Denver for 1h repeating FREQ=WEEKLY;BYDAY=MO except 2020-05-25",
         "deadline 2020-06-30 Budget <draft>",

@@ -68,13 +68,13 @@ pub enum Problem {
         max: u64,
     },
     /// A key of the overrides that is no local date-time, or no object beneath it.
-    #[error("recurrenceOverrides/{key}: expected a PatchObject by a local date-time")]
+    #[error("recurrenceOverrides/{key}: expected a PatchObject with a local date-time as its key")]
     Override {
         /// The key.
         key: String,
     },
     /// An override whose patch is refused; the occurrence is as the others.
-    #[error("recurrenceOverrides/{key}: the patch does not fit the event")]
+    #[error("recurrenceOverrides/{key}: the patch cannot be applied to the event")]
     Patch {
         /// The key.
         key: String,

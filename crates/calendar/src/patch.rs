@@ -8,13 +8,13 @@ use crate::Object;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     /// It goes into something that is no object, or is not there.
-    #[error("{pointer}: expected an object to hold it")]
+    #[error("{pointer}: expected its parent to be an object")]
     NoParent {
         /// The key of the patch.
         pointer: String,
     },
     /// Two of its keys are about the same place.
-    #[error("{pointer}: expected no other patch of a part of it, found {other}")]
+    #[error("{pointer}: expected no overlapping patch, found {other}")]
     Overlap {
         /// The key of the patch.
         pointer: String,

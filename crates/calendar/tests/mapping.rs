@@ -257,12 +257,12 @@ fn what_can_not_be_read_is_named_and_the_rest_is_there() {
     assert_eq!(
         problems,
         [
-            "line 1: BEGIN:VCALENDAR without its END",
-            "line 2: VFREEBUSY is no event, task or journal, and is not kept",
+            "line 1: BEGIN:VCALENDAR has no matching END",
+            "line 2: skipped VFREEBUSY: only events, tasks and journals are supported",
             "line 5: DTSTART is not a valid date: \"yesterday\"",
             "line 9: expected NAME:VALUE, found \"no line\"",
             "line 10: RRULE is not a valid rule: \"FREQ=SOMETIMES\"",
-            "line 15: BEGIN:VEVENT without its END",
+            "line 15: BEGIN:VEVENT has no matching END",
         ]
     );
     assert_eq!(contents.events.len(), 1);

@@ -284,9 +284,9 @@ fn what_is_wrong_takes_away_only_itself() {
             "duration: expected a duration such as \"P1D\" or \"PT1H30M\"",
             "recurrenceRules/1/frequency: expected one of \"yearly\", \"monthly\", \"weekly\", \"daily\", \
              \"hourly\", \"minutely\", \"secondly\", found \"fortnightly\"",
-            "recurrenceOverrides/2024-06-04T08:00:00: the patch does not fit the event",
-            "recurrenceOverrides/tomorrow: expected a PatchObject by a local date-time",
-            "recurrenceOverrides/2024-06-08T08:00:00: expected a PatchObject by a local date-time",
+            "recurrenceOverrides/2024-06-04T08:00:00: the patch cannot be applied to the event",
+            "recurrenceOverrides/tomorrow: expected a PatchObject with a local date-time as its key",
+            "recurrenceOverrides/2024-06-08T08:00:00: expected a PatchObject with a local date-time as its key",
         ]
     );
 }

@@ -274,7 +274,7 @@ fn an_owner_hands_its_room_on_with_all_that_is_booked() {
     book(&mut world, denver, "Room 2", "visit", &[(10, 11)]);
     world.settle();
     // Only its owner says what it is, and only its owner or an admin whose it is.
-    assert!(refused(&mut world, austin, give(austin)).contains("only admins take over"));
+    assert!(refused(&mut world, austin, give(austin)).contains("only admins can take over"));
     let two = ResourceEdit { capacity: Some(2), ..ResourceEdit::default() };
     assert!(refused(&mut world, austin, two.clone()).contains("only its owner, Office 2"));
     let view = edit(&mut world, boston, "Room 2", ResourceEdit { owner: Some(austin), ..two });

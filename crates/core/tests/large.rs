@@ -57,7 +57,7 @@ fn large_events_are_refused_by_name_until_level_2_and_then_take_one_entry() {
 fn the_limit_of_level_2_also_holds_over_several_edits() {
     let (mut world, office) = World::new();
     world.ask(office, ACTIVATE).unwrap();
-    assert!(refusal(&mut world, office, &with_text(3_000_001)).ends_with("at most 3000000 fit"));
+    assert!(refusal(&mut world, office, &with_text(3_000_001)).ends_with("the limit is 3000000"));
     assert!(refusal(&mut world, office, &with_fields(32_769)).ends_with("at most 32768 fields"));
     world.put(office, "a", with_text(2_000_000));
     let grown = world.try_patch(office, "a", json!({ "title": "x".repeat(1_000_001) }));

@@ -320,7 +320,7 @@ fn who_leaves_has_no_say_in_which_admin_stays() {
 fn a_junior_admin_removes_a_senior_one_but_never_the_last() {
     let (mut world, [founder, denver, boston, chicago]) = four();
     let refused = world.ask(boston, Remove { office: chicago }).unwrap_err();
-    assert!(refused.to_string().contains("only admins remove others"), "{refused}");
+    assert!(refused.to_string().contains("only admins can remove other offices"), "{refused}");
     let refused = world.ask(founder, Remove { office: founder }).unwrap_err();
     assert!(refused.to_string().contains("an admin cannot remove its own office"), "{refused}");
     let nobody = signer(99).office();

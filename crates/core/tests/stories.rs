@@ -324,7 +324,7 @@ fn bad_edits_are_refused_with_what_would_be_right() {
     assert!(error(json!({"duration": "P1M"})).contains("duration"));
     assert!(error(json!({"x": 18446744073709551615u64})).contains("64-bit"));
     let long = "x".repeat(200_000);
-    assert!(error(json!({"description": long})).contains("at most 131072"));
+    assert!(error(json!({"description": long})).contains("the limit is 131072"));
     assert_eq!(world.status(id).entries, 2);
     let error = world.try_patch(id, "nothing", json!({})).unwrap_err();
     assert_eq!(error, CommandError::UnknownEvent("nothing".into()));

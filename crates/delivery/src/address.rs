@@ -20,7 +20,7 @@ impl Address {
         let wrong = |problem: &str| {
             TargetError::url(format!("{problem}; expected a URL such as {example}"))
         };
-        let (_, rest) = url.split_once("://").ok_or_else(|| wrong("no URL"))?;
+        let (_, rest) = url.split_once("://").ok_or_else(|| wrong("invalid URL"))?;
         if rest.contains(['?', '#']) {
             return Err(wrong("a query or fragment is not allowed; use options instead"));
         }
@@ -42,7 +42,8 @@ impl Address {
                 Some((name, given)) if !given.ends_with(']') => (name, Some(given)),
                 _ => (text, None),
             };
-            let port = given.map_or(Ok(port), |it| it.parse().map_err(|_| wrong("no port")))?;
+            let port =
+                given.map_or(Ok(port), |it| it.parse().map_err(|_| wrong("invalid port")))?;
             match name.trim_matches(['[', ']']) {
                 "" => Err(wrong("a host is missing")),
                 name => Ok((name.to_owned(), port)),

@@ -162,7 +162,7 @@ impl CalDav {
     pub(crate) fn new(url: &str, options: &Options, reach: Reach) -> Result<Self, TargetError> {
         let (base, login) = http::parse(&url.replacen("caldav", "http", 1))?;
         if base.query().is_some() {
-            return Err(TargetError::url(format!("expected a calendar's URL, as {EXAMPLE}")));
+            return Err(TargetError::url(format!("expected a calendar's URL, such as {EXAMPLE}")));
         }
         let collection = match base.path() {
             "" | "/" => OnceLock::new(),
@@ -367,7 +367,7 @@ fn refusal(answer: &Answer) -> DeliveryError {
     }
     match answer.status {
         StatusCode::UNAUTHORIZED => {
-            answer.error_with("name or password are wrong; give both in the URL")
+            answer.error_with("the user name or password is wrong; include both in the URL")
         }
         _ => answer.error(),
     }

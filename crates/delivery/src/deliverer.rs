@@ -129,7 +129,7 @@ impl Deliverer {
                 if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
                     let system = &attempt.subscription.name;
                     let (event, attempt) = (&attempt.delivery.uid, attempt.delivery.attempt);
-                    tracing::debug!(system, event, attempt, reason, "not delivered");
+                    tracing::debug!(system, event, attempt, reason, "delivery failed");
                 }
                 let Attempt { number, subscription, delivery, heads } = attempt;
                 let (subscription, uid) = (subscription.id, delivery.uid);
@@ -160,7 +160,7 @@ impl Deliverer {
         &self,
         subscription: Arc<Subscription>,
     ) -> Vec<(String, Result<(), DeliveryError>)> {
-        let failed = |error| vec![("it can be checked".to_owned(), Err(error))];
+        let failed = |error| vec![("prepare the check".to_owned(), Err(error))];
         let system = match self.system(&subscription) {
             Ok(system) => system,
             Err(error) => return failed(error.into()),

@@ -30,9 +30,9 @@ pub enum DeliveryError {
     Connect { address: String, cause: Cause },
     #[error("cannot reach {address}: {cause}")]
     Unreachable { address: String, cause: Cause },
-    #[error("{0} has no address")]
+    #[error("the host name {0} has no IP address")]
     NoAddress(String),
-    #[error("no answer within {} s", .0.as_secs())]
+    #[error("no response within {} s", .0.as_secs())]
     Timeout(Duration),
     /// The request cannot be built.
     #[error("{0}")]
@@ -50,11 +50,13 @@ pub enum DeliveryError {
     #[error("{0}")]
     Gone(ResponseSummary),
     #[error(
-        "{status}: it points to {location}, which is not followed; subscribe with that URL if it is right"
+        "{status}: the redirect to {location} is not followed; subscribe with that URL if it is correct"
     )]
     Redirect { status: StatusCode, location: String },
     /// A conditional write failed. It succeeds once the remote change has been imported.
-    #[error("{0}: it was changed there, which is read first")]
+    #[error(
+        "{0}: the event changed in the remote calendar; Fasti imports that change and then retries"
+    )]
     Conflict(StatusCode),
     #[error(transparent)]
     OAuth(#[from] OAuthError),
@@ -162,10 +164,10 @@ impl From<DiskError> for DeliveryError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum AddressError {
-    #[error("{0} is no address that deliveries go to")]
+    #[error("{0} is not an allowed delivery address")]
     Reserved(IpAddr),
     #[error(
-        "{0} is a private address, and this node delivers to public ones alone (fasti run --public-targets-only)"
+        "{0} is a private address, and this node delivers only to public addresses (fasti run --public-targets-only)"
     )]
     Private(IpAddr),
     #[error(
@@ -179,13 +181,13 @@ pub enum AddressError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum OAuthError {
-    #[error("no token from {endpoint}: {error}")]
+    #[error("cannot get an OAuth token from {endpoint}: {error}")]
     Endpoint { endpoint: Box<Uri>, error: Box<DeliveryError> },
     #[error("the response has no access_token")]
     MissingToken,
-    #[error("private_key can't sign")]
+    #[error("cannot sign with private_key")]
     Signing,
-    #[error("it refuses a new token; is its scope right? {0}")]
+    #[error("the server rejected a new OAuth token; check its scope: {0}")]
     Rejected(ResponseSummary),
     #[error(
         "the refresh token has expired or was revoked; give a new one with `fasti system edit --oauth` ({0})"

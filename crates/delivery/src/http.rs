@@ -290,9 +290,12 @@ async fn read_up_to(max: usize, mut body: Incoming, read: &mut Vec<u8>) {
 /// A URL of HTTP with a host in it, and the name and the password that it was given with, as a header.
 pub(crate) fn parse(url: &str) -> Result<(Uri, Option<HeaderValue>), TargetError> {
     let (url, login) = split_login(url);
-    let uri: Uri = url.parse().map_err(|error| TargetError::url(format!("no URL: {error}")))?;
+    let uri: Uri =
+        url.parse().map_err(|error| TargetError::url(format!("invalid URL: {error}")))?;
     if uri.host().is_none_or(str::is_empty) {
-        return Err(TargetError::url("a host is missing, as in https://crm.example.org/fasti"));
+        return Err(TargetError::url(
+            "the host is missing; expected a URL such as https://crm.example.org/fasti",
+        ));
     }
     let basic = |login: String| {
         let basic = format!("Basic {}", BASE64.encode(login.as_bytes()));

@@ -157,7 +157,9 @@ impl Mail {
         let address = Address::parse(&target.url, port, EXAMPLE)?;
         let (host, port) = address.host()?;
         if !address.path.is_empty() {
-            return Err(TargetError::url(format!("expected nothing after the host, as {EXAMPLE}")));
+            return Err(TargetError::url(format!(
+                "expected nothing after the host, as in {EXAMPLE}"
+            )));
         }
         let user = address.login.as_ref().map(|it| it.0.clone()).filter(|it| it.contains('@'));
         let from = options.from.clone().or(user).ok_or_else(|| {

@@ -67,7 +67,7 @@ mod tests {
         assert_eq!(outcome(Err(error.clone())), failed("410 Gone", None));
         let endpoint = Box::new("https://example.org/token".parse().unwrap());
         let token = OAuthError::Endpoint { endpoint, error: Box::new(error) };
-        let reason = "no token from https://example.org/token: 410 Gone";
+        let reason = "cannot get an OAuth token from https://example.org/token: 410 Gone";
         assert_eq!(outcome(Err(token.into())), failed(reason, None));
     }
 }

@@ -31,10 +31,11 @@ fn own_roots(pem: &str) -> Result<RootCertStore, TargetError> {
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
         let added = certificate.map_err(|it| it.to_string());
         let added = added.and_then(|it| roots.add(it).map_err(|it| it.to_string()));
-        added.map_err(|error| TargetError::new("ca", format!("no certificate in PEM: {error}")))?;
+        added
+            .map_err(|error| TargetError::new("ca", format!("invalid PEM certificate: {error}")))?;
     }
     if roots.is_empty() {
-        return Err(TargetError::new("ca", "expected certificates in PEM"));
+        return Err(TargetError::new("ca", "expected certificates in PEM format"));
     }
     Ok(roots)
 }

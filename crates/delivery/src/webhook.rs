@@ -211,7 +211,7 @@ fn applied(body: &[u8]) -> Option<String> {
 fn named(headers: &BTreeMap<String, String>) -> Result<HeaderMap, TargetError> {
     let wrong = |problem: String| TargetError::new("headers", problem);
     if headers.len() > HEADERS_MAX {
-        return Err(wrong(format!("at most {HEADERS_MAX}")));
+        return Err(wrong(format!("expected at most {HEADERS_MAX} headers")));
     }
     let mut map = HeaderMap::new();
     for (name, value) in headers {

@@ -112,7 +112,7 @@ async fn confirmed_deliveries_are_in_the_topic_in_order() {
     for sasl in ["plain", "scram-sha-256", "scram-sha-512"] {
         let options = json!({ "timeout_s": 2, "sasl": sasl });
         let problem = Subscriber::new(&url, &options).failure(delivery("d", 4)).await;
-        assert!(problem.contains("refuse the log-in"), "{problem}");
+        assert!(problem.contains("refused the login"), "{problem}");
         assert!(!problem.contains("hunter2"), "{problem}");
     }
 

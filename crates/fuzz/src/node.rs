@@ -186,8 +186,7 @@ fn open(
 
 /// Alarms about peers are as they should be; those about ourselves are finds.
 fn assert_no_fault(alarm: &str) {
-    for words in ["please report", "can't be built", "can't be loaded", "doesn't understand itself"]
-    {
+    for words in ["please report", "rules that it does not support"] {
         assert!(!alarm.contains(words), "{alarm}");
     }
 }

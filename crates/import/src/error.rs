@@ -29,10 +29,10 @@ pub enum Error {
         name: String,
     },
     /// A quoted cell has no end.
-    #[error("row {0}: a quotation mark is never closed; the file may be cut off")]
+    #[error("row {0}: a quotation mark is never closed; the file may be truncated")]
     OpenQuote(usize),
     /// The dates do not reveal the order of day and month.
-    #[error("{cell}: {value:?} {}", if *.is_mixed { "has day and month in another order than earlier rows" } else { "can be read as more than one date" })]
+    #[error("{cell}: {value:?} {}", if *.is_mixed { "has day and month in a different order than earlier rows" } else { "can be read as more than one date" })]
     DateOrder {
         /// The row and column.
         cell: String,

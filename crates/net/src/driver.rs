@@ -217,7 +217,7 @@ impl Driver {
             Err(swarm::DialError::DialPeerConditionFalse(_))
                 if self.swarm.behaviour().links.is_connected(&peer) => {}
             Err(error) => {
-                tracing::debug!(%peer, %error, "not dialled");
+                tracing::debug!(%peer, %error, "cannot dial a peer");
                 Cells::increment(&self.cells.dial_failures);
                 self.dial_failed(&peer);
             }
@@ -273,10 +273,12 @@ impl Driver {
             SwarmEvent::NewListenAddr { .. } | SwarmEvent::ExpiredListenAddr { .. } => {
                 self.report_listening();
             }
-            SwarmEvent::ListenerError { error, .. } => tracing::warn!(%error, "a listener"),
+            SwarmEvent::ListenerError { error, .. } => {
+                tracing::warn!(%error, "a peer listener reported an error")
+            }
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {
                 if let Err(error) = reason {
-                    tracing::error!(?addresses, %error, "a listener closed");
+                    tracing::error!(?addresses, %error, "a peer listener closed");
                 }
                 self.report_listening();
             }

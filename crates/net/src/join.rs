@@ -65,7 +65,7 @@ pub enum JoinError {
     #[error("cannot set up encryption")]
     Transport(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// No address led to an answer.
-    #[error("no office answered:{}", Reasons(.0))]
+    #[error("no office responded:{}", Reasons(.0))]
     Failed(Vec<(Multiaddr, String)>),
 }
 

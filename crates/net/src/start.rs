@@ -42,7 +42,7 @@ pub enum StartError {
     },
     /// It is not possible to listen there.
     #[error(
-        "can't listen on {address}: expected an address of this machine such as /ip4/0.0.0.0/tcp/8378, or \
+        "cannot listen on {address}: expected an address of this machine such as /ip4/0.0.0.0/tcp/8378, or \
          /ip4/127.0.0.1/tcp/8379/ws behind a reverse proxy that terminates TLS"
     )]
     Listen {

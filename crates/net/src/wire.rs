@@ -71,9 +71,9 @@ pub(crate) enum BadFrame {
     TooLong { len: usize, max: usize },
     #[error("unknown coding {0}, expected 0 (raw) or 1 (zstd)")]
     Coding(u8),
-    #[error("inflates past {max} bytes")]
+    #[error("decompresses to more than {max} bytes")]
     Bomb { max: usize },
-    #[error("does not inflate: {0}")]
+    #[error("cannot be decompressed: {0}")]
     Zstd(io::Error),
 }
 

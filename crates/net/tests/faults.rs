@@ -194,7 +194,7 @@ async fn a_bomb_closes_the_connection_and_fills_no_memory() {
     let zeros = std::io::repeat(0).take(4 << 30);
     let bomb = zstd::stream::encode_all(zeros, 1).unwrap();
     println!("4 GiB in {} bytes", bomb.len());
-    bad_frame_closes(frame(1, bomb.len(), &bomb), "inflates past").await;
+    bad_frame_closes(frame(1, bomb.len(), &bomb), "decompresses to more than").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -62,7 +62,7 @@ pub enum Call {
     /// Show the node's status or a policy's delivery status
     ///
     ///   fasti status
-    ///   fasti status --policy YSP-2024      (offices that hold it and systems that confirmed it)
+    ///   fasti status --policy YSP-2024      (offices that received it and systems that confirmed it)
     #[command(verbatim_doc_comment)]
     Status {
         /// Show the delivery status of this policy ID or event UID
@@ -123,7 +123,7 @@ pub enum Call {
     },
     /// Book rooms and other resources
     ///
-    ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Round
+    ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Review
     ///   fasti booking list "Room 1"
     #[command(verbatim_doc_comment)]
     Booking {
@@ -144,7 +144,7 @@ pub enum Call {
     },
     /// Create or verify a report of policy approvals
     ///
-    /// A report shows each policy's approved version, its authors and approvers, and the offices that hold it.
+    /// A report shows each policy's approved version, its authors and approvers, and the offices that received it.
     ///
     ///   fasti report
     ///   fasti report --policy YSP-2024 --as-of 2024-04-01
@@ -361,7 +361,7 @@ pub struct ActivateLevelArgs {
     /// The feature level [default: the highest that the node supports]
     #[arg(value_parser = level_parser())]
     pub level: Option<u16>,
-    /// Proceed without outdated offices; they see no later work, including removals, until they upgrade
+    /// Proceed without outdated offices; they see no later changes, including removals, until they upgrade
     #[arg(long)]
     pub force: bool,
     /// Skip the confirmation that --force asks for
@@ -378,7 +378,7 @@ fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
 pub struct KeepArgs {
     /// The calendar ID, such as default or policies
     pub calendar: Option<String>,
-    /// How long to keep each event after it ends, such as 7y, 18m (months) or ever
+    /// How long to keep each event after it ends, such as 7y, 18m (months) or forever
     #[arg(value_name = "PERIOD")]
     pub term: Option<Term>,
     /// Apply the hold or release to one event instead of a calendar

@@ -26,7 +26,7 @@ pub fn wait_for(
     let start = Instant::now();
     while !condition()? {
         if start.elapsed() > Duration::from_secs(60) {
-            bail!("waited a minute for {what}");
+            bail!("timed out after a minute waiting for {what}");
         }
         std::thread::sleep(Duration::from_millis(2));
     }
@@ -122,7 +122,7 @@ impl Cluster {
     /// If that takes more than a minute.
     pub fn wait_until_linked(&self) -> anyhow::Result<Duration> {
         let running = self.running().count();
-        wait_for("all nodes to be linked", || {
+        wait_for("all nodes to connect", || {
             for node in self.running() {
                 let status = node.api().get("/v1/status")?;
                 if status["peers"].as_array().map_or(0, Vec::len) + 1 < running {
@@ -138,7 +138,7 @@ impl Cluster {
     /// # Errors
     /// If that takes more than a minute.
     pub fn wait_until_equal(&self) -> anyhow::Result<Duration> {
-        wait_for("all frontiers to be equal", || {
+        wait_for("all nodes to sync", || {
             let mut first = None;
             for node in self.running() {
                 let status = node.api().get("/v1/status")?;

@@ -50,7 +50,10 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     }
     finish(&mut show, cluster, args.keep);
     show.done();
-    anyhow::ensure!(equal && complete, "not all ended with the same: see above");
+    anyhow::ensure!(
+        equal && complete,
+        "the nodes or their external systems ended with different data; see the output above"
+    );
     Ok(())
 }
 

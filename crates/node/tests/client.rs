@@ -195,7 +195,7 @@ fn the_network_is_shown() {
     let members = denver.says(&["member", "list"]);
     assert!(status.ends_with(&members));
     let boston = members.lines().find(|it| it.contains("Boston")).unwrap();
-    for word in ["office", "away", "5 behind", "not since start"] {
+    for word in ["office", "offline", "5 behind", "not since start"] {
         assert!(boston.contains(word), "{boston}");
     }
 }
@@ -262,12 +262,12 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
     denver.refuses(&import, 1, "after 2 events; fix the error, then import the file again");
     assert_eq!(denver.says_json(&["event", "list"])["events"].as_array().unwrap().len(), 2);
     denver.node.mend();
-    assert_eq!(denver.says(&import), "9 events imported: 7 new, 2 known before\n");
+    assert_eq!(denver.says(&import), "9 events imported: 7 new, 2 existing\n");
 
     let busy = "BEGIN:VFREEBUSY\r\nUID:j\r\nEND:VFREEBUSY\r\n";
     std::fs::write(&file, format!("BEGIN:VCALENDAR\r\n{events}{busy}END:VCALENDAR\r\n")).unwrap();
     let (status, out, err) = denver.call(&import, "");
-    assert_eq!((status, out.as_str()), (1, "9 events imported: 0 new, 9 known before\n"));
+    assert_eq!((status, out.as_str()), (1, "9 events imported: 0 new, 9 existing\n"));
     assert!(err.contains(":47: VFREEBUSY") && err.contains("not all of"), "{err}");
 }
 

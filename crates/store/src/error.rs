@@ -177,7 +177,7 @@ impl ReadError {
             }
             redb::Error::DatabaseClosed => Self::Closed,
             redb::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                Self::Damaged { what: "cut short".into() }
+                Self::Damaged { what: "truncated".into() }
             }
             error => Self::Failed(Box::new(error)),
         }

@@ -95,7 +95,7 @@ impl Journal {
         }
         // The last record may be only in the system's cache, after a crash before its sync or a failed one.
         if end > BLOCK {
-            let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is cut short"))?;
+            let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is truncated"))?;
             file.write(BLOCK as u64, records).and_then(|()| file.sync_data()).map_err(failed)?;
         }
         Ok(Self { file, capacity, mark, end, rows })

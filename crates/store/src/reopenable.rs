@@ -474,7 +474,7 @@ fn io_error(path: &Path, source: io::Error) -> OpenError {
         // What redb says of a file without its magic number.
         io::ErrorKind::InvalidData => OpenError::Foreign { path },
         // A file that ends before its header says.
-        io::ErrorKind::UnexpectedEof => OpenError::Damaged { path, what: "cut short".into() },
+        io::ErrorKind::UnexpectedEof => OpenError::Damaged { path, what: "truncated".into() },
         _ => OpenError::Io { path, source },
     }
 }

@@ -313,11 +313,11 @@ mod slow {
             assert!(room.titles().iter().all(|(id, _)| room.edit(id, &Edit::Delete)));
             node.call(&["system", "resume", "room"]).unwrap();
             let problem = || text(&node.api().get("/v1/subscriptions/room").unwrap()["problem"]);
-            becomes(node, || problem().contains("3 events were gone"), true);
+            becomes(node, || problem().contains("3 events were deleted"), true);
 
             write(node, "PATCH", &uids[0], json!({ "title": "Renamed" }));
             two_polls_pass(node, &room);
-            assert!(problem().contains("3 events were gone"), "{}", problem());
+            assert!(problem().contains("3 events were deleted"), "{}", problem());
             node.call(&["system", "resolve", "room", "--keep", keep]).unwrap();
             becomes(node, || (problem(), bookings()), (String::new(), [expected; 3]));
         }

@@ -49,7 +49,7 @@ fn a_preview_lists_the_writes_and_receiving_makes_none(service: Service) {
     assert!(plan(&["--calendars", "policies"]).iter().all(|line| line.starts_with("import")));
     let printed = there.add_with_output(node, &["--dry-run"]).unwrap();
     assert!(
-        printed.contains("attendees may be notified") && printed.contains("1 to create there"),
+        printed.contains("attendees may be notified") && printed.contains("1 to create remotely"),
         "{printed}"
     );
     assert_eq!(node.api().get("/v1/subscriptions").unwrap()["subscriptions"], json!([]));

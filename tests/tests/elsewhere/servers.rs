@@ -73,7 +73,7 @@ fn radicale_where_a_second_calendar_comes_later() {
     node.start().unwrap();
     assert!(node.call(&["system", "test", "Calendar"]).unwrap().contains("/anna/office/"));
     node.call(&["system", "add", "Other", &host]).unwrap();
-    refuses(node.dir(), &["system", "test", "Other"], "say which calendar");
+    refuses(node.dir(), &["system", "test", "Other"], "has several calendars");
     node.call(&["system", "edit", "Other", "--option", "name=home"]).unwrap();
     assert!(node.call(&["system", "test", "Other"]).unwrap().contains("/anna/home/"));
 }

@@ -186,7 +186,8 @@ fn webhooks_feeds_connectors_and_sign_on_use_the_proxy() {
 fn target_restrictions_hold_through_the_proxy() {
     let Some(site) = Site::new() else { return };
     let mut office = found(site.office("office"), &["--proxy", PROXY]);
-    let (reserved, private, unchecked) = ("is no address", "private address", "cannot resolve");
+    let (reserved, private, unchecked) =
+        ("not an allowed delivery address", "private address", "cannot resolve");
 
     // The node resolves no names.
     assert_fails(&office, &format!("http://{LINK_LOCAL}/hook/no"), reserved);

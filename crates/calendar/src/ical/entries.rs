@@ -69,7 +69,7 @@ pub fn read_entries(
     inside.retain(|(Component { name, at, .. }, _)| {
         let is_event = Kind::of_component(name).is_some();
         if !is_event && name != "VTIMEZONE" {
-            let reason = format!("{name} is no event, task or journal, and is not kept");
+            let reason = format!("skipped {name}: only events, tasks and journals are supported");
             report.problems.push(Problem { line: *at, reason });
         }
         is_event

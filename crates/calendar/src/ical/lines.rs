@@ -265,13 +265,13 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
             "END" => {
                 let name = line.value.trim().to_ascii_uppercase();
                 let Some(place) = open.iter().rposition(|it| it.name == name) else {
-                    bad.push(BadLine { at, reason: format!("END:{name} without its BEGIN") });
+                    bad.push(BadLine { at, reason: format!("END:{name} has no matching BEGIN") });
                     continue;
                 };
                 for unfinished in open.drain(place + 1..).collect::<Vec<_>>() {
                     bad.push(BadLine {
                         at: unfinished.at,
-                        reason: format!("BEGIN:{} without its END", unfinished.name),
+                        reason: format!("BEGIN:{} has no matching END", unfinished.name),
                     });
                 }
                 let Some(finished) = open.pop() else { continue };
@@ -282,14 +282,16 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
             }
             _ => match open.last_mut() {
                 Some(component) => component.lines.push(line),
-                None => bad.push(BadLine { at, reason: "a line outside of any component".into() }),
+                None => {
+                    bad.push(BadLine { at, reason: "the line is outside any BEGIN and END".into() })
+                }
             },
         }
     }
     for unfinished in open {
         bad.push(BadLine {
             at: unfinished.at,
-            reason: format!("BEGIN:{} without its END", unfinished.name),
+            reason: format!("BEGIN:{} has no matching END", unfinished.name),
         });
         // A file that was cut off: what is whole in it counts.
         done.extend(unfinished.components);
@@ -299,7 +301,7 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
 
 fn reason(text: Option<&str>) -> String {
     match text {
-        None => format!("a line of more than {LINE_BYTES_MAX} bytes"),
+        None => format!("the line is longer than {LINE_BYTES_MAX} bytes"),
         Some(text) => {
             let start: String = text.chars().take(40).collect();
             format!("expected NAME:VALUE, found {start:?}")

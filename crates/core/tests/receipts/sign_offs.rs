@@ -88,7 +88,7 @@ fn a_sign_off_is_for_one_version_and_the_first_one_stands() {
         sign_off(&mut world, core, None, "")
             .unwrap_err()
             .to_string()
-            .contains("no version in force")
+            .contains("no version in effect")
     );
     assert!(report(&mut world, core, AsOf::Now).versions.iter().all(|version| !version.current));
 }
@@ -102,7 +102,7 @@ fn proposals_and_ordinary_events_cannot_be_signed_off() {
         sign_off(&mut world, core, None, "")
             .unwrap_err()
             .to_string()
-            .contains("no version in force")
+            .contains("no version in effect")
     );
     lunch(&mut world, core);
     let request = SignOff { policy: "lunch".into(), version: None, note: String::new() };
@@ -160,7 +160,7 @@ fn an_approved_cancellation_leaves_no_version_to_sign_off() {
     world.settle();
     assert!(report(&mut world, denver, AsOf::Now).versions.iter().all(|version| !version.current));
     let refusal = sign_off(&mut world, denver, None, "").unwrap_err().to_string();
-    assert!(refusal.contains("no version in force"), "{refusal}");
+    assert!(refusal.contains("no version in effect"), "{refusal}");
 }
 
 #[test]

@@ -255,7 +255,7 @@ async fn dial(
     host: &str,
     port: u16,
 ) -> std::io::Result<AsyncTcpStream<<async_rs::Tokio as async_rs::traits::Reactor>::TcpStream>> {
-    let mut problem = std::io::Error::other("it has no address");
+    let mut problem = std::io::Error::other("the host name has no IP address");
     for address in reach.resolve(host, port).await? {
         match AsyncTcpStream::connect(runtime, address).await {
             Ok(stream) => return Ok(stream),

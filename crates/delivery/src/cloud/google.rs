@@ -181,9 +181,8 @@ impl Google {
     pub(crate) fn new(url: &str, options: &Options, reach: Reach) -> Result<Self, TargetError> {
         let id =
             url.strip_prefix("google://").filter(|it| !it.is_empty() && !it.contains(['/', ':']));
-        let id = id.ok_or_else(|| {
-            TargetError::url(format!("expected a calendar's id, as in {EXAMPLE}"))
-        })?;
+        let id =
+            id.ok_or_else(|| TargetError::url(format!("expected a calendar ID, as in {EXAMPLE}")))?;
         let id = percent_decode_str(id).decode_utf8_lossy();
         let path = format!("calendar/v3/calendars/{}", escaped(&id));
         let api = Api::new("https://www.googleapis.com", path, None, options, reach)?;

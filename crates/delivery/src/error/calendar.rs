@@ -14,7 +14,7 @@ use super::DeliveryError;
 pub enum CalendarError {
     #[error("404 Not Found: there is no calendar at {0}")]
     NotFound(String),
-    #[error("{0} is no calendar")]
+    #[error("{0} is not a calendar")]
     NotACalendar(String),
     #[error("calendar not found, or not shared with this account")]
     NotShared,
@@ -24,19 +24,19 @@ pub enum CalendarError {
     ReadOnly,
     #[error("this account has no calendar; create one first")]
     NoCalendars,
-    #[error("say which calendar, with --option name=NAME: there are {0:?}")]
+    #[error("this account has several calendars; choose one of {0:?} with --option name=NAME")]
     Ambiguous(Vec<String>),
-    #[error("{path} names no {property}: give the calendar's whole URL")]
+    #[error("{path} has no {property} property: use the calendar's full URL")]
     MissingProperty { path: String, property: String },
     #[error("{status} at {path}: use the calendar's full URL")]
     Discovery { status: StatusCode, path: String },
     #[error("too many redirects: use the calendar's full URL")]
     TooManyRedirects,
-    #[error("the calendars are at {0}: name that host, if you trust it")]
+    #[error("the calendars are at {0}: use that host in the URL if you trust it")]
     OtherHost(String),
-    #[error("an answer leads away from {origin}")]
+    #[error("the response links to a server other than {origin}")]
     ForeignLink { origin: String },
-    #[error("it has more than {max} events")]
+    #[error("the calendar has more than {max} events")]
     TooManyEvents { max: usize },
     #[error("the server's listing does not end")]
     EndlessList,
@@ -50,7 +50,7 @@ pub enum CalendarError {
     IncompleteJson,
     #[error("the event is missing after it was written")]
     MissingAfterWrite,
-    #[error("the series has no occurrence of {0} there")]
+    #[error("the remote series has no occurrence at {0}")]
     MissingOccurrence(DateTime),
     #[error(
         "a deleted occurrence of a meeting with guests cannot be restored in this calendar; create a separate event"
@@ -62,18 +62,18 @@ pub enum CalendarError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FeedError {
-    #[error("{status}: it is at {location} now: use that")]
+    #[error("{status}: the feed has moved to {location}; subscribe with that URL")]
     Moved { status: StatusCode, location: String },
-    #[error("it is longer than {max} bytes")]
+    #[error("the feed is larger than {max} bytes")]
     TooLarge { max: usize },
     #[error("{0}; set the option encoding, such as encoding=windows-1251")]
     Encoding(fasti_calendar::encoding::EncodingError),
     #[error("the response is not a complete calendar")]
     Truncated,
-    #[error("it has more than {max} events")]
+    #[error("the calendar has more than {max} events")]
     TooManyEvents { max: usize },
     #[error(
-        "{gone} of {total} events are gone there at once: they stay here; to cancel them, remove the system and them"
+        "{gone} of {total} events disappeared from the feed at once and were kept; if that was intended, remove the subscription and cancel them"
     )]
     MassDeletion { gone: usize, total: usize },
 }
@@ -82,7 +82,7 @@ pub enum FeedError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EventError {
-    #[error("it has {bytes} bytes, and at most {max} are read")]
+    #[error("the event has {bytes} bytes, and the limit is {max}")]
     TooLarge { bytes: usize, max: usize },
     /// The iCalendar or JSCalendar data is invalid.
     #[error("{0}")]
@@ -97,14 +97,14 @@ pub enum EventError {
     NoOccurrenceId,
     #[error("its recurrence pattern is not supported")]
     UnknownPattern,
-    #[error("it repeats in a way that is not understood: {0:.60}")]
+    #[error("its recurrence rule is not supported: {0:.60}")]
     UnknownRecurrenceLine(String),
     #[error("this calendar does not support exception rules; split it into two series")]
     ExceptionRule,
     #[error("Outlook does not support its recurrence rule; split it into simpler series")]
     NoOutlookPattern,
     #[error(
-        "it repeats in the unknown time zone {0:?}: choose a standard zone there, or set the zone option to one with the same rules"
+        "it repeats in the unknown time zone {0:?}: choose a standard zone in the remote calendar, or set the zone option to one with the same rules"
     )]
     UnknownZone(String),
     #[error(
@@ -147,10 +147,10 @@ pub enum CheckError {
     Altered { wrote: Vec<String>, read: Vec<String> },
     #[error("its ETag differs from the one that the write returned")]
     EtagMismatch,
-    #[error("the write was accepted, so concurrent edits there may be lost")]
+    #[error("the write was accepted, so concurrent edits in the remote calendar may be lost")]
     StaleWriteAccepted,
     #[error("the change was not listed within {} s", .0.as_secs())]
     NotListed(Duration),
-    #[error("{error}; delete {title:?} there by hand")]
+    #[error("{error}; delete {title:?} from the remote calendar manually")]
     NotDeleted { title: String, error: Box<DeliveryError> },
 }

@@ -20,11 +20,11 @@ pub enum BrokerError {
     Nack,
     #[error("the broker did not confirm it")]
     NoConfirms,
-    #[error("{reply}: check the password of {user}, and what the broker permits it")]
+    #[error("{reply}: check the password of {user}, and that user's permissions")]
     AmqpAccessRefused { reply: String, user: String },
     #[error("{reply}: declare it, or subscribe with another name")]
     AmqpNotFound { reply: String },
-    #[error("{reply}: check the vhost, the last part of the URL, and what {user} may")]
+    #[error("{reply}: check the vhost (the last part of the URL) and the permissions of {user}")]
     AmqpNotAllowed { reply: String, user: String },
     #[error("{reply}")]
     Amqp { code: u16, reply: String },
@@ -40,11 +40,10 @@ pub enum BrokerError {
     NatsLogin,
     #[error("there is no topic {0}: create it (kafka-topics.sh --create --topic {0} …)")]
     NoTopic(String),
-    #[error("the user may not write to the topic {0}: permit it")]
+    #[error("the user is not authorized to write to the topic {0}: grant write access")]
     TopicDenied(String),
     #[error(
-        "the brokers refuse the log-in, that is user, password, or sasl, which is one of plain, \
-         scram-sha-256 and scram-sha-512: {0}"
+        "the brokers refused the login; check the user name, password and sasl option (plain, scram-sha-256 or scram-sha-512): {0}"
     )]
     KafkaLogin(Cause),
 }
@@ -53,11 +52,11 @@ pub enum BrokerError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum MailError {
-    #[error("{host} didn't answer within {} s", timeout.as_secs())]
+    #[error("{host} did not respond within {} s", timeout.as_secs())]
     Timeout { host: String, timeout: Duration },
-    #[error("{0} has no TLS (STARTTLS), without which mail goes to this machine alone")]
+    #[error("{0} does not offer TLS (STARTTLS), which is required except on localhost")]
     SmtpWithoutTls(String),
-    #[error("{0}: without TLS answers are read on this machine alone: use imaps://")]
+    #[error("{0}: IMAP requires TLS except on localhost; use imaps://")]
     ImapWithoutTls(String),
     #[error(
         "the {protocol} server refused the OAuth login of {user}; check that the application may use this mailbox: {cause}"
@@ -99,10 +98,8 @@ impl FolderError {
 
 fn advice(kind: io::ErrorKind) -> &'static str {
     match kind {
-        io::ErrorKind::PermissionDenied => {
-            "; permit the user that the node runs as to write to the folder"
-        }
-        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "; make room",
+        io::ErrorKind::PermissionDenied => "; give the node's user write access to the directory",
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "; free some disk space",
         _ => "",
     }
 }

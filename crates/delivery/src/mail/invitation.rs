@@ -39,7 +39,7 @@ impl Invitation<'_> {
         let title = event.get("title").and_then(Value::as_str).unwrap_or("(no title)");
         let subject = match method {
             Method::Request => title.to_owned(),
-            Method::Cancel => format!("Cancelled: {title}"),
+            Method::Cancel => format!("Canceled: {title}"),
         };
         let (method, domain) = (method.as_str(), self.from.email.domain());
         let id = |text: &str| format!("<{text}@{domain}>");
@@ -251,13 +251,13 @@ fn when(event: &Object, now: Timestamp, lists_dates: bool) -> Option<String> {
         (_, true, _) => {
             format!("Outlook cannot import this recurrence pattern. The next dates are:\n{dates}")
         }
-        (_, _, true) => format!("{dates}, and again: see the calendar"),
+        (_, _, true) => format!("{dates} (recurring; see the calendar for all dates)"),
         _ => dates,
     })
 }
 
 fn span(start: DateTime, end: DateTime, schedule: &Schedule) -> String {
-    let day = |at: DateTime| at.strftime("%A, %-d %B %Y").to_string();
+    let day = |at: DateTime| at.strftime("%A, %B %-d, %Y").to_string();
     let hour = |at: DateTime| at.strftime("%H:%M").to_string();
     let is_all_day = schedule.is_all_day();
     // An all-day event ends when the next day begins.

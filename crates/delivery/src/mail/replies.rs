@@ -314,7 +314,7 @@ impl Replies {
                 tracing::warn!(
                     system,
                     event = uid,
-                    "a reply from an uninvited address stays unread"
+                    "ignored a reply from an address that was not invited; it stays unread"
                 );
             }
             return Ok(fate);

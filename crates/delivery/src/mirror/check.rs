@@ -20,7 +20,7 @@ pub(super) const UIDS: &str = "fasti-check-";
 const LISTED_WITHIN: Duration = Duration::from_secs(15);
 const LOOK_PAUSE: Duration = Duration::from_millis(500);
 
-const LISTED: &str = "its events are listed";
+const LISTED: &str = "list events";
 
 type Steps = Vec<(String, Result<(), DeliveryError>)>;
 
@@ -42,7 +42,7 @@ impl Mirror {
         let uid = format!("{UIDS}{}", Timestamp::now().as_microsecond());
         let first = Zone::utc().to_local(Timestamp::now()).date().saturating_add(7.days());
         let event = json!({
-            "@type": "Event", "uid": uid, "title": "Fasti checks this calendar", "freeBusyStatus": "free",
+            "@type": "Event", "uid": uid, "title": "Fasti test event", "freeBusyStatus": "free",
             "start": at(first, 0, 3), "timeZone": "America/Denver", "duration": "PT30M",
             "recurrenceRules": [{ "@type": "RecurrenceRule", "frequency": "weekly", "count": 3 }],
         });
@@ -50,7 +50,11 @@ impl Mirror {
         let mut steps = Steps::new();
         check.edit(first, &mut steps).await;
         if let Some((href, _)) = check.there.clone() {
-            note(&mut steps, "it is deleted and listed as deleted", check.delete(&href).await);
+            note(
+                &mut steps,
+                "delete the series and detect the deletion",
+                check.delete(&href).await,
+            );
         }
         steps
     }
@@ -60,23 +64,19 @@ impl Check<'_> {
     async fn edit(&mut self, first: Date, steps: &mut Steps) -> Option<()> {
         let listed = self.remote.changes(None).await.map(|it| self.token = it.token);
         note(steps, LISTED, listed)?;
-        note(
-            steps,
-            "a series is written, read back the same, and listed as changed",
-            self.write().await,
-        )?;
+        note(steps, "create a series, read it back and detect the change", self.write().await)?;
         let stale = self.there.clone();
-        self.event["title"] = json!("Fasti checks this calendar: ñ, ü; 日");
-        note(steps, "its title is changed", self.write().await)?;
+        self.event["title"] = json!("Fasti test event: ñ, ü; 日");
+        note(steps, "change its title", self.write().await)?;
         self.event["recurrenceOverrides"][at(first, 1, 3)] = json!({ "start": at(first, 1, 4) });
-        note(steps, "one occurrence is moved", self.write().await)?;
+        note(steps, "move one occurrence", self.write().await)?;
         self.event["recurrenceOverrides"][at(first, 2, 3)] = json!({ "excluded": true });
-        note(steps, "another occurrence is excluded", self.write().await)?;
+        note(steps, "exclude another occurrence", self.write().await)?;
         let (href, _) = self.there.clone()?;
         let outcome = match self.remote.write_stale(&href) {
             Some(request) => request.await,
             None => {
-                (self.there, self.event["title"]) = (stale, json!("Fasti wrote over this"));
+                (self.there, self.event["title"]) = (stale, json!("Fasti test event, overwritten"));
                 self.write().await
             }
         };
@@ -85,7 +85,7 @@ impl Check<'_> {
             Err(failure) => Err(failure),
             Ok(()) => Err(CheckError::StaleWriteAccepted.into()),
         };
-        note(steps, "a write with an outdated ETag is refused", refused)
+        note(steps, "refuse a write with an outdated ETag", refused)
     }
 
     async fn write(&mut self) -> Result<(), DeliveryError> {

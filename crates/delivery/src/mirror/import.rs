@@ -239,8 +239,8 @@ impl Importer {
         if !held.is_empty() {
             let gone = held.iter().filter(|receipt| receipt.etag.is_none()).count();
             let counts = [
-                (gone, "were gone there at once or in a short time"),
-                (held.len() - gone, "went back to an older version there"),
+                (gone, "were deleted from the remote calendar within a short time"),
+                (held.len() - gone, "were reverted to an older version in the remote calendar"),
             ];
             let counts = counts.iter().filter(|(count, _)| *count > 0);
             let counts: Vec<_> =

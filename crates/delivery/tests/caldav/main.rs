@@ -199,7 +199,10 @@ async fn what_was_changed_there_is_not_written_over_and_read_at_once() {
     node.reads_nothing().await;
     server.edit("a.ics", "SUMMARY:Version 1", "SUMMARY:Theirs");
     let refused = node.failure(delivery("a", 2)).await;
-    assert!(refused.contains("it was changed there, which is read first"), "{refused}");
+    assert!(
+        refused.contains("changed in the remote calendar; Fasti imports that change"),
+        "{refused}"
+    );
     assert!(server.text("a.ics").contains("SUMMARY:Theirs"));
     assert_eq!(title(&node.read().await), Some("Theirs"));
     node.confirmed(delivery("a", 2)).await;
@@ -254,7 +257,7 @@ async fn cancelled_events_are_marked_and_never_created() {
 #[tokio::test]
 async fn what_a_server_answers_instead_is_told_in_words() {
     let told = [
-        (401, "", "name or password are wrong"),
+        (401, "", "name or password is wrong"),
         (403, "<C:supported-calendar-component/>", "does not support this component type"),
         (507, "<D:quota-not-exceeded/>", "the server is out of storage"),
         (503, "later", "later"),
@@ -361,18 +364,18 @@ async fn a_loss_is_kept_in_mind_until_it_is_put_back() {
         let said = node.read().await;
         assert_eq!(title(&said), Some("Version 1"), "it is not cancelled");
     }
-    node.has_problem("4 events were gone there at once").await;
+    node.has_problem("4 events were deleted from the remote calendar").await;
     for uid in ["g", "h", "i", "j", "k"] {
         node.confirmed(delivery(uid, 1)).await;
     }
     let mut node = Node::that_remembers(&server, Arc::clone(&node.disk));
     node.reads();
-    node.has_problem("4 events were gone there at once").await;
+    node.has_problem("4 events were deleted from the remote calendar").await;
     node.reads_nothing().await;
     // Of one somebody says that it is no loss.
     let cancelled = Delivery { state: DeliveryState::Cancelled, ..delivery("a", 2) };
     node.confirmed(cancelled).await;
-    node.has_problem("3 events were gone there at once").await;
+    node.has_problem("3 events were deleted from the remote calendar").await;
     for uid in &uids[1..] {
         node.confirmed(delivery(uid, 2)).await;
         assert!(server.text(&format!("{uid}.ics")).contains("Version 2"));
@@ -414,7 +417,7 @@ async fn a_resource_that_is_refused_to_all_blocks_no_other() {
         &server.text("a.ics").replace("UID:a", "UID:l").replace("SUMMARY:Version 1", &many),
     );
     node.reads();
-    node.has_problem("large.ics: it has 300").await;
+    node.has_problem("large.ics: the event has 300").await;
     server.edit("z.ics", "SUMMARY:Version 1", "SUMMARY:Theirs");
     server.delete("b.ics");
     let (edited, gone) = (node.read().await, node.read().await);
@@ -439,7 +442,10 @@ async fn one_that_wants_tokens_gets_a_new_one_when_it_refuses_the_last() {
         node.confirmed(delivery("a", version)).await;
     }
     let reason = with_first_token().failure(delivery("b", 1)).await;
-    assert!(reason.contains("no token from") && reason.contains("invalid_grant"), "{reason}");
+    assert!(
+        reason.contains("cannot get an OAuth token from") && reason.contains("invalid_grant"),
+        "{reason}"
+    );
 }
 
 #[test]

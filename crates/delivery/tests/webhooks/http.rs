@@ -157,7 +157,7 @@ async fn a_receiver_says_when_to_come_again() {
 async fn a_receiver_that_is_silent_is_given_up() {
     let server = Server::http(|| None).await;
     let (reason, _) = failure(subscription(&server.url(), json!({ "timeout_s": 1 }))).await;
-    assert_eq!(reason, "no answer within 1 s");
+    assert_eq!(reason, "no response within 1 s");
     assert_eq!(server.asked().len(), 1);
 }
 

@@ -44,7 +44,7 @@ async fn metadata_services_of_clouds_are_never_asked() {
         let target = subscription(&format!("http://{host}/latest/meta-data"), json!({}));
         match deliver(target, 7).await {
             Outcome::Failed { reason, .. } => {
-                assert!(reason.contains("no address that deliveries go to"), "{host}: {reason}");
+                assert!(reason.contains("is not an allowed delivery address"), "{host}: {reason}");
             }
             other => panic!("{host}: {other:?}"),
         }

@@ -325,7 +325,7 @@ pub enum BookingCall {
     /// A booking of this office's own resource settles immediately. For a displaced booking, the output shows the
     /// competing booking and the next free time.
     ///
-    ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Round
+    ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Review
     ///   fasti booking add Van --event UID
     #[command(verbatim_doc_comment)]
     Add(BookArgs),

@@ -72,7 +72,7 @@ fn read(
         clap::Error::raw(ErrorKind::ValueValidation, format!("{}{problem}\n", file.display()))
     };
     let text =
-        fs::read_to_string(file).map_err(|error| wrong(format!(" can't be read: {error}")))?;
+        fs::read_to_string(file).map_err(|error| wrong(format!(" cannot be read: {error}")))?;
     let table = DeTable::parse(&text).map_err(|error| {
         wrong(format!("{} {}", line(&text, error.span().map_or(0, |at| at.start)), error.message()))
     })?;
@@ -95,7 +95,8 @@ fn line(text: &str, at: usize) -> String {
 fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), String> {
     let mut program = Cli::command();
     program.build();
-    let run = program.find_subcommand("run").ok_or("there is no fasti run")?;
+    let run =
+        program.find_subcommand("run").ok_or("internal error: the run command is not defined")?;
     let known = run.get_arguments().find(|it| it.get_long() == Some(key));
     let Some(option) = known.filter(|it| takes_a_line(it)) else {
         return Err(match meant(key) {
@@ -283,7 +284,7 @@ mod tests {
             assert!(said.contains("fasti.toml"), "{said}");
         }
         let said = parse("", "run --config nowhere.toml").unwrap_err();
-        assert!(said.contains("nowhere.toml can't be read"), "{said}");
+        assert!(said.contains("nowhere.toml cannot be read"), "{said}");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use clap::Args;
 pub struct SignOffArgs {
     /// The policy ID, such as YSP-2024
     pub policy: String,
-    /// The version that was implemented, as shown by `fasti report` [default: the version in force]
+    /// The version that was implemented, as shown by `fasti report` [default: the version in effect]
     #[arg(long = "version", id = "policy_version", value_name = "VERSION")]
     pub version: Option<String>,
     /// A note that all offices can read

@@ -68,7 +68,7 @@ impl FromStr for Term {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        if text == "ever" {
+        if matches!(text, "forever" | "ever") {
             return Ok(Self(None));
         }
         let months = |unit: char, months: u16| {
@@ -77,7 +77,7 @@ impl FromStr for Term {
         let found = months('y', 12).or_else(|| months('m', 1)).filter(|it| *it > 0);
         found
             .map(|it| Self(Some(it)))
-            .ok_or_else(|| "expected years or months such as 7y or 18m, or ever".into())
+            .ok_or_else(|| "expected years or months such as 7y or 18m, or forever".into())
     }
 }
 
@@ -86,7 +86,7 @@ impl fmt::Display for Term {
         let counted =
             |count: u16, unit: &str| format!("{count} {unit}{}", if count == 1 { "" } else { "s" });
         match self.0 {
-            None => f.write_str("for ever"),
+            None => f.write_str("forever"),
             Some(months) if months % 12 == 0 => f.write_str(&counted(months / 12, "year")),
             Some(months) => f.write_str(&counted(months, "month")),
         }
@@ -334,10 +334,10 @@ impl FromStr for Moment {
         match text.parse::<Local>().map(|local| local.in_zone(&TimeZone::UTC)) {
             Ok(day) if day.is_day() => Ok(Self(day.text)),
             Ok(at) => Ok(Self(at.text + "Z")),
-            Err(_) => {
-                Err("expected a day or a moment in UTC, such as 2024-04-01 or 2024-04-01T09:00"
-                    .into())
-            }
+            Err(_) => Err(
+                "expected a date or a UTC date and time, such as 2024-04-01 or 2024-04-01T09:00"
+                    .into(),
+            ),
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
     io::stdin().read_line(&mut answer).context("cannot read the answer")?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => bail!("nothing was done"),
+        _ => bail!("canceled; nothing was changed"),
     }
 }
 

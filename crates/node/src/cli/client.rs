@@ -111,7 +111,7 @@ impl Client {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => {
                 let file = dir.join("node.json");
-                return Err(error).context(format!("{} can't be read", file.display()));
+                return Err(error).context(format!("cannot read {}", file.display()));
             }
         };
         // The node tells problems in the body of its answer. A proxy from the environment has no
@@ -215,7 +215,7 @@ impl Client {
         }
         let NodeFile { http, pid, .. } = &self.node;
         anyhow::Error::new(error)
-            .context(format!("the node at {http} (process {pid}) does not respond"))
+            .context(format!("the node at {http} (process {pid}) is not responding"))
     }
 
     /// Asks; the answer comes with the etag that it has, if any. Etags are without quotes here, but

@@ -14,14 +14,14 @@ const PATH: &str = "/v1/events/policy-YSP-2024";
 const BURST: usize = 300;
 
 pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow::Result<Cluster> {
-    show.act(&format!("The core platform and {} offices start", names.len() - 1));
+    show.act(&format!("Start the core platform and {} offices", names.len() - 1));
     let began = Instant::now();
     let mut cluster = Cluster::found(fasti, &names[0])?;
-    show.aside(&format!("{} founds the network", names[0]));
+    show.aside(&format!("{} creates the network", names[0]));
     for name in &names[1..] {
         let node = cluster.join(name)?;
         show.aside(&format!(
-            "{name} joins with a one-use ticket (process {})",
+            "{name} joins with a single-use ticket (process {})",
             node.pid().unwrap_or(0)
         ));
     }
@@ -30,14 +30,14 @@ pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow:
     let took = began.elapsed();
     show.verdict(
         true,
-        &format!("{} nodes, each linked with all others, after {}", names.len(), millis(took)),
+        &format!("all {} nodes are connected to each other after {}", names.len(), millis(took)),
     );
     show.fact("nodes", names.len());
     Ok(cluster)
 }
 
 pub(crate) fn publish(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("YSP-2024 is published on the core platform: policy_start, 2024-04-01");
+    show.act("Publish policy YSP-2024 on the core platform (policy_start, 2024-04-01)");
     let (core, offices) = cluster.nodes.split_first().context("no nodes")?;
     let streams: Vec<Stream> =
         offices.iter().map(|office| office.api().stream()).collect::<anyhow::Result<_>>()?;
@@ -49,17 +49,20 @@ pub(crate) fn publish(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> 
         let answered = began.elapsed();
         let arrived: anyhow::Result<Vec<Duration>> = waiting
             .into_iter()
-            .map(|thread| thread.join().unwrap_or_else(|_| anyhow::bail!("a follower panicked")))
+            .map(|thread| {
+                thread.join().unwrap_or_else(|_| anyhow::bail!("an event stream reader panicked"))
+            })
             .collect();
         Ok((answered, arrived?))
     })?;
     show.aside(&format!(
-        "answered after {}: signed, and safe on the core platform's disk",
+        "acknowledged after {}: signed and stored on the core platform's disk",
         millis(answered)
     ));
-    let mut rows = vec![["office", "its calendar shows", "on", "after"].map(String::from).to_vec()];
+    let mut rows =
+        vec![["office", "title in its calendar", "start", "latency"].map(String::from).to_vec()];
     for (office, arrived) in offices.iter().zip(&arrived) {
-        let event = office.api().event(UID)?.context("an office without the policy")?;
+        let event = office.api().event(UID)?.context("an office did not receive the policy")?;
         let start = text(&event, "start");
         rows.push(vec![
             office.name.clone(),
@@ -70,7 +73,7 @@ pub(crate) fn publish(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> 
     }
     show.table(&rows);
     show.aside(
-        "the time from the request to the change, checked and stored, on the office's event stream",
+        "latency: from the request until the verified, stored change is on the office's event stream",
     );
     show.fact("publish_ms", arrived.iter().map(|time| millis_fact(*time)).collect::<Vec<_>>());
     Ok(())
@@ -97,11 +100,11 @@ pub(crate) fn divide_and_edit(show: &mut Show, cluster: &Cluster) -> anyhow::Res
     let (near, far) = sides(cluster);
     let (here, there) = (&cluster.nodes[near[near.len() - 1]], &cluster.nodes[far[0]]);
     show.act(&format!(
-        "{} and {} are cut off, and both sides edit the policy",
+        "Partition the network: disconnect {} and {}, and edit the policy on both sides",
         there.name, cluster.nodes[far[1]].name
     ));
     cluster.divide(&[&near, &far])?;
-    wait_for("the links to be cut", || {
+    wait_for("the partition", || {
         for at in &far {
             if linked(&cluster.nodes[*at])? != 1 {
                 return Ok(false);
@@ -119,9 +122,9 @@ pub(crate) fn divide_and_edit(show: &mut Show, cluster: &Cluster) -> anyhow::Res
         there,
         &json!({"title": "Funding for Young Athletes", "fasti:policy": {"payload": {"budget": 250_000}}}),
     )?;
-    for (side, of) in [("on this side", &near), ("on the other", &far)] {
+    for (side, of) in [("on one side", &near), ("on the other side", &far)] {
         let node = &cluster.nodes[of[of.len() - 1]];
-        wait_for("an edit to be on its side", || {
+        wait_for("an edit to replicate within its partition", || {
             Ok(node.api().event(UID)?.is_some_and(|event| event["title"] != "Youth Sports Funding"))
         })?;
         let event = node.api().event(UID)?.context("no policy")?;
@@ -142,7 +145,7 @@ fn linked(node: &Node) -> anyhow::Result<usize> {
 }
 
 pub(crate) fn heal(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("The links are healed");
+    show.act("Reconnect the offices");
     let all: Vec<usize> = (0..cluster.nodes.len()).collect();
     let began = Instant::now();
     cluster.divide(&[&all])?;
@@ -151,21 +154,21 @@ pub(crate) fn heal(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     cluster.wait_until_equal()?;
     let equal = began.elapsed();
     show.aside(&format!(
-        "all links are up after {}, all frontiers are equal after {}",
+        "all nodes are connected after {} and in sync after {}",
         millis(relinked),
         millis(equal)
     ));
     show.fact("heal_ms", millis_fact(equal));
     let node = cluster.nodes.last().context("no nodes")?;
     let event = node.api().event(UID)?.context("no policy")?;
-    show.say("Edits of different fields are merged; every office shows");
+    show.say("Edits to different fields are merged. Every office shows:");
     show.say(&format!("  description  {:?}", text(&event, "description")));
     show.say(&format!("  budget       {}", event["fasti:policy"]["payload"]["budget"]));
     show.say(&format!("  title        {:?}", text(&event, "title")));
     let conflicts = node.api().get("/v1/conflicts")?;
     let list = conflicts["conflicts"].as_array().cloned().unwrap_or_default();
-    show.say("The title was edited on both sides. One wins everywhere, and a conflict stays until someone decides:");
-    let mut rows = vec![["conflict", "field", "value", "by", ""].map(String::from).to_vec()];
+    show.say("The title was edited on both sides. Every office shows the same one, and lists a conflict to resolve:");
+    let mut rows = vec![["conflict", "field", "value", "office", ""].map(String::from).to_vec()];
     for conflict in &list {
         for (at, value) in conflict["values"].as_array().into_iter().flatten().enumerate() {
             let shown = if at == 0 { "shown" } else { "" };
@@ -182,11 +185,11 @@ pub(crate) fn heal(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     for other in &cluster.nodes {
         anyhow::ensure!(
             other.api().get("/v1/conflicts")? == conflicts,
-            "{} lists other conflicts",
+            "{} lists different conflicts",
             other.name
         );
     }
-    show.verdict(true, "the same list on every node");
+    show.verdict(true, "every node lists the same conflicts");
     show.fact("conflicts", list.len());
     Ok(())
 }
@@ -194,7 +197,7 @@ pub(crate) fn heal(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
 pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow::Result<()> {
     let last = cluster.nodes.len() - 1;
     let victim_name = cluster.nodes[last].name.clone();
-    show.act(&format!("{victim_name} is killed (SIGKILL) in the middle of a burst"));
+    show.act(&format!("Kill {victim_name}'s node (SIGKILL) during a burst of writes"));
     let core = cluster.nodes[0].api().clone();
     let victim = cluster.nodes[last].api().clone();
     let answered = AtomicUsize::new(0);
@@ -208,12 +211,12 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
                 answered.fetch_add(1, Relaxed);
             }
         });
-        wait_for("the burst to be under way", || Ok(answered.load(Relaxed) >= BURST / 10))?;
+        wait_for("the burst to start", || Ok(answered.load(Relaxed) >= BURST / 10))?;
         cluster.nodes[last].kill()?;
         Ok(publishing.join().unwrap_or(0))
     })?;
     let from_victim = answered.into_inner();
-    show.aside(&format!("the core platform answered {from_core} of {BURST} writes, {victim_name} {from_victim} before it died"));
+    show.aside(&format!("the core platform acknowledged {from_core} of {BURST} writes; {victim_name} acknowledged {from_victim} before the crash"));
     let began = Instant::now();
     cluster.nodes[last].start()?;
     let ready = began.elapsed();
@@ -221,7 +224,7 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
     cluster.wait_until_equal()?;
     let equal = began.elapsed();
     show.aside(&format!(
-        "restarted: ready after {}, level with the others after {}",
+        "restarted: ready after {}, caught up after {}",
         millis(ready),
         millis(equal)
     ));
@@ -229,8 +232,8 @@ pub(crate) fn kill_in_a_burst(show: &mut Show, cluster: &mut Cluster) -> anyhow:
     for n in 0..from_victim {
         lost += usize::from(cluster.nodes[0].api().event(&format!("last-{n}"))?.is_none());
     }
-    show.verdict(lost == 0, &format!("{lost} answered writes were lost"));
-    anyhow::ensure!(lost == 0, "answered writes were lost");
+    show.verdict(lost == 0, &format!("{lost} acknowledged writes were lost"));
+    anyhow::ensure!(lost == 0, "acknowledged writes were lost");
     show.fact("restart_ms", millis_fact(equal));
     show.fact("answered", from_core + from_victim);
     show.fact("lost", lost);
@@ -244,11 +247,11 @@ fn add_event(api: &Api, uid: &str) -> anyhow::Result<Value> {
 }
 
 pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {
-    show.act("What every node holds in the end");
+    show.act("Compare the final state of all nodes");
     // Acknowledgements follow the entries by a tenth of a second.
     // The table shows the statuses that passed this check, because a receipt can arrive at any time.
     let mut statuses: Vec<Value> = Vec::new();
-    let known = wait_for("everyone to know that everyone has everything", || {
+    let known = wait_for("all nodes to acknowledge all entries", || {
         let all = cluster.nodes.iter().map(|node| node.api().get("/v1/status"));
         statuses = all.collect::<anyhow::Result<_>>()?;
         for status in &statuses {
@@ -281,7 +284,10 @@ pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool
     }
     show.table(&rows);
     let equal = frontiers.windows(2).all(|pair| pair[0] == pair[1]);
-    show.verdict(equal, if equal { "all frontiers are equal" } else { "the frontiers differ" });
+    show.verdict(
+        equal,
+        if equal { "all nodes have the same data" } else { "the nodes have different data" },
+    );
     if let Err(error) = &known {
         show.verdict(false, &format!("{error:#}"));
     }

@@ -28,7 +28,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let (others, isolated) = all.split_at(all.len() - 1);
     let name = &author.name;
 
-    show.act("A weekly meeting moves only when the change is approved");
+    show.act("Move a weekly meeting, which takes effect only after approval");
     let dates = json!({"title": TITLE, "start_date": "2024-04-01", "end_date": "2024-06-30"});
     publish(author, "policy_start", dates, &MONDAYS)?;
     act_on_policy(author, "propose")?;
@@ -101,7 +101,7 @@ fn first_week(node: &Node) -> anyhow::Result<Vec<String>> {
 
 fn report(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let (core, signer) = (&cluster.nodes[0], &cluster.nodes[1]);
-    show.act(&format!("{} signs off, and the report shows the evidence", signer.name));
+    show.act(&format!("Sign off at {}, and show the compliance report", signer.name));
     act_on_policy(signer, "sign-off")?;
     let mut versions = Vec::new();
     wait_for("all receipts and the sign-off", || {
@@ -113,7 +113,7 @@ fn report(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
         Ok(versions.iter().all(is_received) && versions.last().is_some_and(is_signed_off))
     })?;
     show.aside(&format!("{}: fasti report --policy {POLICY}", core.name));
-    let heading = ["approved version", "meeting", "in force", "received by", "signed off by"];
+    let heading = ["approved version", "meeting", "in effect", "received by", "signed off by"];
     let mut rows = vec![heading.map(String::from).to_vec()];
     for (version, slot) in versions.iter().zip([MONDAYS, THURSDAYS]) {
         let offices = version["offices"].as_array().into_iter().flatten();

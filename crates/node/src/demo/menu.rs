@@ -19,22 +19,22 @@ const ROOM: &str = "Meeting room";
 
 /// What one can do, and what it is called.
 const KEYS: [(&str, &str); 6] = [
-    ("d", "divide: cut the links between the two offices' sides"),
-    ("c", "conflict: both edit the title of one policy while they are apart"),
-    ("b", "book: both book the same room for the same hour while they are apart"),
-    ("h", "heal: link all again, and see what becomes of it"),
-    ("l", "links: new ones, as each logs in once"),
-    ("q", "quit: the nodes run on (Ctrl-C ends them as well)"),
+    ("d", "disconnect: partition the network between the two offices"),
+    ("c", "conflict: edit a policy's title at both offices while they are disconnected"),
+    ("b", "book: book the same room and hour at both offices while they are disconnected"),
+    ("h", "heal: reconnect all offices and show the result"),
+    ("l", "links: print new login links (each works once)"),
+    ("q", "quit: leave the nodes running (Ctrl-C stops them)"),
 ];
 
 /// Shows each office's page.
 pub(crate) fn show_pages(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("Each office has a page; open two of them side by side");
+    show.act("Open the web UIs of two offices side by side");
     say_links(show, cluster)
 }
 
 fn say_links(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    let mut rows = vec![["office", "its page"].map(String::from).to_vec()];
+    let mut rows = vec![["office", "login link"].map(String::from).to_vec()];
     let mut pages = Vec::new();
     for node in &cluster.nodes {
         let url = page(node)?;
@@ -49,18 +49,14 @@ fn say_links(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
 /// A link that logs in once.
 fn page(node: &Node) -> anyhow::Result<String> {
     let answer = node.api().send("POST", "/v1/session/link", &json!({}))?;
-    let path = answer["path"].as_str().context("a link leads somewhere")?;
+    let path = answer["path"].as_str().context("the response has no login link")?;
     Ok(format!("{}{path}", node.api().address().0))
 }
 
 /// Asks what is to happen, until that is nothing more. All are linked in the end.
 pub(crate) fn run(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let stage = &mut Stage::new(cluster)?;
-    show.act(&format!(
-        "Now you: what happens between {} and {}?",
-        stage.one().name,
-        stage.other().name
-    ));
+    show.act(&format!("Try a scenario with {} and {}", stage.one().name, stage.other().name));
     say_keys(show);
     let mut lines = std::io::stdin().lock().lines();
     loop {
@@ -126,14 +122,14 @@ impl<'a> Stage<'a> {
 
     fn divide(&mut self, show: &Show) -> anyhow::Result<()> {
         if self.apart {
-            show.say("They are apart already; h heals.");
+            show.say("The offices are already disconnected. Enter h to reconnect them.");
             return Ok(());
         }
         let near = [0, ONE];
         let far: Vec<usize> = (OTHER..self.cluster.nodes.len()).collect();
         self.cluster.divide(&[&near, &far])?;
         self.apart = true;
-        wait_for("the links to be cut", || {
+        wait_for("the partition", || {
             let status = self.one().api().get("/v1/status")?;
             Ok(status["peers"].as_array().map_or(0, Vec::len) + 1 == near.len())
         })?;
@@ -144,7 +140,7 @@ impl<'a> Stage<'a> {
                 .join(", ")
         };
         show.say(&format!("On one side: {}. On the other: {}.", names(&near), names(&far)));
-        show.say("Look: each page says which offices are out of reach. What you change on one page stays on its side.");
+        show.say("Each web UI shows which offices are offline. Changes stay on their side until you reconnect.");
         Ok(())
     }
 
@@ -152,10 +148,10 @@ impl<'a> Stage<'a> {
         self.be_apart(show)?;
         let round = self.round;
         for node in [self.one(), self.other()] {
-            edit(show, node, &json!({ "title": format!("{}'s title, no. {round}", node.name) }))?;
+            edit(show, node, &json!({ "title": format!("{}'s title {round}", node.name) }))?;
         }
-        show.say("Look: each page shows its own side's title of policy YSP-2024. After h one of them shows on both, and a conflict");
-        show.say("that you can settle on either page.");
+        show.say("Each web UI shows its own title for policy YSP-2024. After you enter h, both show the same title");
+        show.say("and a conflict that you can resolve at either office.");
         Ok(())
     }
 
@@ -166,7 +162,7 @@ impl<'a> Stage<'a> {
         let day = TimeZone::UTC.to_datetime(Timestamp::now()).date().checked_add(day.days())?;
         let start = format!("{day}T{hour:02}:00:00");
         for node in [self.one(), self.other()] {
-            let title = format!("{}'s meeting, no. {}", node.name, self.round);
+            let title = format!("{}'s meeting {}", node.name, self.round);
             let event = json!({ "@type": "Event", "title": title, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
             let body = json!({ "resource": ROOM, "zone": "Etc/UTC", "event": event });
             let made = node.api().send("POST", "/v1/bookings", &body)?;
@@ -180,9 +176,9 @@ impl<'a> Stage<'a> {
         }
         let (owner, other) = (&self.one().name, &self.other().name);
         show.say(&format!(
-            "Look: the room is {owner}'s, so its booking is settled. {other}'s is tentative, and waits for {owner}."
+            "{owner} owns the room, so its booking is settled. {other}'s is tentative until {owner} responds."
         ));
-        show.say("After h it is displaced on both pages, and says when the room is free.");
+        show.say("After you enter h, both web UIs show it as displaced, with the room's next free times.");
         Ok(())
     }
 
@@ -202,7 +198,7 @@ impl<'a> Stage<'a> {
         let title =
             |node: &Node| anyhow::Ok(text(&node.api().event(UID)?.context("no policy")?, "title"));
         show.say(&format!(
-            "All are linked. The policy's title is {:?} everywhere.",
+            "All offices are connected. The policy's title is {:?} everywhere.",
             title(self.one())?
         ));
         if !booked.is_empty() {
@@ -218,7 +214,7 @@ impl<'a> Stage<'a> {
         let conflicts = self.one().api().get("/v1/conflicts")?;
         let conflicts = conflicts["conflicts"].as_array().map_or(0, Vec::len);
         show.say(&format!(
-            "Look: both pages show the same, and {conflicts} that need a person. What you settle on one goes from both."
+            "Both web UIs show the same data. Open conflicts: {conflicts}. Resolving one clears it at both offices."
         ));
         Ok(())
     }

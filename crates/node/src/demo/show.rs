@@ -69,8 +69,8 @@ impl Show {
 
     pub(crate) fn kept(&mut self, root: &Path, nodes: &[(String, PathBuf, Option<u32>)]) {
         self.fact("kept", root.display().to_string());
-        self.act("The nodes are left running");
-        self.say("Talk to them, for example:");
+        self.act("The nodes are still running");
+        self.say("Check their status:");
         // Who plays the example has no `fasti` yet.
         let program = std::env::current_exe().ok();
         let program = match program.as_ref().and_then(|it| it.file_stem()) {
@@ -85,7 +85,7 @@ impl Show {
         let pids: Vec<String> =
             nodes.iter().filter_map(|(_, _, pid)| Some((*pid)?.to_string())).collect();
         self.say(&format!(
-            "Stop them with: kill {}; their folders are in {}",
+            "Stop them with `kill {}`. Their data directories are in {}",
             pids.join(" "),
             root.display()
         ));

@@ -19,7 +19,7 @@ pub(crate) struct Systems(Vec<(String, System)>);
 impl Systems {
     /// Starts one for each office but the core platform, and subscribes it.
     pub(crate) fn start(show: &mut Show, cluster: &Cluster) -> anyhow::Result<Self> {
-        show.act("Each office has a scheduling system of its own, and registers it with its node");
+        show.act("Subscribe each office's scheduling system to its node");
         let mut systems = Vec::new();
         for node in &cluster.nodes[1..] {
             let system = System::start(0)?;
@@ -35,10 +35,10 @@ impl Systems {
 
     /// What the systems show of the policy, and that everyone knows it.
     pub(crate) fn show(&self, show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-        show.act("The offices' systems have it too, and the core platform knows");
+        show.act("Check that every scheduling system has confirmed the policy");
         let began = Instant::now();
         let confirmed = || Ok(self.confirmed(&cluster.nodes[0])?.0 == self.0.len() as u64);
-        wait_for("all systems to have confirmed", confirmed)?;
+        wait_for("all systems to confirm", confirmed)?;
         let took = began.elapsed();
         self.table(show)?;
         self.say_reach(show, &cluster.nodes[0])?;
@@ -48,10 +48,11 @@ impl Systems {
 
     fn table(&self, show: &Show) -> anyhow::Result<()> {
         let mut rows =
-            vec![["office", "its system shows", "on", "state"].map(String::from).to_vec()];
+            vec![["office", "title in its system", "start", "state"].map(String::from).to_vec()];
         for (office, system) in &self.0 {
             let taken = system.taken();
-            let (_, state, event) = taken.events.get(UID).context("a system without the policy")?;
+            let (_, state, event) =
+                taken.events.get(UID).context("a system did not receive the policy")?;
             let text = |value: &Value| value.as_str().unwrap_or("-").to_owned();
             rows.push(vec![
                 office.clone(),
@@ -68,7 +69,7 @@ impl Systems {
         let (confirmed, held) = self.confirmed(node)?;
         let (systems, name) = (self.0.len(), &node.name);
         show.say(&format!(
-            "{name}: fasti status --policy YSP-2024   held by {held} offices, confirmed by {confirmed} of {systems} systems"
+            "{name}: fasti status --policy YSP-2024   received by {held} offices, confirmed by {confirmed} of {systems} systems"
         ));
         Ok(())
     }
@@ -85,19 +86,19 @@ impl Systems {
         let (core, node) = (&cluster.nodes[0], &cluster.nodes[1]);
         let (office, system) = self.0.first_mut().context("no systems")?;
         let office = office.clone();
-        show.act(&format!("{office}'s scheduling system is down, and the policy moves to May 1"));
+        show.act(&format!("Stop {office}'s scheduling system, and move the policy to May 1"));
         system.stop();
         core.api().publish("YSP-2024", "2024-05-01", "Youth Sports Grants")?;
         let owed = || {
             let owed = node.api().get(&format!("/v1/deliveries?uid={UID}&status=pending"))?;
             Ok(owed["deliveries"][0]["attempts"].as_u64().unwrap_or(0) >= 2)
         };
-        wait_for("some attempts", owed)?;
+        wait_for("two delivery attempts", owed)?;
         let listed = cluster.fasti().call(node.dir(), &["system", "deliveries"])?;
         show.aside(&format!("{office}: fasti system deliveries"));
         listed.lines().take(2).for_each(|line| show.say(&line.replace("client error ", "")));
         let seen = || Ok(self.confirmed(core)?.0 + 1 == self.0.len() as u64);
-        wait_for("the others to have confirmed", seen)?;
+        wait_for("the other systems to confirm", seen)?;
         self.say_reach(show, core)?;
         let began = Instant::now();
         let (_, system) = self.0.first_mut().context("no systems")?;
@@ -110,7 +111,10 @@ impl Systems {
         let took = began.elapsed();
         show.verdict(
             true,
-            &format!("back: it has what it was owed after {}, by itself", millis(took)),
+            &format!(
+                "the system restarted, and a retry delivered the change after {}",
+                millis(took)
+            ),
         );
         show.fact("system_caught_up_ms", millis_fact(took));
         Ok(())
@@ -132,9 +136,9 @@ impl Systems {
 
     /// Whether all have all.
     pub(crate) fn compare(&self, show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {
-        show.act("What the offices' systems have confirmed in the end");
+        show.act("Compare the scheduling systems with their nodes");
         let mut rows = vec![
-            ["office", "owed", "given up", "events here", "events in its system"]
+            ["office", "pending", "dead", "events in its node", "events in its system"]
                 .map(String::from)
                 .to_vec(),
         ];
@@ -144,7 +148,7 @@ impl Systems {
                 let status = node.api().get("/v1/status")?;
                 Ok(status["deliveries"]["pending"] == 0)
             };
-            let confirmed = wait_for("nothing to be owed", all_confirmed);
+            let confirmed = wait_for("all pending deliveries", all_confirmed);
             let status = node.api().get("/v1/status")?;
             let there = system.count().0;
             rows.push(vec![
@@ -157,7 +161,8 @@ impl Systems {
             good &= confirmed.is_ok() && status["events"] == json!(there);
         }
         show.table(&rows);
-        let text = if good { "every system has every event" } else { "some lack something" };
+        let text =
+            if good { "every system has every event" } else { "some systems are missing events" };
         show.verdict(good, text);
         show.fact("systems_equal", good);
         Ok(good)

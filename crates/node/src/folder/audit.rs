@@ -45,7 +45,7 @@ impl AuditLog {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             entries => entries
                 .and_then(|all| all.map(|it| Ok(it?.path())).collect::<io::Result<Vec<PathBuf>>>())
-                .with_context(|| format!("{} can't be read", folder.display()))?,
+                .with_context(|| format!("cannot read {}", folder.display()))?,
         };
         files.retain(|file| file.extension().is_some_and(|it| it == "jsonl"));
         files.sort();

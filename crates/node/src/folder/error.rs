@@ -21,7 +21,7 @@ pub enum DirectoryError {
     AlreadyInitialized(PathBuf),
     /// A restore into the directory was interrupted.
     #[error(
-        "a restore into {dir} broke off: repeat it (fasti restore FILE --dir {dir}), or remove the folder",
+        "a restore into {dir} was interrupted: repeat it (fasti restore FILE --dir {dir}), or remove the directory",
         dir = .0.display()
     )]
     InterruptedRestore(PathBuf),
@@ -29,7 +29,7 @@ pub enum DirectoryError {
     #[error("cannot create the directory {}", .0.display())]
     Create(PathBuf, #[source] io::Error),
     /// Other users have access to a file, and its permissions cannot be changed.
-    #[error("others may use {path}, and that can't be changed: chmod {mode:o} {path}", path = path.display())]
+    #[error("other users can access {path}, and its permissions cannot be changed: run chmod {mode:o} {path}", path = path.display())]
     Permissions {
         /// The file or directory.
         path: PathBuf,

@@ -257,7 +257,7 @@ impl Engine {
         let names: Vec<_> = refusing.iter().map(|it| self.core.called(it)).collect();
         (!names.is_empty()).then(|| {
             format!(
-                "no member admits this office any more, so writes here would not replicate: its key is refused by {}. The office \
+                "no member accepts this office anymore, so writes here would not replicate: its key is refused by {}. The office \
                  was removed, or its key was rotated after this data directory was copied or backed up. Restore a newer \
                  backup, or have an admin invite the office again",
                 names.join(", ")
@@ -271,7 +271,7 @@ impl Engine {
         match (self.io.services.monitor.not_admitted(), &why_not) {
             (before, now) if before == *now => return,
             (None, Some(why)) => tracing::error!("{why}"),
-            (Some(_), None) => tracing::info!("this office is admitted again"),
+            (Some(_), None) => tracing::info!("members accept this office again"),
             _ => {}
         }
         self.io.services.monitor.set_not_admitted(why_not);
@@ -378,7 +378,10 @@ impl Engine {
     /// so it has nothing to commit. Frames and delivery results are dropped; anti-entropy and retries make up for them.
     fn start_again(&mut self, failure: &Failure) -> bool {
         let error = failure.to_string();
-        tracing::error!(error, "a step failed; no acknowledged write is lost; retrying");
+        tracing::error!(
+            error,
+            "a database transaction failed; no acknowledged write is lost; retrying"
+        );
         self.io.services.monitor.record_failure(&error);
         let mut is_loaded = self.reload();
         let mut queries = std::mem::take(&mut self.queries);

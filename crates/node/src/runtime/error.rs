@@ -43,7 +43,7 @@ pub enum StartError {
     Network(#[from] fasti_net::StartError),
     /// The HTTP server cannot listen at this address.
     #[error(
-        "{0} can't be used for HTTP: is it in use by another program or node? choose another with --http, or --http 127.0.0.1:0 for any free one"
+        "cannot listen for HTTP on {0}, which may be in use by another program or node; choose another address with --http, or any free port with --http 127.0.0.1:0"
     )]
     Bind(SocketAddr, #[source] io::Error),
     /// The certificate for HTTPS cannot be used.
@@ -83,35 +83,35 @@ pub enum RunError {
 #[non_exhaustive]
 pub enum TlsError {
     /// The certificate file cannot be read.
-    #[error("the certificate {} can't be read: check its name, and that this user may read it", .0.display())]
+    #[error("cannot read the certificate {}: check its path and permissions", .0.display())]
     ReadCertificate(PathBuf, #[source] io::Error),
     /// The file contains no certificate.
-    #[error("{} holds no certificate in PEM (-----BEGIN CERTIFICATE-----): name the file that does", .0.display())]
+    #[error("{} contains no PEM certificate (-----BEGIN CERTIFICATE-----): check --tls-cert", .0.display())]
     NoCertificate(PathBuf),
     /// The certificate's PEM encoding is invalid.
-    #[error("the certificate {} is cut off or damaged: copy the whole file again", .0.display())]
+    #[error("the certificate {} is truncated or damaged: copy the whole file again", .0.display())]
     DamagedCertificate(PathBuf),
     /// The certificate's format is not supported.
-    #[error("the certificate {} can't be used: have it issued again as X.509 version 3", .0.display())]
+    #[error("cannot use the certificate {}: have it reissued as X.509 version 3", .0.display())]
     UnsupportedCertificate(PathBuf, #[source] rustls::Error),
     /// The key file cannot be read.
-    #[error("the key {} can't be read: check its name, and that this user may read it", .0.display())]
+    #[error("cannot read the key {}: check its path and permissions", .0.display())]
     ReadKey(PathBuf, #[source] io::Error),
     /// The file contains no unencrypted private key.
     #[error(
-        "{} holds no private key in PEM without a passphrase: name the file that does, or take its passphrase away with openssl pkey",
+        "{} contains no unencrypted PEM private key: check --tls-key, or remove the passphrase with openssl pkey",
         .0.display()
     )]
     NoKey(PathBuf),
     /// The key's PEM encoding is invalid.
-    #[error("the key {} is cut off or damaged: copy the whole file again", .0.display())]
+    #[error("the key {} is truncated or damaged: copy the whole file again", .0.display())]
     DamagedKey(PathBuf),
     /// The key's algorithm is not supported.
-    #[error("the key {} is damaged, or of a kind that can't be used: take an ECDSA, RSA or Ed25519 key", .0.display())]
+    #[error("the key {} is damaged or of an unsupported type: use an ECDSA, RSA or Ed25519 key", .0.display())]
     UnsupportedKey(PathBuf),
     /// The key does not belong to the certificate.
     #[error(
-        "the key {} doesn't fit the certificate {}: name the two that were made together; the office's own certificate comes first in a file that holds several",
+        "the key {} does not match the certificate {}: use a matching pair, and put this node's certificate first in a chain",
         key.display(),
         certificate.display()
     )]
@@ -131,7 +131,7 @@ pub enum TlsError {
     #[error("cannot generate a certificate")]
     Generate(#[from] rcgen::Error),
     /// The self-signed certificate or its key cannot be written.
-    #[error("{} can't be written", .0.display())]
+    #[error("cannot write {}", .0.display())]
     Write(PathBuf, #[source] io::Error),
     /// The TLS library rejected the server's settings.
     #[error("cannot set up TLS")]

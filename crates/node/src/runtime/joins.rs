@@ -44,7 +44,7 @@ pub(crate) async fn answer(
         }
     };
     if let Err(why) = &answer {
-        tracing::warn!(?ticket, why, "refused a newcomer");
+        tracing::warn!(?ticket, why, "refused a join request");
     }
     let _ = reply.send(match (protocol, admitted) {
         (Protocol::V2, Some(admitted)) => JoinAnswer(answer).encode_with(&admitted),

@@ -148,7 +148,7 @@ impl Shelf {
         let held = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
         let sink = BufWriter::new(unfinished.as_file());
         let contents = backup::take_with_key(&snapshot, &self.audit.files()?, *key, sink)
-            .with_context(|| format!("{} can't be written", file.display()))?;
+            .with_context(|| format!("cannot write {}", file.display()))?;
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));
         let restored = trial::restore(unfinished.as_file(), &contents, &self.folder)?;

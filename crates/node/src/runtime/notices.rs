@@ -83,7 +83,7 @@ async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<
         count => format!("{count} items need a decision"),
     };
     let texts: Vec<&str> = new.iter().map(|it| &*it.text).collect();
-    let link = page.map(|page| format!("\nDecide here: {page}/#/today\n"));
+    let link = page.map(|page| format!("\nReview in Fasti: {page}/#/today\n"));
     let text = texts.join("\n") + &link.unwrap_or_default();
     match people.send(&subject, text).await {
         Ok(()) => {
@@ -125,11 +125,11 @@ fn of_conflict(conflict: &ConflictView) -> Waiting {
         let free = free.filter(|it| *it > Timestamp::now()).take(CHOICES_MAX);
         let free: Vec<String> = free
             .map(|it| {
-                it.to_zoned_datetime(TimeZone::system()).strftime("%a, %-d %b, %H:%M").to_string()
+                it.to_zoned_datetime(TimeZone::system()).strftime("%a, %b %-d, %H:%M").to_string()
             })
             .collect();
         if !free.is_empty() {
-            let _ = writeln!(text, "  Free next: {}", free.join("; "));
+            let _ = writeln!(text, "  Next available: {}", free.join("; "));
         }
     }
     Waiting { id: id.clone(), title: title.clone(), text }
@@ -142,8 +142,8 @@ fn signer(office: &str, person: Option<&str>) -> String {
 fn of_policy(policy: &PolicyView) -> Waiting {
     let PolicyView { uid, title, version, proposed, .. } = policy;
     let by = proposed.iter().flat_map(|it| &it.by).next();
-    let by = by.map_or_else(|| "Somebody".to_owned(), |it| signer(&it.name, it.person.as_deref()));
-    let text = format!("{title}\n  {by} asks for your approval.\n");
+    let by = by.map_or_else(|| "A user".to_owned(), |it| signer(&it.name, it.person.as_deref()));
+    let text = format!("{title}\n  {by} requests your approval.\n");
     // A new version is another question.
     Waiting { id: format!("{uid} {version}"), title: title.clone(), text }
 }

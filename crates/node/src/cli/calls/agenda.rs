@@ -134,7 +134,7 @@ fn days(all: &[&Value], first: Date, marks: &Marks, width: usize) -> String {
     for (day, mut all) in by_day {
         // Whole days first; the rest is in its order already.
         all.sort_by_key(|(has_time, _)| *has_time);
-        let _ = writeln!(out, "{BOLD}{}{BOLD:#}", day.strftime("%A, %-d %B %Y"));
+        let _ = writeln!(out, "{BOLD}{}{BOLD:#}", day.strftime("%A, %B %-d, %Y"));
         for (_, it) in all {
             out.push_str(&line(it, day, marks, width));
         }
@@ -196,7 +196,7 @@ fn when(it: &Value, day: Date) -> String {
     if it["event"]["showWithoutTime"] == true {
         let last = end.checked_sub(1.second()).map_or(day, |at| at.date());
         return match last > day {
-            true => format!("until {}", last.strftime("%-d %b")),
+            true => format!("until {}", last.strftime("%b %-d")),
             false => "all day".into(),
         };
     }

@@ -48,7 +48,7 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         let what = if it.did.is_empty() { &it.request } else { &it.did };
         [cell(time(at.as_millisecond())), cell(who(it)), cell(&it.from), cell(what), outcome]
     });
-    Ok(table(["WHEN", "WHO", "FROM", "WHAT", "OUTCOME"], rows.collect()))
+    Ok(table(["TIME", "USER", "SOURCE", "ACTION", "OUTCOME"], rows.collect()))
 }
 
 fn who(record: &Record) -> String {
@@ -57,6 +57,6 @@ fn who(record: &Record) -> String {
         (Some(name), None) => name.clone(),
         (None, Some(_)) => "the node's token".into(),
         (None, None) if record.request == audit::INTERNAL => "the node".into(),
-        (None, None) => "a stranger".into(),
+        (None, None) => "unauthenticated".into(),
     }
 }

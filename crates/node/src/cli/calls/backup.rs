@@ -38,7 +38,7 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         .with_context(|| format!("cannot write {}; check its directory", file.display()))?;
     let contents = take(dir, *key, io::BufWriter::new(unfinished.as_file()))?;
     backup::finish(unfinished, file, args.force)
-        .with_context(|| format!("{} can't be written", file.display()))?;
+        .with_context(|| format!("cannot write {}", file.display()))?;
     note(dir, &contents, file.metadata());
     Ok(told(&file.display().to_string(), &contents, json))
 }
@@ -114,7 +114,7 @@ pub(crate) fn cells(contents: &Contents) -> Vec<(&'static str, print::Cell)> {
         ("office", print::cell(format!("{} ({})", head.name, head.office))),
         ("network", print::cell(head.network.to_string())),
         ("taken", print::cell(format!("{} by fasti {}", print::time(head.time), head.version))),
-        ("holds", {
+        ("contents", {
             let entries = if head.entries == 1 { "entry" } else { "entries" };
             print::cell(format!("{} {entries} in {} bytes", head.entries, contents.bytes))
         }),

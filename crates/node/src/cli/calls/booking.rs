@@ -96,7 +96,7 @@ fn bookings(all: &[BookingView], zone: &Zone) -> String {
         let _ = writeln!(out, "\n{BOLD}{title}{BOLD:#} ({when}): {reason}");
         for winner in &it.displaced_by {
             let when = span(&winner.start, &winner.end, &here);
-            let _ = writeln!(out, "  held by {} from {when}", clean(&winner.name));
+            let _ = writeln!(out, "  booked by {} for {when}", clean(&winner.name));
         }
         for free in &it.next_free {
             let when = span(&free.start, &free.end, &here);

@@ -69,7 +69,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         if conflict.kind != ConflictKind::Field {
             let choice = |it: &ChoiceView| [cell(format!("  {}", plain(&it.keep))), cell(&it.does)];
             let rows = conflict.choices.iter().map(choice);
-            out.push_str(&table(["  VALUE", "WHAT IT DOES"], rows.collect()));
+            out.push_str(&table(["  VALUE", "EFFECT"], rows.collect()));
         }
         out.push('\n');
     }

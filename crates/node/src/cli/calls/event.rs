@@ -252,8 +252,8 @@ fn read_event(file: &Path) -> anyhow::Result<Value> {
     } else {
         std::fs::File::open(file).and_then(|mut file| file.read_to_string(&mut text))
     };
-    read.with_context(|| format!("{} can't be read", file.display()))?;
-    serde_json::from_str(&text).with_context(|| format!("{} is not JSON", file.display()))
+    read.with_context(|| format!("cannot read {}", file.display()))?;
+    serde_json::from_str(&text).with_context(|| format!("{} is not valid JSON", file.display()))
 }
 
 /// Paths and values as one JSON Merge Patch.

@@ -227,7 +227,7 @@ impl Job<'_> {
         let verb = if self.dry_run { "can be imported" } else { "imported" };
         let _ = write!(
             text,
-            "{} {verb}: {created} new, {updated} known before",
+            "{} {verb}: {created} new, {updated} existing",
             self.counted(created + updated)
         );
         text.extend((changed > 0).then(|| format!(" ({changed} changed)")));
@@ -294,7 +294,7 @@ fn read_file(file: &Path) -> anyhow::Result<Vec<u8>> {
         let open = std::fs::File::open(file);
         open.and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
     };
-    read.with_context(|| format!("{} can't be read", file.display()))?;
+    read.with_context(|| format!("cannot read {}", file.display()))?;
     if bytes.len() as u64 > FILE_BYTES_MAX {
         bail!("{} is larger than {FILE_BYTES_MAX} bytes: import it in parts", file.display());
     }

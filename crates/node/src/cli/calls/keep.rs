@@ -29,7 +29,7 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
         asked["hold"] = json!(&hold);
     }
     if asked.as_object().is_some_and(|it| it.len() == 1) {
-        bail!("specify a period such as 7y or ever, or use --hold REASON or --release");
+        bail!("specify a period such as 7y or forever, or use --hold REASON or --release");
     }
     let may_erase = release || matches!(term, Some(Term(Some(_)))) && hold.is_none();
     let mut plan = String::new();
@@ -45,7 +45,7 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     if may_erase && !yes {
         let plan = std::mem::take(&mut plan);
         ask::confirm(&format!(
-            "{plan}Every office also erases its own expired private events. This cannot be undone.\nGo on?"
+            "{plan}Every office also erases its own expired private events. This cannot be undone.\nContinue?"
         ))?;
     }
     client.ask("PUT", "/v1/retention", None, Some(&asked))?;
@@ -72,15 +72,17 @@ pub(crate) fn kept(all: &[KeptView]) -> String {
             _ => String::new(),
         };
         let goes = match (it.next, it.holds.is_empty()) {
-            (_, false) => styled(format!("nothing: {}", clean(&it.holds.join("; "))), YELLOW),
+            (_, false) => {
+                styled(format!("none (legal hold: {})", clean(&it.holds.join("; "))), YELLOW)
+            }
             (Some(next), true) => {
                 let events = counted(it.going, "event", "events");
-                cell(format!("{events} within a month, from {} on", time(next)))
+                cell(format!("{events} within a month, starting {}", time(next)))
             }
-            (None, true) => cell("nothing within a month"),
+            (None, true) => cell("none within a month"),
         };
-        let term = it.months.map_or_else(|| "for ever".into(), |it| Term(Some(it)).to_string());
+        let term = it.months.map_or_else(|| "forever".into(), |it| Term(Some(it)).to_string());
         [cell(what), cell(term), goes]
     };
-    table(["KEPT", "AFTER ITS END", "GOES"], all.iter().map(row).collect())
+    table(["APPLIES TO", "RETENTION", "EXPIRING"], all.iter().map(row).collect())
 }

@@ -52,7 +52,7 @@ pub(crate) fn facts(view: &LevelView) -> Vec<(&'static str, Cell)> {
     }
     let outdated = names(waiting_for.iter().filter(|office| office.supported < *active));
     if !outdated.is_empty() {
-        let text = format!("{outdated} cannot see new work until upgraded");
+        let text = format!("{outdated} cannot see new changes until upgraded");
         facts.push(("outdated", styled(text, RED)));
     }
     facts

@@ -20,7 +20,7 @@ pub(crate) fn greet(dir: &Path) -> anyhow::Result<()> {
     let (page, login) = (client.address(), "fasti login");
     writeln!(
         anstream::stdout(),
-        "Page:   {page}/\nLog in: {link}\n        (once, within {minutes} minutes; {login} prints another)"
+        "Web UI: {page}/\nLog in: {link}\n        (valid once, for {minutes} minutes; run {login} for a new link)"
     )?;
     Ok(())
 }

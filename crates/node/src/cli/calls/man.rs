@@ -30,7 +30,7 @@ pub(crate) fn man(args: &ManArgs, json: bool) -> anyhow::Result<String> {
             Ok(if json {
                 print::pretty(&serde_json::json!({ "pages": pages }))
             } else {
-                format!("{} pages are in {}\n", pages.len(), folder.display())
+                format!("wrote {} man pages to {}\n", pages.len(), folder.display())
             })
         }
     }
@@ -187,7 +187,7 @@ mod tests {
         let folder = folder.path().join("not/there/yet");
         let args = ManArgs { call: Vec::new(), output: Some(folder.clone()) };
         let said = man(&args, false).unwrap();
-        assert!(said.starts_with(&format!("{} pages", names().len())), "{said}");
+        assert!(said.starts_with(&format!("wrote {} man pages", names().len())), "{said}");
         let written: BTreeSet<String> = fs::read_dir(&folder)
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())

@@ -89,7 +89,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
             cell(member.office.to_string()),
         ]
     };
-    let names = ["NAME", "ROLES", "REMOVED", "BY", "CUT OFF", "OFFICE"];
+    let names = ["NAME", "ROLES", "REMOVED", "BY", "DISCARDED", "OFFICE"];
     Ok(table(names, members.iter().map(row).collect()))
 }
 
@@ -137,7 +137,7 @@ pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
 
 pub(crate) fn roster(members: &[MemberView]) -> String {
     let now = Timestamp::now();
-    let names = ["NAME", "ROLES", "LINK", "HOLDS", "LAST SEEN", "VERSION", "OFFICE"];
+    let names = ["NAME", "ROLES", "CONNECTION", "SYNC", "LAST SEEN", "VERSION", "OFFICE"];
     let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
     for name in duplicate_names(members) {
         text += &format!(
@@ -155,10 +155,10 @@ fn row(member: &MemberView, now: Timestamp) -> [Cell; 7] {
     let link = match (member.this, member.connected) {
         (true, _) => cell("this node"),
         (false, true) => styled("connected", GREEN),
-        (false, false) => styled("away", YELLOW),
+        (false, false) => styled("offline", YELLOW),
     };
     let holds = match member.acknowledged {
-        true => styled("all", GREEN),
+        true => styled("up to date", GREEN),
         false => styled(format!("{} behind", member.behind), YELLOW),
     };
     let seen = match member.last_seen {

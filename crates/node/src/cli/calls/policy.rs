@@ -89,7 +89,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         let (by, when) = signatures(policy).into_iter().next().unwrap_or_default();
         [cell(&policy.policy), state(policy), cell(&policy.title), cell(by), cell(when)]
     };
-    let names = ["POLICY", "STATE", "TITLE", "SIGNED BY", "AT"];
+    let names = ["POLICY", "STATE", "TITLE", "SIGNED BY", "SIGNED AT"];
     Ok(table(names, policies.iter().map(row).collect()))
 }
 

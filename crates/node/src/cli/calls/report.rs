@@ -61,7 +61,7 @@ fn about(
         ),
     };
     if records.is_empty() {
-        return Ok(format!("nothing is held of {} at this office\n{note}", clean(person)));
+        return Ok(format!("this office has no records about {}\n{note}", clean(person)));
     }
     let members = member::all(client)?;
     let mut out = String::new();

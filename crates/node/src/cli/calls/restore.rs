@@ -28,7 +28,7 @@ const OF_THE_SYSTEM: &str = "lost+found";
 /// Checks the backup, and makes the folder if that is asked.
 pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Result<String> {
     let name = args.file.display().to_string();
-    let mut file = open(&args.file).with_context(|| format!("{name} can't be read"))?;
+    let mut file = open(&args.file).with_context(|| format!("cannot read {name}"))?;
     if !args.check && !args.dry_run {
         refuse_if_taken(dir)?;
     }
@@ -73,10 +73,9 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         return Ok(card + "dry run: nothing was restored\n");
     }
     Ok(format!(
-        "{card}restored to {dir}; nothing runs yet\n\
-         1. if the node that the backup is of still runs anywhere, stop it for good: two nodes with one key disturb \
-         each other\n\
-         2. start this one: fasti run --dir {dir}\n\
+        "{card}restored to {dir}; the node is not running yet\n\
+         1. if the original node is still running, stop it permanently: two nodes cannot share a key\n\
+         2. start this node: fasti run --dir {dir}\n\
          3. revoke again any user, password, feed or subscription that was revoked after the backup\n\
          the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
         dir = dir.display()
@@ -88,7 +87,7 @@ pub(crate) fn skip_catch_up(client: &Client, json: bool) -> anyhow::Result<Strin
     let answer = client.post("/v1/restore/skip-catch-up", &serde_json::json!({}))?;
     Ok(match answer["skipped"] == true {
         _ if json => print::pretty(&answer),
-        true => "deliveries and booking grants have resumed; the node may resend erased text or grant a time twice\n".into(),
+        true => "deliveries and booking grants have resumed; the node may resend erased text or double-book a resource\n".into(),
         false => "the node is not waiting to catch up\n".into(),
     })
 }
@@ -126,7 +125,7 @@ fn refuse_if_taken(dir: &Path) -> anyhow::Result<()> {
     let files = match fs::read_dir(dir) {
         Ok(files) => files,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(error).context(format!("{} can't be read", dir.display())),
+        Err(error) => return Err(error).context(format!("cannot read {}", dir.display())),
     };
     for file in files {
         if file?.file_name() != OF_THE_SYSTEM {

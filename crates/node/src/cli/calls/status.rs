@@ -55,8 +55,10 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     if status.awaited > 0 {
         let left = counted(status.awaited, "entry is", "entries are");
-        facts
-            .push(("coming", styled(format!("{left} still to fetch from another office"), YELLOW)));
+        facts.push((
+            "syncing",
+            styled(format!("{left} still to fetch from another office"), YELLOW),
+        ));
     }
     if status.merging > 0 {
         let left = counted(status.merging, "event has", "events have");
@@ -72,7 +74,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             true => ("writes are blocked until it is corrected", RED),
             false => ("one of them is wrong", YELLOW),
         };
-        let offices = counted(clock.offices, "linked office", "linked offices");
+        let offices = counted(clock.offices, "connected office", "connected offices");
         let words = format!("{} that of {offices}: {then}", clock.words());
         facts.push(("clock", styled(words, style)));
     }
@@ -94,7 +96,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             "entries arrived without their bodies, which are being fetched",
         ),
         (
-            "elsewhere",
+            "duplicate",
             status.elsewhere,
             RED,
             "entries of this office come from another node with its key: stop one of the two",
@@ -155,7 +157,7 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
     let mut out = String::new();
     let _ = writeln!(
         out,
-        "{BOLD}{}{BOLD:#}\nheld by {} of {} offices, confirmed by {} of {} systems",
+        "{BOLD}{}{BOLD:#}\nreceived by {} of {} offices, confirmed by {} of {} systems",
         clean(&reach.title),
         reach.held_by,
         reach.offices.len(),
@@ -163,14 +165,14 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         reach.systems,
     );
     let rows: Vec<[Cell; 4]> = reach.offices.iter().flat_map(office_rows).collect();
-    out.push_str(&table(["OFFICE", "HOLDS IT", "SYSTEM", "CONFIRMED"], rows));
+    out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows));
     Ok(out)
 }
 
 fn office_rows(office: &OfficeReach) -> Vec<[Cell; 4]> {
     let holds = match office.holds {
         true => styled("yes", GREEN),
-        false => styled("not known to", YELLOW),
+        false => styled("not confirmed", YELLOW),
     };
     let name = cell(&office.name);
     if office.systems.is_empty() {
@@ -182,9 +184,9 @@ fn office_rows(office: &OfficeReach) -> Vec<[Cell; 4]> {
         let confirmed = match system.status {
             SystemStatus::Confirmed => styled("yes", GREEN),
             SystemStatus::Pending => {
-                styled(format!("not yet, due {}", since(system.since)), YELLOW)
+                styled(format!("pending, queued {}", since(system.since)), YELLOW)
             }
-            SystemStatus::Unknown => styled("not known", YELLOW),
+            SystemStatus::Unknown => styled("unknown", YELLOW),
         };
         [name, holds, cell(&system.name), confirmed]
     };

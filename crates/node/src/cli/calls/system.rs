@@ -44,9 +44,9 @@ fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> 
 
 fn previewed(preview: &SyncPreview) -> String {
     let label = |action| match action {
-        PlannedAction::Delete => "delete there",
-        PlannedAction::Update => "update there",
-        PlannedAction::Create => "create there",
+        PlannedAction::Delete => "delete remotely",
+        PlannedAction::Update => "update remotely",
+        PlannedAction::Create => "create remotely",
         PlannedAction::Import => "import",
         PlannedAction::Skip => "skip",
     };
@@ -89,11 +89,11 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
     let mut options = args.options().map_err(|error| anyhow!(error))?;
     if let Some(file) = &args.ca {
         let pem = std::fs::read_to_string(file);
-        options["ca"] = json!(pem.with_context(|| format!("{} can't be read", file.display()))?);
+        options["ca"] = json!(pem.with_context(|| format!("cannot read {}", file.display()))?);
     }
     if let Some(file) = &args.oauth {
         let text =
-            std::fs::read(file).with_context(|| format!("{} can't be read", file.display()))?;
+            std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         options["oauth"] = serde_json::from_slice(&text)
             .with_context(|| format!("{} is not valid JSON", file.display()))?;
     }

@@ -28,16 +28,16 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
     let rows = events.iter().flat_map(|event| {
         let mut done: Vec<String> = Vec::new();
         if event.made {
-            done.push("cancelled".into());
+            done.push("canceled".into());
         } else if !event.fields.is_empty() {
-            done.push(format!("as before: {}", event.fields.join(", ")));
+            done.push(format!("reverted: {}", event.fields.join(", ")));
         }
         if event.withdrawn {
-            done.push("approval withdrawn".into());
+            done.push("withdrawn".into());
         }
         let would = if args.preview { "would be " } else { "" };
         let undone = match &event.problem {
-            Some(problem) => vec![styled(format!("stays: {problem}"), RED)],
+            Some(problem) => vec![styled(format!("not reverted: {problem}"), RED)],
             None => done.iter().map(|it| cell(format!("{would}{it}"))).collect(),
         };
         let kept = event.kept.iter().map(|it| {
@@ -46,5 +46,5 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         });
         undone.into_iter().chain(kept).map(|what| [cell(&event.uid), cell(&event.title), what])
     });
-    Ok(table(["EVENT", "TITLE", "WHAT"], rows.collect()))
+    Ok(table(["EVENT", "TITLE", "RESULT"], rows.collect()))
 }

@@ -65,5 +65,5 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
             cell(plain(&user["passwords"])),
         ]
     });
-    Ok(table(["NAME", "ROLE", "ADDED", "SIGNED ON", "PASSWORDS"], rows.collect()))
+    Ok(table(["NAME", "ROLE", "ADDED", "LAST SSO SIGN-IN", "PASSWORDS"], rows.collect()))
 }

@@ -28,14 +28,14 @@ pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
     let mut source: Box<dyn Read> = match stdin {
         true => Box::new(io::stdin().lock()),
         false => Box::new(BufReader::new(
-            File::open(&args.file).with_context(|| format!("{name} can't be read"))?,
+            File::open(&args.file).with_context(|| format!("cannot read {name}"))?,
         )),
     };
     let mut magic = Vec::new();
     (&mut source)
         .take(ReceiptProof::MAGIC.len() as u64)
         .read_to_end(&mut magic)
-        .with_context(|| format!("{name} can't be read"))?;
+        .with_context(|| format!("cannot read {name}"))?;
     let source = magic.as_slice().chain(source);
     if magic == ReceiptProof::MAGIC {
         let proven = verify_receipts::check(source).with_context(|| name.clone())?;
@@ -86,7 +86,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         ));
     }
     let made = format!("at {} by {}", print::time(question.made), question.name);
-    cells.push(("made", cell(made)));
+    cells.push(("created", cell(made)));
     cells.push(("signed", cell(format!("key {}", question.office))));
     let rejected = if *rejected == 0 { String::new() } else { format!("; {rejected} rejected") };
     cells
@@ -98,7 +98,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     }
     if *deferred > 0 {
         let problem = format!(
-            "{deferred} entries are not in the report: they need a later version than the one that made it, or than this one"
+            "{deferred} entries are not in the report: they need a newer version of Fasti than the one that exported or verified it"
         );
         cells.push(("", cell(problem)));
     }

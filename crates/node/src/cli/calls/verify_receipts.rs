@@ -10,7 +10,7 @@ use crate::cli::print::{card, cell, signer, time};
 
 const NOT_PROVEN: [&str; 4] = [
     "that the list is complete, or that other offices lack the policy",
-    "that the approval was valid, or that this version was in force",
+    "that the approval was valid, or that this version was in effect",
     "that each key was still a member when it signed",
     "that the times are right: each office states its own",
 ];
@@ -58,5 +58,8 @@ pub(super) fn text(name: &str, proven: &ProvenReceipts, is_network_checked: bool
     }
     facts.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
     facts.push(("", cell("a bundle (--format bundle) proves validity and membership")));
-    card(&format!("{name}: admitted keys signed for this content"), facts)
+    card(
+        &format!("{name}: this content is signed by keys that were admitted to the network"),
+        facts,
+    )
 }

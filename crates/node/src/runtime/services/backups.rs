@@ -41,9 +41,9 @@ impl BackupSource for BackupService {
         };
         let snapshot = self.store.snapshot()?;
         let audit = self.audit.files().map_err(|error| format!("{error:#}"))?;
-        Ok(streams::begin("a backup", guard, move |sink| {
+        Ok(streams::begin("the backup", guard, move |sink| {
             let contents = backup::take(&snapshot, &audit, sink)?;
-            tracing::info!(entries = contents.head.entries, "gave a backup");
+            tracing::info!(entries = contents.head.entries, "exported a backup");
             Ok(())
         }))
     }

@@ -19,14 +19,14 @@ impl FaultInjector {
     }
 
     pub(crate) fn panic_if_requested(&self) {
-        assert!(!self.panic_requested.swap(false, Relaxed), "a panic, as asked");
+        assert!(!self.panic_requested.swap(false, Relaxed), "panic requested by fault injection");
     }
 }
 
 impl Faults for FaultInjector {
     fn cut(&self, offices: BTreeSet<OfficeId>) -> bool {
         if self.enabled {
-            tracing::warn!(?offices, "cutting links for fault injection");
+            tracing::warn!(?offices, "dropping connections for fault injection");
             self.net.cut(offices.into_iter().map(|office| net::Key(office.0)).collect());
         }
         self.enabled

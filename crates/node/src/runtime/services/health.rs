@@ -148,14 +148,18 @@ impl Health for Monitor {
             ),
             Metric::gauge(
                 "fasti_admitted",
-                "0 if no member admits this office.",
+                "0 if all members refuse this office's key.",
                 f64::from(u8::from(self.not_admitted().is_none())),
             ),
             Metric::gauge("fasti_links", "Connected offices.", counters.links as f64),
-            Metric::counter("fasti_dials_total", "Dials begun.", counters.dials as f64),
+            Metric::counter(
+                "fasti_dials_total",
+                "Outbound connection attempts.",
+                counters.dials as f64,
+            ),
             Metric::counter(
                 "fasti_dial_failures_total",
-                "Dials failed.",
+                "Failed outbound connection attempts.",
                 counters.dial_failures as f64,
             ),
             Metric::counter("fasti_refused_total", "Connections refused.", counters.refused as f64),

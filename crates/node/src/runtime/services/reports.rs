@@ -37,7 +37,7 @@ impl Reports for ReportService {
             return Err("another bundle export is in progress; try again when it finishes".into());
         };
         let store = Arc::clone(&self.store);
-        Ok(streams::begin("a bundle", guard, move |sink| {
+        Ok(streams::begin("the bundle export", guard, move |sink| {
             stream_bundle(&*store, &evidence, sink)?;
             tracing::info!("exported a report bundle");
             Ok(())

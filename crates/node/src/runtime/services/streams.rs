@@ -26,7 +26,7 @@ pub(crate) fn begin(
     runtime.clone().spawn_blocking(move || {
         let _turn = turn;
         if let Err(error) = write(StreamWriter { pieces: pieces.clone(), runtime }) {
-            tracing::warn!("{what} broke off: {error:#}");
+            tracing::warn!("{what} was interrupted: {error:#}");
             let _ = pieces.blocking_send(Err(io::Error::other(format!("{error:#}"))));
         }
     });

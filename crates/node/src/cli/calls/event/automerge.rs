@@ -22,7 +22,7 @@ pub(crate) fn document(events: &[Object], conflicts: &[ConflictView]) -> anyhow:
     });
     for ConflictView { uid, path, values, .. } in of_fields {
         add_sides(&mut document, &export, uid, path, values)
-            .with_context(|| format!("the values of {path:?} of event {uid:?}"))?;
+            .with_context(|| format!("cannot export the values of {path:?} in event {uid:?}"))?;
     }
     Ok(document.save())
 }

@@ -38,7 +38,7 @@ pub(super) fn erase(
         };
         let events = counted(uids.len() as u64, "event", "events");
         ask::confirm(&format!(
-            "{plan}This destroys {what}, at every office and for ever. Backups that were made before keep it.\nErase {events}?"
+            "{plan}This destroys {what}, permanently and at every office. Earlier backups still contain it.\nErase {events}?"
         ))?;
     }
     let answer = client.post("/v1/erasures", &json!({ "events": uids, "keep_present": past }))?;

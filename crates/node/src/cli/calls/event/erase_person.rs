@@ -38,7 +38,7 @@ pub(super) fn call(
     };
     if options.dry_run || !options.yes {
         let answer = send(true)?;
-        let text = summary(&read(&answer)?, "To remove the person from, erasing the history");
+        let text = summary(&read(&answer)?, "Person and history to erase");
         if options.dry_run {
             return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
         }

@@ -36,7 +36,7 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         std::io::stdout().write_all(&bytes)?;
         return Ok(String::new());
     };
-    std::fs::write(file, &bytes).with_context(|| format!("{} can't be written", file.display()))?;
+    std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
     let (count, file) = (events.len(), file.display().to_string());
     Ok(match json {
         true => print::pretty(&json!({ "exported": count, "file": file })),

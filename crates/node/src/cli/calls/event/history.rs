@@ -34,7 +34,7 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
         };
         [cell(time(it.by.time)), cell(by), cell(what), cell(entry)]
     };
-    let mut out = table(["WHEN", "BY", "WHAT", "ENTRY"], edits.iter().map(row).collect());
+    let mut out = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
     if answer["more"] == json!(true) {
         out.push_str("earlier versions are not shown\n");
     }
