@@ -42,7 +42,7 @@ fn the_check_fails_if_the_server_ignores_preconditions(service: Service) {
     there.control(&json!({ "ignore_if_match": true })).unwrap();
     let checked = fasti().says(node.dir(), &["system", "check", &there.name]).unwrap();
     assert!(
-        checked.status == 1 && checked.out.contains("FAILED  a write with an outdated"),
+        checked.status == 1 && checked.out.contains("FAILED  refuse a write with an outdated"),
         "{checked:?}"
     );
     assert_eq!(there.titles(), []);
