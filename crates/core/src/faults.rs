@@ -101,7 +101,7 @@ fn an_event_that_can_not_be_merged_stays_as_it_was_and_no_other_one_notices() {
         node.reopen();
     }
     assert_eq!(node.alarms.len(), 1, "{:?}", node.alarms);
-    assert!(node.alarms[0].contains("fails at merging event \"a\""), "{:?}", node.alarms);
+    assert!(node.alarms[0].contains("cannot merge event \"a\""), "{:?}", node.alarms);
 
     // Another release tries again: it left this row with its own number.
     let older = Write { table: Table::Refolds, key: b"a".into(), value: Some(vec![0, 1, 0, 0, 0]) };
