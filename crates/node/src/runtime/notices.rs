@@ -116,23 +116,37 @@ fn of_conflict(conflict: &ConflictView) -> Waiting {
     let ConflictView { id, title, problem, values, choices, .. } = conflict;
     let mut text = format!("{title}\n  {problem}.\n");
     for value in values {
-        let shown = value.value.as_str().map_or_else(|| value.value.to_string(), str::to_owned);
+        let shown = describe(conflict.kind, &value.value);
         let who = signer(&value.name, value.person.as_deref());
         let _ = writeln!(text, "  - {who}: {shown} ({})", value.what);
     }
     if conflict.kind == ConflictKind::Booking {
         let free = choices.iter().filter_map(|it| it.keep.as_str()?.parse::<Timestamp>().ok());
         let free = free.filter(|it| *it > Timestamp::now()).take(CHOICES_MAX);
-        let free: Vec<String> = free
-            .map(|it| {
-                it.to_zoned_datetime(TimeZone::system()).strftime("%a, %b %-d, %H:%M").to_string()
-            })
-            .collect();
+        let free: Vec<String> = free.map(local_time).collect();
         if !free.is_empty() {
             let _ = writeln!(text, "  Next available: {}", free.join("; "));
         }
     }
     Waiting { id: id.clone(), title: title.clone(), text }
+}
+
+/// One side of a conflict. Bookings and schedules are JSON objects, which mail shows in words.
+fn describe(kind: ConflictKind, value: &serde_json::Value) -> String {
+    let start = value["start"].as_str().and_then(|start| start.parse().ok());
+    match (kind, value["title"].as_str(), start) {
+        (ConflictKind::Booking, Some(title), Some(start)) => {
+            format!("{title}, {}", local_time(start))
+        }
+        _ => value["summary"]
+            .as_str()
+            .or(value.as_str())
+            .map_or_else(|| value.to_string(), str::to_owned),
+    }
+}
+
+fn local_time(time: Timestamp) -> String {
+    time.to_zoned_datetime(TimeZone::system()).strftime("%a, %b %-d, %H:%M").to_string()
 }
 
 fn signer(office: &str, person: Option<&str>) -> String {
@@ -146,4 +160,23 @@ fn of_policy(policy: &PolicyView) -> Waiting {
     let text = format!("{title}\n  {by} requests your approval.\n");
     // A new version is another question.
     Waiting { id: format!("{uid} {version}"), title: title.clone(), text }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_sides_of_a_conflict_are_described_without_json() {
+        let booking = json!({ "title": "Review", "uid": "a", "start": "2027-05-15T12:00:00Z" });
+        let text = describe(ConflictKind::Booking, &booking);
+        // The day depends on this machine's time zone.
+        assert!(text.starts_with("Review, S") && text.contains(", May 1"), "{text}");
+        let schedule = json!({ "start": "2027-05-15T12:00:00", "summary": "all day" });
+        assert_eq!(describe(ConflictKind::Field, &schedule), "all day");
+        assert_eq!(describe(ConflictKind::Field, &json!("Room 2")), "Room 2");
+        assert_eq!(describe(ConflictKind::Field, &json!(12)), "12");
+    }
 }
