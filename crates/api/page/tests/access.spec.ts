@@ -109,7 +109,7 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   await fill(core);
   const check = (name: string) => look(page, `full-${name}`, true);
   await page.goto('/');
-  await page.getByLabel('Password').waitFor();
+  await page.getByLabel('Password', { exact: true }).waitFor();
   await check('login');
   await core.logIn();
   // Whoever runs a network of one office is shown around first.
@@ -202,6 +202,7 @@ test('what is held waits for whoever needs more time', async ({ browser }) => {
   const { page } = core;
   await page.clock.install();
   await core.logIn();
+  await core.expireNotices();
   await core.go('systems');
   await page.keyboard.press('?');
   await page.getByLabel('after ten seconds').uncheck();
@@ -210,5 +211,11 @@ test('what is held waits for whoever needs more time', async ({ browser }) => {
   await page.clock.fastForward(60_000);
   await core.undo('Removing CRM');
   expect((await core.get('/v1/subscriptions')).subscriptions).toHaveLength(1);
+
+  await core.calendar('Day', DAY);
+  await core.add('Patience at 6pm');
+  await page.clock.fastForward(60_000);
+  await core.undo('“Patience” was added');
+  await expect(core.event('Patience')).toBeHidden();
   await core.close();
 });

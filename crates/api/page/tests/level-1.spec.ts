@@ -12,7 +12,6 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await core.patch('policy-SECOND', { title: 'Changed' });
   await page.goto('/');
   await core.logInAs('Kim', 'approver');
-  await page.getByRole('navigation', { name: 'Views' }).waitFor();
 
   await core.go('policies/FIRST');
   await page.getByRole('button', { name: 'Decline' }).click();

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@playwright/test';
 import { lineTo } from './line';
-import { Office, at, dayFromToday, event, nodes, slow } from './office';
+import { Office, at, dayFromToday, event, nodes, signOut, slow } from './office';
 
 let core: Office;
 let line: Awaited<ReturnType<typeof lineTo>>;
@@ -54,13 +54,14 @@ test('what arrived while its answer was lost is there once, and can be taken bac
   await page.getByLabel('Add an event').fill('Once 10:00');
   await page.keyboard.press('Enter');
   await expect(page.getByText('Not saved yet:')).toBeVisible();
+  await expect.poll(() => found('once')).toHaveLength(1);
   const [{ uid }] = await found('once');
   await core.patch(uid, { priority: 1 });
   line.is('up');
   await expect(page.getByText('“Once” was added.')).toBeVisible();
   expect(await found('once')).toMatchObject([{ event: { priority: 1 } }]);
 
-  await core.edit(core.event('Once').and(page.locator(':not(.draft)')));
+  await core.edit(core.event('Once'));
   line.is('loses answers');
   await core.enter('Title', 'Once more');
   await expect(panel.getByRole('alert')).toContainText('Not saved yet');
@@ -130,6 +131,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   // One of it goes into another room.
   await core.post('/v1/resources', { name: 'Lawn' });
   const rooms = async () => (await core.get('/v1/bookings?state=settled')).bookings.map((it: any) => it.resource_name).sort();
+  await expect(core.event('Yoga')).toHaveText(Array(4).fill(/Gym/));
   await core.calendar('List', dayFromToday(50));
   await core.edit(core.event('Yoga').nth(1));
   await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
@@ -137,6 +139,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await expect(core.event('Yoga')).toHaveText([/Gym/, /Lawn/, /Gym/, /Gym/]);
   await core.page.keyboard.press('Control+z');
   await expect.poll(rooms).toEqual(Array(4).fill('Gym'));
+  await expect(core.event('Yoga')).toHaveText(Array(4).fill(/Gym/));
 
   // One is deleted, and comes back with its room.
   await core.edit(core.event('Yoga').last());
@@ -230,11 +233,14 @@ test('a series keeps its exceptions when it is moved, and its weekday in another
 test('a calendar is added, given a colour and hidden; the colour is taken back', async () => {
   const { page } = core;
   await core.calendar('Day', dayFromToday(5));
+  await core.expireNotices();
   await page.getByText('New calendar').click();
   await page.getByRole('textbox', { name: 'New calendar' }).fill('Park Staff');
   await page.keyboard.press('Enter');
   // Left alone, it is done by itself.
   await expect(page.getByRole('checkbox', { name: 'Park Staff' })).toBeVisible({ timeout: 30_000 });
+  await page.reload();
+  await page.getByRole('checkbox', { name: 'Park Staff' }).waitFor();
   await core.add('Mowing 9.30 #PARK');
   await expect(core.event('Mowing')).toHaveAccessibleName(/9:30.*Park Staff/);
   await page.getByLabel('Color of Park Staff').fill('#ff0000');
@@ -274,8 +280,7 @@ test('an approver is shown all that a signature covers, can stop it, and signs n
   await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { end: 'when we say so' } });
   await core.calendar('Week');
   await page.getByLabel('Add an event').fill('For nobody else');
-  await page.getByRole('button', { name: 'Administrator' }).click();
-  await page.getByRole('button', { name: 'Sign out' }).click();
+  await signOut(page, 'Administrator');
   await core.logInAs('Lee', 'approver');
   await expect(page.getByLabel('Add an event')).toHaveValue('');
 

@@ -45,6 +45,19 @@ function serveFrom(dist: string, route: Route) {
   return route.fulfill({ body, contentType: pathname.endsWith('.css') ? 'text/css' : 'text/javascript' });
 }
 
+/** Turns off the ten-second limit on Undo and Send now, as a user can, so that a slow machine cannot miss them. */
+export const keepNotices = (context: BrowserContext) =>
+  context.addInitScript(() => {
+    if (location.protocol === 'http:') localStorage.setItem('fasti-sends', 'false');
+  });
+
+/** Signing out reloads the page. The form that can appear before the reload loses what is typed into it. */
+export async function signOut(page: Page, name: string) {
+  await page.getByRole('banner').getByRole('button', { name, exact: true }).click();
+  await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Sign out', exact: true }).click()]);
+  await page.locator('main.alone').waitFor();
+}
+
 export class Office {
   /** What the page complained of: none of it may be there in the end. */
   readonly complaints: string[] = [];
@@ -63,6 +76,7 @@ export class Office {
     // Whoever works on the page tries what was built just now, in nodes that have it from before.
     const built = process.env.FASTI_PAGE_DIST;
     if (built) await context.route(/\/assets\/(?!worker)\w+\.(js|css)/, (route) => serveFrom(built, route));
+    await keepNotices(context);
     const page = await context.newPage();
     const api = await request.newContext({
       baseURL: node.http,
@@ -93,9 +107,21 @@ export class Office {
   /** As somebody new, in the form that is shown. */
   async logInAs(name: string, role: string) {
     const { password } = await this.post('/v1/users', { name, role });
-    await this.page.getByLabel('Password').fill(password);
-    await this.page.getByLabel('Username').fill(name);
-    await this.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+    await this.signIn(name, password as string);
+    await this.page.getByRole('navigation', { name: 'Views' }).waitFor();
+  }
+
+  /** Submits the sign-in page's form. */
+  async signIn(name: string, password: string) {
+    const form = this.page.locator('main.alone');
+    await form.getByLabel('Username', { exact: true }).fill(name);
+    await form.getByLabel('Password', { exact: true }).fill(password);
+    await form.getByRole('button', { name: 'Sign in', exact: true }).click();
+  }
+
+  /** Restores the default ten-second limit on notices, until the next reload. */
+  async expireNotices() {
+    await this.page.evaluate(() => localStorage.removeItem('fasti-sends'));
   }
 
   /** Opens another browser at this office, signed in as a new user. */
@@ -103,7 +129,6 @@ export class Office {
     const session = await Office.open(this.context.browser()!, this.node, options);
     await session.page.goto('/');
     await session.logInAs(name, role);
-    await session.page.getByRole('navigation', { name: 'Views' }).waitFor();
     return session;
   }
 
@@ -111,8 +136,15 @@ export class Office {
     return this.page.getByRole('button', { name, exact: true });
   }
 
+  /** Returns once the previous view is gone. `goto` alone returns before the page handles `hashchange`. */
   async go(view: string) {
-    await this.page.goto(`/#/${view}`);
+    const navigate = (hash: string) =>
+      new Promise<void>((done) => {
+        if (location.hash === hash) return done();
+        addEventListener('hashchange', () => done(), { once: true });
+        location.hash = hash;
+      });
+    await this.page.evaluate(navigate, `#/${view}`);
     await this.page.getByRole('heading', { level: 1 }).waitFor();
   }
 
@@ -126,8 +158,9 @@ export class Office {
     return this.page.locator('.period:not(.ahead)');
   }
 
+  /** A saved event. Its draft looks the same, but cannot be opened. */
   event(title: string) {
-    return this.shown.locator('[data-entry]', { hasText: title });
+    return this.shown.locator('[data-entry]:not(.draft)', { hasText: title });
   }
 
   /** What is open beside the calendar. */
@@ -138,9 +171,10 @@ export class Office {
   /** Opens an event's editor, unless it is open already. */
   async edit(entry: Locator) {
     await entry.click();
-    await this.panel.waitFor();
-    const button = this.panel.getByRole('button', { name: 'Edit', exact: true });
+    const [button, title] = [this.panel.getByRole('button', { name: 'Edit', exact: true }), this.panel.getByLabel('Title', { exact: true })];
+    await button.or(title).waitFor();
     if (await button.isVisible()) await button.click();
+    await title.waitFor();
   }
 
   /** Adds an event in one line. */
@@ -160,12 +194,21 @@ export class Office {
   }
 
   async undo(notice: string) {
-    await this.page.getByText(notice).getByRole('button', { name: 'Undo' }).click();
+    await this.notice(notice).getByRole('button', { name: 'Undo', exact: true }).click();
+  }
+
+  notice(text: string) {
+    return this.page.getByRole('log').getByText(text);
+  }
+
+  /** Waits for a notice and closes it, so that it is not mistaken for a later one with the same text. */
+  async dismiss(notice: string) {
+    await this.notice(notice).getByRole('button', { name: 'Dismiss', exact: true }).click();
   }
 
   /** Doesn't wait for what is held. */
   async doItNow() {
-    await this.page.getByRole('button', { name: 'Send now' }).click();
+    await this.page.getByRole('button', { name: 'Send now', exact: true }).click();
   }
 
   async patch(uid: string, data: object) {

@@ -233,6 +233,7 @@ test('dragging or deleting an approved series is a pending change that can be un
   await drag(2);
   await denver.go('policies/DRILL');
   await expect(changesAt(denver).locator('ins')).toHaveText(['Mondays, 11 AM to 12 PM Mountain Time, starting Jun 2, 2031, until Jun 30, 2031']);
+  await core.dismiss('Your change to “Drill”');
   await drag(3);
   await core.undo('Your change to “Drill”');
   await workingCopy(uid).toMatchObject({ start: '2031-06-02T11:00:00' });
@@ -266,6 +267,7 @@ test('editing a proposed event never stores its label, note or tentative status'
   await expect(core.panel.getByLabel('Title')).toHaveValue('Hearing');
   await core.enter('Title', 'Public hearing');
   await expect(core.event('[Proposed] Public hearing')).toBeVisible();
+  await core.dismiss('“Public hearing” was updated.');
   await core.panel.getByLabel('Description').press('Control+End');
   await core.page.keyboard.type(' Bring ID.');
   await core.panel.getByLabel('Description').blur();
@@ -352,6 +354,7 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
 
   await core.patch('policy-POOL', { title: 'Pools' });
   await core.post('/v1/policies/POOL/propose', {});
+  await expect(changesAt(core)).toContainText('Pools');
   await button(core, 'Withdraw request').click();
   await core.doItNow();
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
@@ -381,6 +384,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await core.go('policies/SAFETY');
   await expect(core.page.getByText('This policy does not apply to your office.')).toBeVisible();
   await core.page.getByRole('link', { name: 'View report by office' }).click();
+  await expect(core.page.getByRole('heading', { level: 1 })).toHaveText('Policies');
   const cells = (version: RegExp, office: string) => core.page.getByRole('table', { name: version }).first().getByRole('row', { name: office }).getByRole('cell');
   const TIME = /\d:\d\d.[AP]M/;
   await expect(cells(/Safety, revised current/, 'Denver')).toHaveText([TIME, /no record/, 'Overdue']);

@@ -8,12 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, type Page } from '@playwright/test';
 import Provider from 'oidc-provider';
+import { keepNotices, signOut } from './office';
 
 const FASTI = process.env.FASTI_PROGRAM!;
 const SECRET = 'known-to-the-two-and-to-nobody-else';
 const running: ChildProcess[] = [];
 const serving: Server[] = [];
 
+test.beforeEach(({ context }) => keepNotices(context));
 test.afterEach(() => {
   for (const process of running.splice(0)) process.kill('SIGKILL');
   for (const server of serving.splice(0)) server.close();
@@ -98,8 +100,7 @@ test('with oidc-provider, whose groups say who may approve', async ({ page }) =>
   const session = await page.evaluate(async () => (await fetch('/v1/session')).json());
   expect(session).toMatchObject({ role: 'approver', name: 'kim', by: 'sign-on' });
 
-  await page.getByRole('banner').getByRole('button', { name: 'kim' }).click();
-  await page.getByRole('button', { name: 'Sign out' }).click();
+  await signOut(page, 'kim');
   await expect(page.getByRole('link', { name: 'Sign in with SSO' })).toBeVisible();
   // At the provider as well.
   await page.context().clearCookies();

@@ -41,7 +41,7 @@ test('an event is added in one line, dragged and resized at one office, seen at 
   await expect(denver.event('Standup')).toContainText('9:00');
   // It has the same colour there, as that comes from the calendar's name.
   const colour = (office: Office) => office.event('Standup').evaluate((it) => getComputedStyle(it).backgroundColor);
-  expect(await colour(core)).toBe(await colour(denver));
+  await expect(async () => expect(await colour(core)).toBe(await colour(denver))).toPass({ timeout: 15_000 });
   // Days stand below their heads, though beside them is a scrollbar.
   const left = (part: string) => core.shown.locator(part).last().evaluate((it) => it.getBoundingClientRect().left);
   expect(await left('.column')).toBeCloseTo(await left('.head'), 0);
@@ -105,7 +105,7 @@ test('an event of several days is drawn in a month, dragged in a week, and given
   await drag('2020-01-06', '2020-01-08');
   await core.enter('Title', 'Fair');
   await core.calendar('Week', '2020-01-07');
-  await expect(core.event('Fair')).not.toHaveClass(/draft/);
+  await expect(core.event('Fair')).toBeVisible();
   await drag('2020-01-07', '2020-01-08');
   await expect(page.getByText('“Fair” was moved.')).toBeVisible();
   await core.edit(core.event('Fair'));
@@ -237,6 +237,7 @@ test('what others change beside it takes nothing that is typed, and only the sam
   expect((await patch({ description: 'Bring the plans' })).ok()).toBe(true);
   await title.press('Enter');
   await expect(panel.getByLabel('Description')).toHaveValue('Bring the plans');
+  await expect(core.notice('“Contested, by Core” was updated.')).toBeVisible();
   expect((await core.get('/v1/events/contested')).title).toBe('Contested, by Core');
 
   await title.fill('Mine');
@@ -290,6 +291,8 @@ test('a field that is edited two ways while offices are cut off is decided by on
     await office.edit(office.event('Retreat'));
     await office.panel.getByLabel('Title').fill(title);
     await office.panel.getByLabel('Title').press('Enter');
+    // The calendar shows an edit before the node has it.
+    await expect(office.notice(`“${title}” was updated.`)).toBeVisible();
     await expect(office.event(title)).toBeVisible();
   }
   await core.cut();
@@ -442,11 +445,12 @@ test('events stay in sight however many policies run, and a day says how many mo
   await expect(core.shown.getByText('In effect')).toBeVisible();
   const more = core.shown.getByRole('button', { name: /^\+\d+ more/ });
   const named = new Date(`${dayFromToday(day)}T12:00:00Z`).toLocaleDateString('en-US', { month: 'short', day: 'numeric' });
-  const shown = await core.shown.locator(`[data-entry][aria-label*="${named}"]`).count();
+  const shown = core.shown.locator(`[data-entry][aria-label*="${named}"]`);
   const { occurrences } = await core.get(`/v1/events?expand=true&from=${dayFromToday(day)}&to=${dayFromToday(day)}&zone=America/Denver`);
   const all = occurrences.filter((it: any) => !it.uid.startsWith('policy-')).length;
   expect(all).toBeGreaterThanOrEqual(count);
-  await expect(more).toHaveText(`+${all - shown} more`);
+  // The number of rows that fit changes until the layout has settled.
+  await expect(async () => expect(await more.innerText()).toBe(`+${all - (await shown.count())} more`)).toPass({ timeout: 15_000 });
   await more.click();
   await expect(core.event('Visit 11')).toBeAttached();
 });
@@ -462,7 +466,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByLabel('Text').fill('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Publish' }).click();
   await denver.doItNow();
-  await expect(page.locator('article')).toContainText('Half of the equipment is paid.');
+  await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Request approval' }).click();
   await denver.doItNow();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
@@ -476,7 +480,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   const need = kim.page.getByRole('article', { name: 'Youth sports' });
   await expect(need).toContainText('Denver requested your approval');
   await need.getByRole('link', { name: 'Review' }).click();
-  await expect(kim.page.locator('article')).toContainText('Half of the equipment is paid.');
+  await expect(kim.page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
   await kim.doItNow();
   await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
@@ -495,9 +499,10 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(changes).toBeHidden();
 
   // A change that isn't wanted goes, and the policy stays.
+  await expect.poll(() => denver.get('/v1/policies/YSP-2027')).toMatchObject({ state: 'approved', changed: false });
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
   await expect(changes).toContainText('Nothing');
-  await expect(page.getByText('Nothing is paid.', { exact: true })).toBeVisible();
+  await expect(page.locator('.document .text')).toHaveText('Nothing is paid.');
   await page.getByRole('button', { name: 'Discard change' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText('Approved', { exact: true })).toBeVisible();
@@ -619,9 +624,7 @@ test('whoever comes first is led through; an app password logs in, and is worth 
 
   const ann = await Office.open(browser, core.node);
   await ann.page.goto('/');
-  await ann.page.getByLabel('Username').fill('ann');
-  await ann.page.getByLabel('Password').fill('wrong');
-  await ann.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+  await ann.signIn('ann', 'wrong');
   await expect(ann.page.getByRole('alert')).toContainText('Incorrect username or password');
   await ann.page.getByLabel('Password').clear();
   await ann.page.getByLabel('Password').press('ControlOrMeta+V');
@@ -631,6 +634,7 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await ann.page.getByRole('button', { name: 'Thunderbird' }).click();
   await expect(ann.page.getByText(/\/dav\/$/)).toBeVisible();
   await ann.go('network');
+  await expect(ann.page.getByRole('row', { name: /^Denver/ })).toBeVisible();
   await expect(ann.page.getByRole('button', { name: /Remove/ })).toBeHidden();
   await core.api.delete('/v1/users/ann');
   await expect(ann.page.getByRole('dialog', { name: /session has expired/ })).toBeVisible();

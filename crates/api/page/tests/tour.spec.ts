@@ -1,7 +1,7 @@
 // One short pass through settings, meetings and the policy overview. The slow suite covers each in depth.
 
 import { expect, test } from '@playwright/test';
-import { Office, dayFromToday, nodes } from './office';
+import { Office, dayFromToday, nodes, signOut } from './office';
 
 test('an administrator adds a user, who invites a colleague at another office and checks a policy', async ({ browser }) => {
   const [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
@@ -14,11 +14,8 @@ test('an administrator adds a user, who invites a colleague at another office an
   await page.getByRole('textbox', { name: 'Username' }).fill('Ann');
   await core.button('Add user').click();
   const password = await page.locator('code.secret').nth(2).innerText();
-  await core.button('Administrator').click();
-  await core.button('Sign out').click();
-  await page.getByLabel('Username').fill('Ann');
-  await page.getByLabel('Password').fill(password);
-  await core.button('Sign in').click();
+  await signOut(page, 'Administrator');
+  await core.signIn('Ann', password);
 
   await page.getByRole('link', { name: 'Calendar', exact: true }).click();
   await expect.poll(async () => (await core.get('/v1/people?words=bob')).people).toHaveLength(1);
@@ -29,7 +26,7 @@ test('an administrator adds a user, who invites a colleague at another office an
   await core.button('Save').click();
   await bob.go('today');
   await bob.page.getByRole('article', { name: 'Kickoff' }).getByRole('button', { name: 'Yes' }).click();
-  await core.event('Kickoff').and(page.locator(':not(.draft)')).click();
+  await core.event('Kickoff').click();
   await expect(panel.getByRole('listitem')).toHaveText([/Ann.*Organizer/, /Bob.*Accepted/]);
 
   await core.go('policies');

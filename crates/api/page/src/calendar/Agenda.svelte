@@ -43,7 +43,7 @@
       {#each flags as flag (flag)}<li><a class="flag" href={flag.href}>{flag.text}</a></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
-          <button type="button" class="row" class:cancelled={entry.isCancelled} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
+          <button type="button" class="row" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
             <time>{entry.isWholeDays || entry.start.slice(0, 10) < day ? t.today.wholeDay : [entry.start, entry.end].map((time) => atHour(time).replace(' ', '\u00a0')).join(' – ')}</time>
             <span class="dot" style:background-color={directory.colourOf(entry.calendar)}></span>
             <span><span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>

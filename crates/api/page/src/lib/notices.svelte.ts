@@ -53,7 +53,7 @@ class Notices {
     const dismiss = () => this.dismiss(notice);
     if (notice.isError) setTimeout(() => addEventListener('hashchange', dismiss, { once: true }), SHOWN_MS / 5);
     else if (notice.isReminder) return;
-    else if (!notice.release || sendsByItself.isOn) setTimeout(dismiss, SHOWN_MS);
+    else if (!(notice.release ?? notice.undo) || sendsByItself.isOn) setTimeout(dismiss, SHOWN_MS);
   }
 
   dismiss(notice: Notice) {

@@ -309,7 +309,7 @@ const de: Texts = {
       ['?', 'Diese Liste'],
     ],
     areOn: 'Kürzel aus einer Taste verwenden',
-    sends: 'Genehmigungen und Entscheidungen nach zehn Sekunden automatisch senden',
+    sends: 'Nach zehn Sekunden Genehmigungen und Entscheidungen senden und „Rückgängig“ ausblenden',
   },
   login: {
     title: 'Bei Fasti anmelden',

@@ -313,7 +313,7 @@ const en = {
       ['?', 'Show shortcuts'],
     ] as [string, string][],
     areOn: 'Use single-key shortcuts',
-    sends: 'Send approvals and decisions automatically after ten seconds',
+    sends: 'Send approvals and decisions, and hide Undo, after ten seconds',
   },
   login: {
     title: 'Sign in to Fasti',

@@ -309,7 +309,7 @@ const es: Texts = {
       ['?', 'Estos atajos'],
     ],
     areOn: 'Usar atajos de una sola tecla',
-    sends: 'Enviar aprobaciones y decisiones automáticamente a los diez segundos',
+    sends: 'Enviar aprobaciones y decisiones, y ocultar Deshacer, a los diez segundos',
   },
   login: {
     title: 'Entrar en Fasti',

@@ -309,7 +309,7 @@ const fr: Texts = {
       ['?', 'Ces raccourcis'],
     ],
     areOn: 'Utiliser les raccourcis à une touche',
-    sends: 'Envoyer automatiquement les approbations et décisions après dix secondes',
+    sends: 'Envoyer les approbations et décisions, et masquer Annuler, après dix secondes',
   },
   login: {
     title: 'Se connecter à Fasti',
