@@ -1,5 +1,6 @@
 //! Building blocks for routes: extractors, typed responses, errors, and how each appears in the OpenAPI description.
 
+pub(crate) mod attachments;
 pub(crate) mod body;
 pub(crate) mod compression;
 pub(crate) mod conditions;

@@ -12,6 +12,7 @@ use axum::routing::{MethodRouter, any, get};
 use fasti_core::command::{Object, PersonRole};
 
 use crate::guard::{audit_log, auth, browser};
+use crate::http::attachments;
 use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
@@ -19,10 +20,10 @@ use crate::openapi::Endpoint;
 use crate::state::AppState;
 use crate::v1::people;
 use crate::v1::{
-    backup, bookings, calendars, changes, conflicts, deliveries, doctor, erasures, events, faults,
-    feeds, idempotency, import, level, login, me, members, passwords, peer_addresses,
-    person_erasures, policies, privacy, probes, publish, records, report, retention, rsvp,
-    sign_off, sign_on, split, stream, subscriptions, undo, users,
+    backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
+    events, faults, feeds, idempotency, import, level, login, me, members, passwords,
+    peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
+    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -129,6 +130,7 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/people/busy"                  caldav::{free_busy, FREE_BUSY};
         READER   get    "/v1/me"                           me::{read, READ};
         READER   patch  "/v1/me"                           me::{edit, EDIT};
+        READER   put    "/v1/me/password"                  change_password::{change, CHANGE};
         READER   post   "/v1/me/feed"                      me::{add_feed, ADD_FEED};
         READER   delete "/v1/me/feed"                      me::{remove_feed, REMOVE_FEED};
         READER   get    "/v1/passwords"                    passwords::{list, LIST};
@@ -259,6 +261,7 @@ pub(crate) fn router(app: AppState) -> Router {
             let detail = "method not allowed; see the Allow header";
             Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", detail)
         })
+        .layer(from_fn(attachments::omit_on_request))
         .layer(from_fn_with_state(app.clone(), browser::guard))
         .layer(from_fn_with_state(app.clone(), audit_log::write))
         .layer(crate::http::compression::layer())

@@ -9,6 +9,7 @@ use tokio_rustls::rustls::ServerConfig;
 
 use crate::Handle;
 use crate::access::attempts::Attempts;
+use crate::access::chosen::Hasher;
 use crate::access::feeds::Feeds;
 use crate::access::large::Large;
 use crate::access::people::People;
@@ -47,6 +48,7 @@ pub(crate) struct AppState {
     pub(crate) token: Arc<str>,
     pub(crate) people: Arc<People>,
     pub(crate) attempts: Arc<Attempts>,
+    pub(crate) hasher: Arc<Hasher>,
     pub(crate) feeds: Feeds,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
@@ -75,6 +77,7 @@ impl AppState {
         Ok(Self {
             people: People::load(handle.clone(), guard.sign_on.lapse)?,
             attempts: Arc::default(),
+            hasher: Arc::new(Hasher::new()),
             feeds: Feeds::load(&handle)?,
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

@@ -4,6 +4,7 @@ pub(crate) mod backup;
 pub(crate) mod batch;
 pub(crate) mod bookings;
 pub(crate) mod calendars;
+pub(crate) mod change_password;
 pub(crate) mod changes;
 pub(crate) mod conflicts;
 pub(crate) mod deliveries;

@@ -244,7 +244,15 @@ fn callers(tour: &mut Tour) {
     tour.get("/v1/people?words=ann");
     let range = "from=2024-04-01T00:00:00Z&to=2024-04-02T00:00:00Z";
     tour.get(&format!("/v1/people/busy?addresses=ann@example.org&{range}"));
-    tour.ask("POST /v1/users/ann/password", Value::Null);
+    let current = tour.ask("POST /v1/users/ann/password", Value::Null).json()["password"].clone();
+    let basic =
+        data_encoding::BASE64.encode(format!("ann:{}", current.as_str().unwrap()).as_bytes());
+    let as_ann =
+        [("authorization", &*format!("Basic {basic}")), ("content-type", "application/json")];
+    let change = json!({ "current": current, "new": "seven green teapots" }).to_string();
+    let changed = ask(&tour.node, "PUT /v1/me/password", &as_ann, &change);
+    assert_eq!(changed.status, 204, "{}", changed.text);
+    tour.seen.extend(check("PUT", "/v1/me/password", &changed));
     tour.ask("PATCH /v1/users/ann", json!({ "role": "reader" }));
     tour.ask("DELETE /v1/users/ann", Value::Null);
 

@@ -4,8 +4,10 @@
 mod common;
 
 mod api;
+mod chosen_passwords;
 mod dav;
 mod description;
+mod documents;
 mod guard;
 mod import;
 mod long_lists;

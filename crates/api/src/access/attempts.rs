@@ -1,7 +1,7 @@
 //! Wrong tokens and passwords, counted: an address that sends them again and again is told to wait, longer each time.
 //! Time is an argument, so that tests have no need to wait.
 //!
-//! All of them have more than 128 random bits, so that nobody finds one by guessing, and looking costs next to
+//! Chosen passwords are limited by [`Guesses`] as well. The others have more than 128 random bits, so that nobody finds one by guessing, and looking costs next to
 //! nothing: whoever is right never waits, whatever others sent from the same address. What waiting is for is programs
 //! with an old password, which slow down, and the log, which says that somebody guesses and isn't filled by it.
 
@@ -95,6 +95,30 @@ impl Attempts {
     }
 }
 
+/// Failed attempts at each chosen password, from any address. It has entries only for passwords
+/// that existed in the last hour, and never evicts one early.
+#[derive(Default)]
+pub(crate) struct Guesses(Mutex<BTreeMap<String, Counted>>);
+
+impl Guesses {
+    /// Counts an attempt as failed in advance, so that parallel attempts gain nothing. Returns the
+    /// remaining delay instead if the attempt is too early.
+    pub(crate) fn begin(&self, password_id: &str, now: Instant) -> Option<Duration> {
+        let mut passwords = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(wait) = passwords.get(password_id).and_then(|counted| counted.wait(now)) {
+            return Some(wait);
+        }
+        passwords.retain(|_, counted| !counted.is_forgotten(now));
+        let times = passwords.get(password_id).map_or(0, |counted| counted.times);
+        passwords.insert(password_id.into(), Counted { times: times.saturating_add(1), last: now });
+        None
+    }
+
+    pub(crate) fn succeeded(&self, password_id: &str) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(password_id);
+    }
+}
+
 fn make_room(sources: &mut BTreeMap<Source, Counted>, now: Instant) {
     sources.retain(|_, counted| !counted.is_forgotten(now));
     if sources.len() >= REMEMBERED_MAX {
@@ -131,6 +155,20 @@ mod tests {
         assert_eq!(attempts.wrong(there, now), None, "others have nothing to do with it");
         assert_eq!(attempts.wrong(here, now + FORGET), None);
         assert_eq!(attempts.wrong(here, now + FORGET), None, "it begins anew");
+    }
+
+    #[test]
+    fn guesses_at_one_password_slow_down_until_one_succeeds() {
+        let (guesses, now, second) = (Guesses::default(), Instant::now(), Duration::from_secs(1));
+        for _ in 0..FREE {
+            assert_eq!(guesses.begin("ann", now), None);
+        }
+        assert_eq!(guesses.begin("ann", now), Some(second));
+        assert_eq!(guesses.begin("bob", now), None);
+        assert_eq!(guesses.begin("ann", now + second), None);
+        assert_eq!(guesses.begin("ann", now + second), Some(2 * second));
+        guesses.succeeded("ann");
+        assert_eq!(guesses.begin("ann", now + second), None);
     }
 
     #[test]

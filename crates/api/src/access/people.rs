@@ -2,7 +2,7 @@
 //! operator, with a password; others are known from elsewhere, see [`super::sign_on`], and make their passwords themselves.
 //!
 //! Passwords are drawn here, with 140 random bits, and kept as SHA-256. Salt and slow hashes protect passwords that
-//! people choose: these nobody finds by trying, not even with a list of the hashes.
+//! people choose (see [`super::chosen`]): these nobody finds by trying, not even with a list of the hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use crate::Handle;
+use crate::access::chosen::ChosenPassword;
 use crate::access::identity::Identity;
 use crate::http::problem::Problem;
 
@@ -46,6 +47,9 @@ pub(crate) struct User {
     /// Milliseconds since 1970, as all times here.
     pub(crate) added: i64,
     pub(crate) passwords: Vec<AppPassword>,
+    /// The password for the web UI, if the user has chosen one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chosen: Option<ChosenPassword>,
     /// None for those whom the operator added.
     pub(crate) signs_on: Option<SignsOn>,
     /// Calendars that they don't want to see, by id.
@@ -65,10 +69,23 @@ impl User {
             role,
             added: now(),
             passwords,
+            chosen: None,
             signs_on,
             hidden: BTreeSet::new(),
             dismissed: BTreeSet::new(),
             syncs_only_mine: false,
+        }
+    }
+
+    fn accepts(&self, proof: &Proof) -> bool {
+        match proof {
+            Proof::Password(Hash(shown)) => {
+                self.passwords.iter().any(|it| it.hash.0.as_bytes().ct_eq(shown.as_bytes()).into())
+            }
+            Proof::Chosen { salt } => self.chosen.as_ref().is_some_and(|it| it.salt == *salt),
+            Proof::Subject(subject) => {
+                self.signs_on.as_ref().is_some_and(|it| it.subject == *subject)
+            }
         }
     }
 }
@@ -100,6 +117,10 @@ pub(crate) struct SignsOn {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Proof {
     Password(Hash),
+    /// They entered the chosen password that has this salt.
+    Chosen {
+        salt: String,
+    },
     /// They signed on: see [`Identity::subject`].
     Subject(String),
 }
@@ -231,9 +252,37 @@ impl People {
         let mut users = self.users();
         let user = users.get(name).ok_or(PeopleError::Unknown)?.clone();
         let (role, (password, kept)) = (user.role, new_password(String::new())?);
-        self.insert(&mut users, name, User { passwords: vec![kept], ..user })?;
+        self.insert(&mut users, name, User { passwords: vec![kept], chosen: None, ..user })?;
         self.removed.send_replace(());
         Ok((password, role))
+    }
+
+    /// Sets a user's password for the web UI, and returns its proof. Returns `None` if the
+    /// `current` password was replaced after it was verified.
+    pub(crate) fn choose_password(
+        &self,
+        name: &str,
+        current: &Proof,
+        chosen: ChosenPassword,
+    ) -> Result<Option<Proof>, PeopleError> {
+        let mut users = self.users();
+        let is_current = |user: &&User| {
+            user.accepts(current)
+                && user.chosen.is_some() == matches!(current, Proof::Chosen { .. })
+        };
+        let Some(user) = users.get(name).filter(is_current).cloned() else { return Ok(None) };
+        let proof = Proof::Chosen { salt: chosen.salt.clone() };
+        self.insert(&mut users, name, User { chosen: Some(chosen), ..user })?;
+        self.removed.send_replace(());
+        Ok(Some(proof))
+    }
+
+    pub(crate) fn chosen_password(&self, name: &str) -> Option<ChosenPassword> {
+        self.users().get(name)?.chosen.clone()
+    }
+
+    pub(crate) fn uses_sign_on(&self, name: &str) -> bool {
+        self.users().get(name).is_some_and(|user| user.signs_on.is_some())
     }
 
     /// Takes a person's passwords back, at once.
@@ -408,15 +457,7 @@ impl People {
     pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Person, Unknown> {
         let users = self.users();
         let user = users.get(name).ok_or(Unknown::Wrong)?;
-        let is_right = match proof {
-            Proof::Password(Hash(shown)) => {
-                user.passwords.iter().any(|it| it.hash.0.as_bytes().ct_eq(shown.as_bytes()).into())
-            }
-            Proof::Subject(subject) => {
-                user.signs_on.as_ref().is_some_and(|it| it.subject == *subject)
-            }
-        };
-        if !is_right {
+        if !user.accepts(proof) {
             return Err(Unknown::Wrong);
         }
         let lapse = i64::try_from(self.lapse.as_millis()).unwrap_or(i64::MAX);
@@ -425,7 +466,8 @@ impl People {
             return Err(Unknown::Lapsed);
         }
         // It lies in phones, and is for calendars: who signs on does so to approve, or to operate.
-        let is_for_apps = user.signs_on.is_some() && matches!(proof, Proof::Password(_));
+        let has_other_sign_in = user.signs_on.is_some() || user.chosen.is_some();
+        let is_for_apps = has_other_sign_in && matches!(proof, Proof::Password(_));
         let role = if is_for_apps { user.role.min(PersonRole::Editor) } else { user.role };
         Ok(Person { name: name.to_owned(), role })
     }

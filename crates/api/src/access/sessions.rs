@@ -152,6 +152,13 @@ impl Sessions {
         self.ended.send_replace(());
     }
 
+    /// Ends every session of a user.
+    pub(crate) fn end_all(&self, user: &str) {
+        let is_theirs = |whose: &Whose| matches!(whose, Whose::Person { name, .. } if name == user);
+        self.lock().sessions.retain(|_, session| !is_theirs(&session.whose));
+        self.ended.send_replace(());
+    }
+
     /// Completes when a session has ended. Until then it counts as used: the page is open.
     pub(crate) async fn over(&self, id: SessionId) {
         let mut ended = self.ended.subscribe();

@@ -43,8 +43,20 @@ pub(crate) type Caller = Arc<Person>;
 pub(crate) enum By {
     Token,
     Password,
+    ChosenPassword,
     SignOn,
     Proxy,
+}
+
+impl By {
+    /// How the user of a session with this proof signed in.
+    pub(crate) fn of_session(proof: &Proof) -> Self {
+        match proof {
+            Proof::Password(_) => Self::Password,
+            Proof::Chosen { .. } => Self::ChosenPassword,
+            Proof::Subject(_) => Self::SignOn,
+        }
+    }
 }
 
 /// Who asks, as far as that is known.
@@ -249,10 +261,7 @@ fn by_cookie(app: &AppState, method: &Method, headers: &HeaderMap) -> Result<Kno
     let (caller, by, proof) = match whose {
         Whose::Operator => (operator(), By::Token, None),
         Whose::Person { name, proof } => match app.people.find(&name, &proof) {
-            Ok(person) => {
-                let signed_on = matches!(proof, Proof::Subject(_));
-                (person.into(), if signed_on { By::SignOn } else { By::Password }, Some(proof))
-            }
+            Ok(person) => (person.into(), By::of_session(&proof), Some(proof)),
             Err(_) => {
                 app.sessions.end(id);
                 return Err(refused("the credentials of this session were revoked"));
@@ -269,7 +278,26 @@ pub(crate) fn check_token(app: &AppState, token: &str, source: Source) -> Result
     Err(wrong(app, source, || refused("invalid token")))
 }
 
-pub(crate) fn check_password(
+/// Checks a password for the web UI: the user's chosen one, or an app password if there is none.
+pub(crate) async fn check_sign_in(
+    app: &AppState,
+    name: &str,
+    password: Zeroizing<String>,
+    source: Source,
+) -> Result<(Person, Proof), Problem> {
+    let Some(chosen) = app.people.chosen_password(name) else {
+        let hash = Hash::of(&password);
+        return Ok((check_password(app, name, &hash, source)?, Proof::Password(hash)));
+    };
+    let is_right = app.hasher.verify(&chosen, password).await?;
+    let proof = Proof::Chosen { salt: chosen.salt };
+    match app.people.find(name, &proof) {
+        Ok(person) if is_right => Ok((person, proof)),
+        _ => Err(wrong(app, source, || refused("invalid user name or password"))),
+    }
+}
+
+fn check_password(
     app: &AppState,
     name: &str,
     password: &Hash,

@@ -16,7 +16,6 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::access::attempts::Source;
-use crate::access::people::{Hash, Proof};
 use crate::access::sessions::{LINK_TTL, Whose};
 use crate::guard::audit::{self, Did};
 use crate::guard::auth::{self, By, Caller, Known};
@@ -62,7 +61,7 @@ impl Input for Identified {
     }
 }
 
-/// A user's name and app password, the node's token, or the code from a `fasti login` link.
+/// A user's name and password, the node's token, or the code from a `fasti login` link.
 #[derive(Deserialize, JsonSchema)]
 #[serde(untagged, deny_unknown_fields)]
 pub(crate) enum Credentials {
@@ -132,7 +131,7 @@ pub(crate) struct Session {
 enum LoginMethod {
     /// The node's token.
     Token,
-    /// An app password.
+    /// An app password or a chosen password.
     Password,
     /// An identity provider.
     SignOn,
@@ -188,10 +187,8 @@ async fn log_in(
 ) -> Result<LoggedIn, Problem> {
     let (caller, by, whose) = match credentials {
         Credentials::Password { name, password } => {
-            let password = Hash::of(&password);
-            let person = auth::check_password(app, &name, &password, source)?;
-            let proof = Proof::Password(password);
-            (person.into(), By::Password, Whose::Person { name, proof })
+            let (person, proof) = auth::check_sign_in(app, &name, password, source).await?;
+            (person.into(), By::of_session(&proof), Whose::Person { name, proof })
         }
         Credentials::Token { token } => {
             auth::check_token(app, token.trim(), source)?;
@@ -284,7 +281,7 @@ async fn session(app: &AppState, caller: &Caller, by: By) -> Result<Session, Pro
         writes: Some(writes),
         by: Some(match by {
             By::Token => LoginMethod::Token,
-            By::Password => LoginMethod::Password,
+            By::Password | By::ChosenPassword => LoginMethod::Password,
             By::SignOn => LoginMethod::SignOn,
             By::Proxy => LoginMethod::Proxy,
         }),

@@ -30,6 +30,8 @@ pub(crate) struct Me {
     sync_only_mine: bool,
     /// Whether the user has a personal feed.
     has_feed: bool,
+    /// Whether the user has chosen a password for the web UI.
+    has_chosen_password: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -49,6 +51,7 @@ pub(crate) async fn read(
     Ok(Json(Me {
         address: address::of_person(&name, &office),
         sync_only_mine: app.people.syncs_only_mine(&name),
+        has_chosen_password: app.people.chosen_password(&name).is_some(),
         has_feed: app.feeds.list().values().any(|feed| feed.user.as_ref() == Some(&name)),
         name,
     }))
@@ -100,7 +103,7 @@ pub(super) fn check_mine(is_requested: bool) -> Result<(), Problem> {
     if is_requested { PERSON.with(|person| user(&person.name).map(drop)) } else { Ok(()) }
 }
 
-fn user(name: &str) -> Result<&str, Problem> {
+pub(super) fn user(name: &str) -> Result<&str, Problem> {
     if name.is_empty() {
         let detail =
             "the node's token is not a user and has no events of its own; log in as a user";

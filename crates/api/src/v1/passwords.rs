@@ -1,4 +1,4 @@
-//! People's own app passwords, as they manage them themselves: those who sign on. Who has nothing but an app password can't make
+//! People's own app passwords, as they manage them themselves: those who sign on or chose a password. Who has nothing but an app password can't make
 //! another one of it.
 
 use axum::extract::{FromRequestParts, State};
@@ -20,7 +20,7 @@ use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
 
-/// Extracts the caller's name, and refuses callers who did not use single sign-on.
+/// Extracts the caller's name, and refuses callers who used neither single sign-on nor a chosen password.
 pub(crate) struct Owner(String);
 
 impl<S: Sync> FromRequestParts<S> for Owner {
@@ -29,10 +29,10 @@ impl<S: Sync> FromRequestParts<S> for Owner {
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
         let caller = parts.extensions.get::<Caller>().ok_or_else(Problem::unexpected)?;
         match parts.extensions.get::<By>().ok_or_else(Problem::unexpected)? {
-            By::SignOn | By::Proxy => Ok(Self(caller.name.clone())),
+            By::SignOn | By::Proxy | By::ChosenPassword => Ok(Self(caller.name.clone())),
             By::Token | By::Password => {
-                let detail = "only users who signed in with SSO can create app passwords; for other users, an operator runs \
-                 fasti user add NAME";
+                let detail = "only users who signed in with SSO or a password of their own choice can manage app passwords; \
+                 change your password in the web UI first";
                 Err(Problem::new(StatusCode::FORBIDDEN, "sign-on-only", detail))
             }
         }
@@ -58,8 +58,8 @@ pub(crate) struct PasswordList {
     next: Next,
 }
 
-pub(crate) const LIST: Doc =
-    Doc::new("listPasswords", "List your app passwords").details("Requires single sign-on.");
+pub(crate) const LIST: Doc = Doc::new("listPasswords", "List your app passwords")
+    .details("Requires single sign-on or a chosen password.");
 
 pub(crate) async fn list(
     State(app): State<AppState>,
@@ -94,8 +94,8 @@ pub(crate) struct AddedPassword {
 }
 
 pub(crate) const ADD: Doc = Doc::new("addPassword", "Create an app password").details(
-    "Requires single sign-on. The password is shown only in this response and grants at most the editor role. It expires if \
-     the user stops signing on (`fasti run --sign-on-lapse`).",
+    "Requires single sign-on or a chosen password. The app password is shown only in this response and grants at most the editor \
+     role. With single sign-on, it expires if the user stops signing on (`fasti run --sign-on-lapse`).",
 );
 
 pub(crate) async fn add(
