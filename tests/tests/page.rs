@@ -101,6 +101,33 @@ fn tasks_of_a_compliance_officer() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_5000_policies_and_40_offices() {
+    tell("chromium", "large-network", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and libfaketime: .ci/test installs them"]
+fn tasks_about_a_past_day() {
+    let home = tempfile::tempdir().unwrap();
+    let offset = home.path().join("offset");
+    fs::write(&offset, "-2d").unwrap();
+    let fasti = fasti_with_faults()
+        .with_env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+        .with_env("FAKETIME_TIMESTAMP_FILE", offset.to_str().unwrap())
+        .with_env("FAKETIME_CACHE_DURATION", "1")
+        .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    let cluster = Cluster::of(&fasti, &["Core", "Denver", "Boston"]).unwrap();
+    run_against(tests("past-day").env("FASTI_CLOCK", &offset), &cluster.nodes);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_policy_documents() {
+    tell("chromium", "documents", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_of_organizers_and_attendees() {
     tell("chromium", "meetings", &["Core", "Denver"]);
 }

@@ -28,7 +28,7 @@
   const MAIN = ['today', 'calendar', 'policies', 'rooms'] as const;
   const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door' } as const;
   const POLICY_VIEWS = ['policies', 'compliance', 'timeline', 'report'];
-  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'import', 'network', 'systems', 'health', 'start'];
+  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'network', 'systems', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
   const loadPolicies = () => import('./policies/Policies.svelte');
   const loadSettings = () => import('./settings/Settings.svelte');
@@ -147,6 +147,7 @@
       <strong>{[person, office].filter(Boolean).join(' · ')}</strong>
       <a href={href('settings')} onclick={closeMenu}>{t.menu.settings}</a>
       <a href={href('apps')} onclick={closeMenu}>{t.menu.apps}</a>
+      {#if login.now.by === 'password'}<a href={href('password')} onclick={closeMenu}>{t.menu.password}</a>{/if}
       <button type="button" class="plain" onclick={() => (closeMenu(), (showsKeys = true))}>{t.menu.keys} <kbd>?</kbd></button>
       <p>{#each Object.entries(LANGUAGES) as [lang, name] (lang)}<button type="button" class="plain" {lang} aria-pressed={lang === document.documentElement.lang} onclick={() => speak(lang)}>{name}</button>{/each}</p>
       <div class="themes" role="group" aria-label={t.menu.theme}>

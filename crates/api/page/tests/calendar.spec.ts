@@ -121,8 +121,20 @@ test('a phone has one toolbar, a floating button and swiping', async ({ browser 
   await devtools.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] });
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('Mar 5');
   await phone.button('New event').click();
+  await phone.button('More options').click();
   await phone.enter('Title', 'From my phone');
   await expect(phone.event('From my phone')).toBeVisible();
+
+  await phone.button('New event').click();
+  await expect(page.getByLabel('Add an event')).toBeFocused();
+  await page.keyboard.type('Dentist 2:30p');
+  await expect(page.locator('.chips button')).toContainText(['Dentist', '2:30']);
+  await page.keyboard.press('Enter');
+  await expect(phone.event('Dentist')).toHaveAccessibleName(/Mar 5, 2:30/);
+  await phone.button('New event').click();
+  await page.getByLabel('Add an event').fill('Lunch at noon');
+  await phone.button('More options').click();
+  await expect(phone.panel.getByLabel('Title')).toHaveValue('Lunch');
   await phone.close();
 });
 

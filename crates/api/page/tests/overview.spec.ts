@@ -84,7 +84,7 @@ test('web addresses in a policy are links, and other schemes stay text', async (
 
 test('5,000 policies and 40 offices are searched, paged and printed', async () => {
   const { page } = core;
-  // Forty nodes are too many for a test, so this stands in for the node. The API's own tests cover its paging.
+  // Sign-offs would need forty running nodes, so this stands in for the node. large-network.spec.ts has a real one.
   const offices = Array.from({ length: 40 }, (_, index) => ({ office: `key${index}`, name: `Office ${10 + index}`, auditor: false }));
   const all = [...offices.keys()];
   await page.route('**/v1/report/overview*', (route) => {

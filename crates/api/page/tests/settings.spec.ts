@@ -1,10 +1,11 @@
 // An administrator's tasks: users, offices, phones, imports and health checks.
 
+import { execFileSync } from 'node:child_process';
 import { expect, test } from '@playwright/test';
 import jsQR from 'jsqr';
 import { lineTo } from './line';
 import { look } from './look';
-import { Office, nodes } from './office';
+import { Office, nodes, signOut } from './office';
 
 let core: Office;
 
@@ -39,6 +40,52 @@ test('a user’s role is changed, their password is reset, and they are removed'
   await expect(page.getByText('No users yet.')).toBeVisible();
   await expect(expired).toBeVisible();
   await ann.close();
+});
+
+test('a user changes their password, and replaces the one that their phone uses', async ({ browser }) => {
+  const generated = (await core.post('/v1/users', { name: 'Pat', role: 'approver' })).password as string;
+  const [pat, laptop] = [await Office.open(browser, core.node), await Office.open(browser, core.node)];
+  for (const session of [pat, laptop]) {
+    await session.page.goto('/');
+    await session.signIn('Pat', generated);
+    await session.button('Pat').waitFor();
+  }
+  const { page } = pat;
+  await pat.button('Pat').click();
+  await page.getByRole('link', { name: 'Change password' }).click();
+  const change = async (current: string, wanted: string, repeated = wanted) => {
+    await page.getByLabel('Current password').fill(current);
+    await page.getByLabel('New password', { exact: true }).fill(wanted);
+    await page.getByLabel('Confirm new password').fill(repeated);
+    await pat.button('Change password').click();
+  };
+  const chosen = 'seven green teapots';
+  await change(generated, 'short');
+  await expect(page.getByRole('alert')).toContainText('at least 15 characters');
+  await change(generated, chosen, `${chosen}!`);
+  await expect(page.getByRole('alert')).toContainText('don’t match');
+  await change('wrong', chosen);
+  await expect(page.getByRole('alert')).toContainText('current password is incorrect');
+  await look(page, 'password', true);
+  await change(generated, chosen);
+  await expect(pat.notice('Password changed.')).toBeVisible();
+  await expect(laptop.page.getByRole('dialog', { name: /session has expired/ })).toBeVisible();
+
+  const asPhone = async (password: string) => (await fetch(`${core.node.http}/dav/`, { method: 'PROPFIND', headers: { authorization: `Basic ${btoa(`Pat:${password}`)}`, depth: '0' } })).status;
+  expect([await asPhone(generated), await asPhone(chosen)]).toEqual([207, 401]);
+  await pat.go('apps');
+  await page.getByLabel('Device name').fill('My phone');
+  await pat.button('Create password').click();
+  const replacement = await page.getByRole('status').locator('code').nth(1).innerText();
+  await page.getByRole('row', { name: 'Password from your administrator' }).getByRole('button', { name: 'Revoke' }).click();
+  await pat.doItNow();
+  await expect(page.getByRole('rowheader')).toHaveText(['My phone']);
+  expect([await asPhone(generated), await asPhone(replacement)]).toEqual([401, 207]);
+
+  await signOut(page, 'Pat');
+  await pat.signIn('Pat', chosen);
+  await expect(pat.button('Pat')).toBeVisible();
+  await Promise.all([pat.close(), laptop.close()]);
 });
 
 test('phone setup has steps and a QR code that leads back to them', async () => {
@@ -138,6 +185,17 @@ test('system health lists the doctor’s findings with their remedies, worst fir
   await expect(core.page.locator('.checks .badge').first()).toHaveText(/Error|Warning/);
   await expect(core.page.locator('.checks .badge').last()).toHaveText('OK');
   await look(core.page, 'health', true);
+});
+
+test('an office joins with the invite code from the page', async () => {
+  const { page } = core;
+  await core.go('network');
+  await core.button('Invite an office').click();
+  await page.getByLabel('Office name').fill('Boston');
+  await core.button('Create invite code').click();
+  const [, ticket] = /fasti join (\S+)/.exec(await page.getByText(/^fasti join/).innerText())!;
+  execFileSync(process.env.FASTI_PROGRAM!, ['join', ticket!, '--dir', test.info().outputPath('boston')], { stdio: 'pipe' });
+  await expect(page.getByRole('rowheader')).toHaveText([/^Core/, /^Boston/, /^Denver/]);
 });
 
 test('an office is renamed and becomes an approver', async () => {

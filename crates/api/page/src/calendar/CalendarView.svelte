@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte';
   import { MediaQuery } from 'svelte/reactivity';
+  import Dialog from '../lib/Dialog.svelte';
   import Icon from '../lib/Icon.svelte';
   import { isShortcut } from '../lib/keys';
   import { notices } from '../lib/notices.svelte';
@@ -131,6 +132,8 @@
     drafts.begin(span);
   }
   const beginNext = () => begin(nextHour(near(today()) === date ? today() : date));
+  /** A phone's toolbar has no room for quick add, so it opens in a dialog. */
+  let isAdding = $state(false);
 
   const actions: Actions = {
     open({ occurrence }) {
@@ -195,7 +198,7 @@
     </div>
     {#if isPhone.current}
       <select aria-label={t.calendar.view} bind:value={() => view, choose}>{#each VIEWS as name (name)}<option value={name}>{t.calendar[name]}</option>{/each}</select>
-      {#if login.mayEdit && !inert}<button type="button" class="primary floating" aria-label={t.event.new} onclick={beginNext}><Icon name="plus" /></button>{/if}
+      {#if login.mayEdit && !inert}<button type="button" class="primary floating" aria-label={t.event.new} onclick={() => (isAdding = true)}><Icon name="plus" /></button>{/if}
     {:else}
       <div class="group" role="group" aria-label={t.menu.views}>
         {#each VIEWS as it (it)}<button type="button" aria-pressed={it === view} onclick={() => choose(it)}>{t.calendar[it]}</button>{/each}
@@ -220,4 +223,9 @@
   <Sidebar {view} date={settled} {go} />
 </div>
 
+{#if isAdding && isPhone.current}
+  <Dialog title={t.event.new} close={() => (isAdding = false)}>
+    <QuickAdd day={date} show={(day) => ((isAdding = false), go(near(day)))} begin={() => ((isAdding = false), beginNext())} isAlone />
+  </Dialog>
+{/if}
 {#if asked}<ScopeDialog {...asked} />{/if}

@@ -22,8 +22,10 @@
     show: (day: string) => void;
     /** Opens an empty one. */
     begin: () => void;
+    /** Whether it has a dialog to itself. */
+    isAlone?: boolean;
   }
-  let { day, show, begin }: Props = $props();
+  let { day, show, begin, isAlone = false }: Props = $props();
   const id = $props.id();
   const { line } = drafts;
 
@@ -83,9 +85,10 @@
 </script>
 
 <form class="quick" onsubmit={add}>
-  <input aria-label={t.add.label} aria-keyshortcuts="n" bind:value={line.now} placeholder={t.add.example} autocomplete="off" aria-describedby={id}
-    onkeydown={(event) => { if (event.key === 'Escape') { event.preventDefault(); event.currentTarget.blur(); } }} />
-  <button class="primary">{form ? t.event.add : t.event.new}</button>
+  <!-- svelte-ignore a11y_autofocus -->
+  <input autofocus={isAlone} aria-label={t.add.label} aria-keyshortcuts="n" bind:value={line.now} placeholder={t.add.example} autocomplete="off" aria-describedby={id}
+    onkeydown={(event) => { if (event.key === 'Escape' && !isAlone) { event.preventDefault(); event.currentTarget.blur(); } }} />
+  <button class="primary">{form ? t.event.add : isAlone ? t.add.details : t.event.new}</button>
   <p {id} class="chips" role="status">
     {#each form ? [...chips, t.add.details] : [] as chip, place (place)}<button type="button" onclick={more}>{chip}</button>{/each}
   </p>

@@ -308,6 +308,11 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        ChangePasswordBody: {
+            /** @description The password with which the user signs in to the web UI. */
+            current: string;
+            new: string;
+        };
         CheckResult: {
             /** @description Whether every step succeeded. */
             passed: boolean;
@@ -450,7 +455,7 @@ export interface components {
             /** @description Those that are new or modified since the previous message. */
             changed: components["schemas"]["Conflict"][];
         };
-        /** @description A user's name and app password, the node's token, or the code from a `fasti login` link. */
+        /** @description A user's name and password, the node's token, or the code from a `fasti login` link. */
         Credentials: {
             name: string;
             password: string;
@@ -1370,7 +1375,7 @@ export interface components {
          * @description How the caller was authenticated.
          *
          *     - `token`: The node's token.
-         *     - `password`: An app password.
+         *     - `password`: An app password or a chosen password.
          *     - `sign-on`: An identity provider.
          *     - `proxy`: A trusted reverse proxy.
          * @enum {string}
@@ -1385,6 +1390,8 @@ export interface components {
             sync_only_mine: boolean;
             /** @description Whether the user has a personal feed. */
             has_feed: boolean;
+            /** @description Whether the user has chosen a password for the web UI. */
+            has_chosen_password: boolean;
         };
         /** @description A member office, as seen from this node. */
         Member: {
@@ -2730,6 +2737,7 @@ export type CalendarVisibility = components['schemas']['CalendarVisibility'];
 export type CatchUpSkipped = components['schemas']['CatchUpSkipped'];
 export type Change = components['schemas']['Change'];
 export type ChangeList = components['schemas']['ChangeList'];
+export type ChangePasswordBody = components['schemas']['ChangePasswordBody'];
 export type CheckResult = components['schemas']['CheckResult'];
 export type CheckStep = components['schemas']['CheckStep'];
 export type Choice = components['schemas']['Choice'];

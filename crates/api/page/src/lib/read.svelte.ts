@@ -12,7 +12,10 @@ const DRAWN_MS = 50;
 /** Gets the JSON text for a path. */
 export type Fetch = (path: string, signal: AbortSignal) => Promise<string>;
 
-export const onePage: Fetch = async (path, signal) => (await ask('GET', path, undefined, {}, signal)).text;
+/** These lists would carry every policy's documents. Their events must never be written back whole. */
+const LISTS = /^\/v1\/(events|policies|report)(\?|$)/;
+
+export const onePage: Fetch = async (path, signal) => (await ask('GET', path, undefined, LISTS.test(path) ? { prefer: 'omit-attachments' } : {}, signal)).text;
 
 export class Read<T> {
   value = $state.raw<T | undefined>(undefined);

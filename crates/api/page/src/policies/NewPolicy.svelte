@@ -1,8 +1,8 @@
 <!-- Publishing a policy. Every office and its systems hear of that at once. -->
 <script lang="ts">
-  import { Problem, explain, get, post, segment } from '../lib/api';
+  import { Problem, ask, explain, get, post, segment } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
-  import { forGood } from '../lib/notices.svelte';
+  import { forGood, notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -34,7 +34,11 @@
     const write = async () => {
       const wrong = await wrongWith(number);
       if (wrong !== null) throw new Error(wrong);
-      await post('/v1/publish', { type: 'policy_start', payload });
+      const { uid } = await post<{ uid: string }>('/v1/publish', { type: 'policy_start', payload });
+      const links = wanted.form.documents;
+      if (Object.keys(links).length === 0) return;
+      // The policy exists now, so submitting the form again would not help.
+      await ask('PATCH', `/v1/events/${segment(uid)}`, { links }).catch((error: unknown) => notices.fail(t.documents.failed(explain(error))));
     };
     if (!(await forGood(t.policies.publishing(title), write, t.policies.published(number)))) return;
     if (!isSame(draft.now, wanted)) return;

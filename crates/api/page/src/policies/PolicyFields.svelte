@@ -4,6 +4,7 @@
   import { t } from '../lib/texts';
   import AudienceFields from './AudienceFields.svelte';
   import DeadlineFields from './DeadlineFields.svelte';
+  import DocumentFields from './DocumentFields.svelte';
   import type { Form } from './form';
   import MeetingFields from './MeetingFields.svelte';
 
@@ -22,6 +23,7 @@
 {/if}
 <label for="{id}-text">{t.policies.text}</label>
 <textarea id="{id}-text" rows="7" bind:value={form.text}></textarea>
+<DocumentFields bind:documents={form.documents} />
 {#if hasTerms && directory.hasLevel2}
   <AudienceFields bind:offices={form.offices} />
   <MeetingFields bind:meeting={form.meeting} first={form.first} />

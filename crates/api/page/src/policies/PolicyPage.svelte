@@ -18,6 +18,7 @@
   import { signer } from '../views/said';
   import { appliesTo } from './audience';
   import Differences from './Differences.svelte';
+  import Download from './Download.svelte';
   import { changes as patchOf, completed, formOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
   import PolicyState from './PolicyState.svelte';
@@ -176,8 +177,8 @@
           {:else}<p class="quiet">{t.policies.noText}</p>{/each}
         </div>
         <dl class="parts">
-          {#each detailsOf(content) as { key, name, value } (key)}
-            <div><dt>{name}</dt><dd><Linked text={value} /></dd></div>
+          {#each detailsOf(content) as { key, name, value, file } (key)}
+            <div><dt>{name}</dt><dd>{#if file}<Download {file} text={value} />{:else}<Linked text={value} />{/if}</dd></div>
           {/each}
         </dl>
       {/if}

@@ -4,6 +4,7 @@ import { difference, isSame } from '../lib/patch';
 import { isDay } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { audienceOf, type Office } from './audience';
+import { documentsOf, type Attachment } from './documents';
 import { meetingForm, meetingOf, storedMeeting, type MeetingForm } from './meeting';
 import { datesOf, deadlinesOf, textOf } from './text';
 
@@ -12,6 +13,8 @@ export interface Form {
   first: string;
   last: string;
   text: string;
+  /** By link ID. */
+  documents: Record<string, Attachment>;
   /** Null means all offices. */
   offices: Office[] | null;
   meeting: MeetingForm | null;
@@ -28,6 +31,7 @@ export function formOf(content: CalendarEvent): Form {
     first: start,
     last: end,
     text: textOf(content),
+    documents: documentsOf(content),
     offices: offices.length > 0 ? offices.map(({ office, name }) => ({ office, name })) : null,
     meeting: meeting && meetingForm(meeting),
     deadlines: deadlinesOf(content),
@@ -56,6 +60,7 @@ export const payloadOf = (number: string, form: Form): JsonObject => ({
 
 export function changes(form: Form, before: Form): JsonObject {
   const deadlines = difference(daysByName(before), daysByName(form));
+  const links = difference(before.documents, form.documents);
   const policy = {
     // The node derives the event's start, duration and recurrence end from the days.
     ...((form.first !== before.first || form.last !== before.last) && { start: form.first, end: form.last || null }),
@@ -67,6 +72,7 @@ export function changes(form: Form, before: Form): JsonObject {
   return {
     ...(form.title !== before.title && { title: form.title.trim() }),
     ...(form.text !== before.text && { description: form.text }),
+    ...(Object.keys(links).length > 0 && { links }),
     ...(Object.keys(policy).length > 0 && { 'fasti:policy': policy }),
   };
 }

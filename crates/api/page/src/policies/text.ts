@@ -7,6 +7,7 @@ import { atWall, dayAfter, duration, isDay, readersLocale, wall } from '../lib/t
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { said } from '../views/said';
 import { audienceOf, isOffice } from './audience';
+import { describeFile, documentsOf, type Attachment } from './documents';
 import { describeMeeting, isTime, meetingOf, roomOf } from './meeting';
 import { ruleOf } from './rrule';
 import { describeHours, describeLength, describeRule, listOf } from './schedule';
@@ -18,6 +19,7 @@ export interface Part {
   value: string;
   /** Distinguishes versions that read alike, such as two zones named "Mountain Time". */
   exact?: string | undefined;
+  file?: Attachment;
 }
 
 /** Members that map IDs, which mean nothing to a reader, to objects. */
@@ -106,6 +108,11 @@ function scheduleOf({ start, duration = 'PT0S', timeZone, showWithoutTime, recur
 /** All that a signature covers besides title, days and text; but for what says those once more, or is so in every policy. */
 export function detailsOf(content: CalendarEvent): Part[] {
   const { 'fasti:policy': policy = {}, title, description: _, 'fasti:name': _name, ...event } = content;
+  const documents = documentsOf(content);
+  if (isObject(event.links)) {
+    const others = Object.entries(event.links).filter(([id]) => !Object.hasOwn(documents, id));
+    event.links = others.length > 0 ? Object.fromEntries(others) : undefined;
+  }
   const { id, payload, verbatim: _verbatim, type, ...more } = policy;
   const { start, end } = datesOf(content);
   const [terms, schedule] = [termsOf(content), scheduleOf(content)];
@@ -117,6 +124,7 @@ export function detailsOf(content: CalendarEvent): Part[] {
   const parts = (of: string, all: [string, unknown][]) => all.map(([name, it]) => ({ key: `${of}/${name}`, name: spoken(name), value: worded(it) }));
   const isUsualType = type === undefined || type === 'policy_start' || type === 'policy_update';
   return [
+    ...Object.entries(documents).map(([id, file]) => ({ key: `document/${id}`, name: t.documents.one, value: describeFile(file), file })),
     ...(schedule ? [schedule] : []),
     ...Object.values(terms).flat(),
     ...parts('payload', unusual(isObject(payload) ? payload : { payload }, repeated)),
@@ -152,6 +160,7 @@ export const textOf = (content: CalendarEvent): string =>
 export interface Piece {
   text: string;
   is: 'same' | 'added' | 'removed';
+  file?: Attachment | undefined;
 }
 
 /** The fields that another user's edit changed, with their new values. */
@@ -168,9 +177,11 @@ export function differences(before: CalendarEvent, after: CalendarEvent): { name
     const both = [old!.get(key), now!.get(key)];
     const readAlike = both[0]?.value === both[1]?.value;
     const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
-    if (was === is) return [];
+    const [oldFile, newFile] = both.map((part) => part?.file);
+    if (was === is && oldFile?.href === newFile?.href) return [];
+    const added = was === is ? t.documents.replaced(is) : is;
     // Half of a date or of a sum says nothing.
-    const whole: Piece[] = [{ text: was || t.policies.unset, is: 'removed' }, { text: ' → ', is: 'same' }, { text: is || t.policies.unset, is: 'added' }];
+    const whole: Piece[] = [{ text: was || t.policies.unset, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
     const byWords = () => diffWordsWithSpace(was, is).map((it): Piece => ({ text: it.value, is: it.added ? 'added' : it.removed ? 'removed' : 'same' }));
     return { name, pieces: key === 'text' || key === 'title' ? byWords() : whole };
   });

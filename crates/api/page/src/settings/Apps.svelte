@@ -2,6 +2,7 @@
 <script lang="ts">
   import { ask, explain, get, post, segment } from '../lib/api';
   import { forGood, notices, undoably } from '../lib/notices.svelte';
+  import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -11,13 +12,17 @@
   type Password = { id: string; label: string; added: number };
 
   const signedOn = $derived(login.now?.by === 'sign-on' || login.now?.by === 'proxy');
+  type Me = { sync_only_mine: boolean; has_chosen_password: boolean };
+  let me = $state<Me | null>(null);
+  const hasAppPasswords = $derived(signedOn || me?.has_chosen_password === true);
   let passwords = $state<Password[]>([]);
   let label = $state('');
   let made = $state<{ name: string; password: string; label: string } | null>(null);
   let problem = $state<string | null>(null);
 
   const look = async () => {
-    passwords = (await get<{ passwords: Password[] }>('/v1/passwords')).passwords;
+    const all = (await get<{ passwords: Password[] }>('/v1/passwords')).passwords;
+    passwords = all.map((password) => ({ ...password, label: password.label || t.password.initial }));
   };
   type Calendar = { id: string; title: string; hidden: boolean };
   let hidden = $state<Calendar[]>([]);
@@ -32,11 +37,9 @@
     void undoably(hide(false), t.apps.shown(title), hide(true));
   }
   $effect(() => {
-    if (signedOn) look().catch((error: unknown) => (problem = explain(error)));
+    if (hasAppPasswords) look().catch((error: unknown) => (problem = explain(error)));
   });
 
-  type Me = { sync_only_mine: boolean };
-  let me = $state<Me | null>(null);
   $effect(() => {
     if (signedOn || login.now?.by === 'password') get<Me>('/v1/me').then((found) => (me = found), notices.fail);
   });
@@ -68,8 +71,12 @@
 
 <h1>{t.menu.apps}</h1>
 <p>{t.apps.intro}</p>
-<DeviceSetup />
-{#if signedOn}
+<DeviceSetup>
+  {#if hasAppPasswords}<p>{t.password.useAppPassword}</p>
+  {:else if me}<p>{t.apps.sameAsHere} {t.password.chooseFirst} <a href={href('password')}>{t.menu.password}</a></p>
+  {:else if !login.isUser}<p>{t.apps.operators} <a href={href('users')}>{t.menu.users}</a></p>{/if}
+</DeviceSetup>
+{#if hasAppPasswords}
   <section class="card" aria-labelledby="new-title">
     <h2 id="new-title">{t.apps.new}</h2>
     <form class="inline" onsubmit={add}>
@@ -103,7 +110,7 @@
       </table>
     </div>
   {/if}
-  <p class="quiet">{t.apps.lapse}</p>
+  {#if signedOn}<p class="quiet">{t.apps.lapse}</p>{/if}
 {/if}
 {#if me}
   <p><label><input type="checkbox" checked={me.sync_only_mine} onchange={({ currentTarget }) => syncOnlyMine(currentTarget)} /> {t.apps.onlyMine}</label></p>

@@ -1,10 +1,14 @@
 <!-- The steps that connect a phone or a desktop calendar app, and a QR code that opens them on the phone. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte';
   import { encode } from 'uqr';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import ToCopy from '../lib/ToCopy.svelte';
+
+  /** Says which password to enter. */
+  let { children }: { children: Snippet } = $props();
 
   const DEVICES = { iphone: 'iPhone, iPad', android: 'Android', mac: 'Mac', thunderbird: 'Thunderbird' };
   type Device = keyof typeof DEVICES;
@@ -29,7 +33,7 @@
     </ol>
     <ToCopy name={t.apps.address} text={device === 'iphone' ? location.host : `${location.origin}/dav/`} />
     {#if login.now?.name}<ToCopy name={t.login.name} text={login.now.name} />{/if}
-    {#if login.now?.by === 'password'}<p>{t.apps.sameAsHere}</p>{:else if !login.isUser}<p>{t.apps.operators} <a href={href('users')}>{t.menu.users}</a></p>{/if}
+    {@render children()}
   </div>
   <figure>
     <svg role="img" aria-label={t.devices.code} viewBox="0 0 {code.size} {code.size}" shape-rendering="crispEdges"><rect width="100%" height="100%" fill="#fff" /><path d={modules} fill="#000" /></svg>

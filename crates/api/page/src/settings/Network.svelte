@@ -52,7 +52,7 @@
         <tr><th scope="col">{t.network.office}</th><th scope="col">{t.systems.state}</th>{#if mayEdit || now.members.some(mayRemove)}<th scope="col"><span class="hidden">{t.apps.actions}</span></th>{/if}</tr>
       </thead>
       <tbody>
-        {#each now.members as member (member.office)}
+        {#each [...now.members].sort((a, b) => Number(b.self) - Number(a.self) || a.name.localeCompare(b.name)) as member (member.office)}
           <tr>
             <th scope="row">
               {member.name}

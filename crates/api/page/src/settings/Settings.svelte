@@ -7,6 +7,7 @@
   import Health from './Health.svelte';
   import Import from './Import.svelte';
   import Network from './Network.svelte';
+  import Password from './Password.svelte';
   import Start from './Start.svelte';
   import Systems from './Systems.svelte';
   import Users from './Users.svelte';
@@ -14,6 +15,7 @@
   const sections = $derived([
     { view: 'users', Section: Users, isAllowed: login.isOperator },
     { view: 'apps', Section: Apps, isAllowed: true },
+    { view: 'password', Section: Password, isAllowed: login.now?.by === 'password' },
     { view: 'import', Section: Import, isAllowed: login.mayEdit },
     { view: 'network', Section: Network, isAllowed: true },
     { view: 'systems', Section: Systems, isAllowed: true },
@@ -21,7 +23,7 @@
     { view: 'start', Section: Start, isAllowed: login.isOperator },
   ] as const);
   const allowed = $derived(sections.filter(({ isAllowed }) => isAllowed));
-  const current = $derived(sections.find(({ view }) => view === route.view) ?? allowed[0]!);
+  const current = $derived((route.view === 'password' ? allowed : sections).find(({ view }) => view === route.view) ?? allowed[0]!);
 </script>
 
 <div class="settings">

@@ -6,6 +6,7 @@ const z = (count: number, one: string, many: string) => `${count.toLocaleString(
 
 const de: Texts = {
   menu: {
+    password: 'Passwort ändern',
     views: 'Ansichten',
     today: 'Heute',
     calendar: 'Kalender',
@@ -744,6 +745,31 @@ const de: Texts = {
       warning: 'Warnung',
       error: 'Fehler',
     },
+  },
+  password: {
+    current: 'Aktuelles Passwort',
+    new: 'Neues Passwort',
+    repeat: 'Neues Passwort bestätigen',
+    rule: (count) => `Verwenden Sie mindestens ${count} Zeichen, etwa mehrere beliebige Wörter.`,
+    same: 'Das neue Passwort muss sich vom aktuellen unterscheiden.',
+    mismatch: 'Die neuen Passwörter stimmen nicht überein.',
+    wrong: 'Das aktuelle Passwort ist falsch.',
+    wait: 'Zu viele Fehlversuche. Versuchen Sie es in einigen Minuten erneut, oder lassen Sie Ihr Passwort vom Administrator zurücksetzen.',
+    changed: 'Passwort geändert. In anderen Browsern sind Sie abgemeldet.',
+    apps: 'Das neue Passwort gilt nur für diese Website. Kalender-Apps behalten das Passwort vom Administrator, bis Sie es widerrufen:',
+    initial: 'Passwort vom Administrator',
+    useAppPassword: 'Apps brauchen ein App-Passwort, nicht Ihr Anmeldepasswort. Erstellen Sie unten eines.',
+    chooseFirst: 'Um es zu ersetzen oder jedem Gerät ein eigenes zu geben, wählen Sie zuerst ein Passwort für diese Website:',
+  },
+  documents: {
+    title: 'Dokumente',
+    one: 'Dokument',
+    attach: 'Datei anhängen',
+    limit: (size) => `Insgesamt bis zu ${size}`,
+    empty: (name) => `${name} ist leer.`,
+    tooLarge: (name, size) => `${name} ist zu groß: Die Dokumente einer Regelung dürfen zusammen ${size} umfassen. Legen Sie die Datei anderswo ab und fügen Sie einen Link in den Text ein.`,
+    replaced: (name) => `${name}, mit neuem Inhalt`,
+    failed: (reason) => `Die Regelung wurde ohne ihre Dokumente veröffentlicht. Schlagen Sie eine Änderung vor, um sie anzuhängen. ${reason}`,
   },
   devices: {
     iphone: {

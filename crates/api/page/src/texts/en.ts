@@ -4,6 +4,7 @@ const s = (count: number, one: string, many: string) => `${count.toLocaleString(
 
 const en = {
   menu: {
+    password: 'Change password',
     views: 'Views',
     today: 'Today',
     calendar: 'Calendar',
@@ -755,6 +756,31 @@ const en = {
       warning: 'Warning',
       error: 'Error',
     },
+  },
+  password: {
+    current: 'Current password',
+    new: 'New password',
+    repeat: 'Confirm new password',
+    rule: (count: number) => `Use at least ${count} characters, such as several unrelated words.`,
+    same: 'The new password must differ from the current one.',
+    mismatch: 'The new passwords don’t match.',
+    wrong: 'The current password is incorrect.',
+    wait: 'Too many failed attempts. Try again in a few minutes, or ask your administrator to reset your password.',
+    changed: 'Password changed. You are signed out in other browsers.',
+    apps: 'The new password works only on this website. Calendar apps keep the password from your administrator until you revoke it:',
+    initial: 'Password from your administrator',
+    useAppPassword: 'Apps need an app password, not the one that you sign in with. Create one below.',
+    chooseFirst: 'To replace it, or to give each device its own, first choose a password for this website:',
+  },
+  documents: {
+    title: 'Documents',
+    one: 'Document',
+    attach: 'Attach file',
+    limit: (size: string) => `Up to ${size} in total`,
+    empty: (name: string) => `${name} is empty.`,
+    tooLarge: (name: string, size: string) => `${name} is too large: a policy’s documents can total ${size}. Store it elsewhere, and paste a link into the text.`,
+    replaced: (name: string) => `${name}, with new content`,
+    failed: (reason: string) => `The policy was published without its documents. Use Propose a change to attach them. ${reason}`,
   },
   devices: {
     iphone: {

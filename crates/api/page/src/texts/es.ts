@@ -6,6 +6,7 @@ const c = (count: number, one: string, many: string) => `${count.toLocaleString(
 
 const es: Texts = {
   menu: {
+    password: 'Cambiar contraseña',
     views: 'Vistas',
     today: 'Hoy',
     calendar: 'Calendario',
@@ -744,6 +745,31 @@ const es: Texts = {
       warning: 'Aviso',
       error: 'Error',
     },
+  },
+  password: {
+    current: 'Contraseña actual',
+    new: 'Nueva contraseña',
+    repeat: 'Confirmar nueva contraseña',
+    rule: (count) => `Use al menos ${count} caracteres, por ejemplo varias palabras sin relación.`,
+    same: 'La nueva contraseña debe ser distinta de la actual.',
+    mismatch: 'Las nuevas contraseñas no coinciden.',
+    wrong: 'La contraseña actual es incorrecta.',
+    wait: 'Demasiados intentos fallidos. Inténtelo de nuevo en unos minutos o pida a su administrador que restablezca su contraseña.',
+    changed: 'Contraseña cambiada. Se cerró su sesión en los demás navegadores.',
+    apps: 'La nueva contraseña solo sirve en este sitio web. Las apps de calendario conservan la contraseña de su administrador hasta que la revoque:',
+    initial: 'Contraseña de su administrador',
+    useAppPassword: 'Las apps necesitan una contraseña de aplicación, no la de inicio de sesión. Cree una más abajo.',
+    chooseFirst: 'Para reemplazarla o dar una propia a cada dispositivo, elija primero una contraseña para este sitio web:',
+  },
+  documents: {
+    title: 'Documentos',
+    one: 'Documento',
+    attach: 'Adjuntar archivo',
+    limit: (size) => `Hasta ${size} en total`,
+    empty: (name) => `${name} está vacío.`,
+    tooLarge: (name, size) => `${name} es demasiado grande: los documentos de una norma pueden sumar ${size}. Guárdelo en otro lugar y pegue un enlace en el texto.`,
+    replaced: (name) => `${name}, con contenido nuevo`,
+    failed: (reason) => `La norma se publicó sin sus documentos. Proponga un cambio para adjuntarlos. ${reason}`,
   },
   devices: {
     iphone: {

@@ -6,6 +6,7 @@ const n = (count: number, one: string, many: string) => `${count.toLocaleString(
 
 const fr: Texts = {
   menu: {
+    password: 'Modifier le mot de passe',
     views: 'Vues',
     today: 'Aujourd’hui',
     calendar: 'Calendrier',
@@ -744,6 +745,31 @@ const fr: Texts = {
       warning: 'Alerte',
       error: 'Erreur',
     },
+  },
+  password: {
+    current: 'Mot de passe actuel',
+    new: 'Nouveau mot de passe',
+    repeat: 'Confirmer le nouveau mot de passe',
+    rule: (count) => `Utilisez au moins ${count} caractères, par exemple plusieurs mots sans rapport.`,
+    same: 'Le nouveau mot de passe doit être différent de l’actuel.',
+    mismatch: 'Les nouveaux mots de passe ne correspondent pas.',
+    wrong: 'Le mot de passe actuel est incorrect.',
+    wait: 'Trop de tentatives. Réessayez dans quelques minutes ou demandez à votre administrateur de réinitialiser votre mot de passe.',
+    changed: 'Mot de passe modifié. Vos sessions dans les autres navigateurs sont fermées.',
+    apps: 'Le nouveau mot de passe ne vaut que pour ce site. Les applis de calendrier gardent celui de votre administrateur jusqu’à sa révocation :',
+    initial: 'Mot de passe de votre administrateur',
+    useAppPassword: 'Les applis demandent un mot de passe d’application, et non celui de votre connexion. Créez-en un ci-dessous.',
+    chooseFirst: 'Pour le remplacer ou en donner un à chaque appareil, choisissez d’abord un mot de passe pour ce site :',
+  },
+  documents: {
+    title: 'Documents',
+    one: 'Document',
+    attach: 'Joindre un fichier',
+    limit: (size) => `Jusqu’à ${size} au total`,
+    empty: (name) => `${name} est vide.`,
+    tooLarge: (name, size) => `${name} est trop volumineux : les documents d’une règle sont limités à ${size} au total. Déposez-le ailleurs et collez un lien dans le texte.`,
+    replaced: (name) => `${name}, avec un nouveau contenu`,
+    failed: (reason) => `La règle a été publiée sans ses documents. Proposez une modification pour les joindre. ${reason}`,
   },
   devices: {
     iphone: {

@@ -18,7 +18,8 @@
     try {
       await login.begin(shown);
     } catch (error) {
-      problem = error instanceof Problem && error.status === 401 && 'password' in shown ? t.login.wrong : explain(error);
+      const status = error instanceof Problem && 'password' in shown ? error.status : 0;
+      problem = status === 401 ? t.login.wrong : status === 429 ? t.password.wait : explain(error);
     } finally {
       isBusy = false;
     }

@@ -1,0 +1,17 @@
+<!-- A document's name, which downloads it. -->
+<script lang="ts">
+  import { notices } from '../lib/notices.svelte';
+  import { download, hasContent, type Attachment } from './documents';
+
+  let { file, text }: { file: Attachment; text: string } = $props();
+
+  function save() {
+    try {
+      download(file);
+    } catch (error) {
+      notices.fail(error);
+    }
+  }
+</script>
+
+{#if hasContent(file)}<button type="button" class="download" onclick={save}>{text}</button>{:else}{text}{/if}

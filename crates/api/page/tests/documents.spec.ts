@@ -1,0 +1,99 @@
+// A policy's documents: uploaded at one office, approved and downloaded at another.
+
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { expect, test, type Locator } from '@playwright/test';
+import { look } from './look';
+import { Office, dayFromToday, nodes } from './office';
+
+test.setTimeout(400_000);
+
+async function attach(office: Office, name: string, mimeType: string, buffer: Buffer) {
+  const [chooser] = await Promise.all([office.page.waitForEvent('filechooser'), office.page.locator('button', { hasText: 'Attach file' }).click()]);
+  await chooser.setFiles({ name, mimeType, buffer });
+}
+
+async function expectDownload(button: Locator, name: string, bytes: Buffer) {
+  const [download] = await Promise.all([button.page().waitForEvent('download'), button.click()]);
+  expect(download.suggestedFilename()).toBe(name);
+  expect(readFileSync(await download.path()).equals(bytes), `${name} has the uploaded bytes`).toBe(true);
+}
+
+test('a document is uploaded, approved, replaced and downloaded at another office', async ({ browser }) => {
+  const [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
+  const [kim, dan] = [await core.user('Kim', 'approver'), await denver.user('Dan')];
+  const { page } = dan;
+  const [first, second] = [randomBytes(750_000), randomBytes(750_000)];
+  await dan.go('policies');
+  await dan.button('New policy').click();
+  await page.getByLabel('Number').fill('POOL');
+  await page.getByLabel('Title').fill('Pool rules');
+  await page.getByLabel('Effective date').fill(dayFromToday(0));
+  await attach(dan, 'scan.pdf', 'application/pdf', Buffer.alloc(750_001));
+  await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*750.kB.*paste a link/);
+  await attach(dan, 'rules.pdf', 'application/pdf', first);
+  await expect(dan.button('Remove: rules.pdf')).toBeVisible();
+  await attach(dan, 'more.txt', 'text/plain', Buffer.from('x'));
+  await expect(page.getByRole('alert')).toContainText('more.txt is too large');
+  await look(page, 'policy-upload', true);
+  await dan.button('Publish').click();
+  await dan.doItNow();
+  await dan.button('Request approval').click();
+  await dan.doItNow();
+
+  await kim.page.getByRole('link', { name: /^Today/ }).click();
+  await kim.page.getByRole('article', { name: 'Pool rules' }).getByRole('link', { name: 'Review' }).click();
+  await expectDownload(kim.button('rules.pdf (750 kB)'), 'rules.pdf', first);
+  await kim.button('Approve').click();
+  await kim.doItNow();
+  await expect(page.getByText('Approved', { exact: true })).toBeVisible();
+
+  await dan.button('Propose a change').click();
+  await dan.button('Remove: rules.pdf').click();
+  await attach(dan, 'rules.pdf', 'application/pdf', second);
+  await expect(dan.button('Remove: rules.pdf')).toBeVisible();
+  await dan.button('Save and request approval').click();
+  await dan.doItNow();
+  const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
+  await expectDownload(changes.locator('del').getByRole('button'), 'rules.pdf', first);
+  await expectDownload(changes.locator('ins').getByRole('button'), 'rules.pdf', second);
+  await look(kim.page, 'policy-document', true);
+  await kim.button('I’ve reviewed the update').click();
+  await kim.button('Approve').click();
+  await kim.doItNow();
+  await expect(changes).toBeHidden();
+  await expectDownload(kim.button('rules.pdf (750 kB)'), 'rules.pdf', second);
+
+  // Another client can change the content and keep the name and size.
+  const [id] = Object.keys((await core.get('/v1/events/policy-POOL')).links);
+  await core.patch('policy-POOL', { links: { [id!]: { href: `data:application/pdf;base64,${first.toString('base64')}` } } });
+  await expect(changes.locator('ins')).toHaveText('rules.pdf (750 kB), with new content');
+
+  await kim.go('today');
+  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policies\?approved/), kim.page.reload()]);
+  expect((await list.body()).length, 'opening the UI downloads no documents').toBeLessThan(20_000);
+  await Promise.all([core, denver, kim, dan].map((office) => office.close()));
+});
+
+test('an HTML document is saved as a file, and never shown as a page', async ({ browser }) => {
+  const core = await Office.open(browser, nodes()[0]!);
+  const { page } = core;
+  const html = Buffer.from('<h1>Form</h1>');
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'FORM', start_date: dayFromToday(0) } });
+  await core.logIn();
+  await core.go('policies/FORM');
+  await core.button('Propose a change').click();
+  await attach(core, 'form.html', 'text/html', html);
+  await expect(core.button('Remove: form.html')).toBeVisible();
+  await core.button('Save and request approval').click();
+  await core.doItNow();
+  const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').click()]);
+  expect(readFileSync(await download.path())).toEqual(html);
+
+  // Its address also downloads when it is opened in a tab.
+  const again = page.waitForEvent('download');
+  await page.evaluate((url) => void (location.href = url), download.url());
+  await again;
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('FORM');
+  await core.close();
+});
