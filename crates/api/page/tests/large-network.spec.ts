@@ -22,10 +22,13 @@ test('the table lists, filters and exports every policy and office', async ({ br
   }
   rmSync(home, { recursive: true });
   for (let first = 0; first < POLICIES; first += BATCH) {
-    const payloads = Array.from({ length: BATCH }, (_, index) => ({ policy_id: `P-${first + index}`, title: `Policy ${first + index}`, start_date: dayFromToday(-20), 'fasti:implement_by': dayFromToday(-5) }));
+    const payloads = Array.from({ length: BATCH }, (_, index) => ({ policy_id: `P-${first + index}`, title: `Policy ${first + index}`, start_date: dayFromToday(-20) }));
     await core.post('/v1/publish', payloads.map((payload) => ({ type: 'policy_start', payload })));
   }
-  for (const policy of ['P-7', 'P-4999']) await core.approve(policy);
+  for (const policy_id of ['P-7', 'P-4999']) {
+    await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id, 'fasti:implement_by': dayFromToday(-5) } });
+    await core.approve(policy_id);
+  }
   await core.post('/v1/policies/P-4999/sign-off', {});
 
   await core.logIn();

@@ -38,8 +38,8 @@
 
 <h1>{t.menu.password}</h1>
 <form class="card" onsubmit={change}>
-  <fieldset class="setup password">
-    <input hidden autocomplete="username" aria-label={t.login.name} value={login.now?.name} readonly />
+  <div class="setup password">
+    <input type="text" hidden autocomplete="username" aria-label={t.login.name} value={login.now?.name} readonly />
     <label for="current-password">{t.password.current}</label>
     <input id="current-password" type="password" autocomplete="current-password" bind:value={current} required />
     <label for="new-password">{t.password.new}</label>
@@ -49,6 +49,6 @@
     <input id="repeated-password" type="password" autocomplete="new-password" bind:value={repeated} required />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <button class="primary" disabled={isBusy}>{t.menu.password}</button>
-  </fieldset>
+  </div>
 </form>
 <p>{t.password.apps} <a href={href('apps')}>{t.menu.apps}</a></p>
