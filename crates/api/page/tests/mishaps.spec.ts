@@ -196,17 +196,24 @@ test('this and following keeps the count in a crowded calendar, also when the re
   await core.calendar('List', dayFromToday(400 + 40 * 7));
   await core.edit(core.event('Review').first());
   await panel.getByLabel('This and following events').check();
-  await page.evaluate(() => {
-    const send = window.fetch;
+  // The split's response is lost, and the retry's patch is held.
+  const retry = await page.evaluateHandle(() => {
+    const [send, state] = [window.fetch, { release: null as (() => void) | null }];
     window.fetch = async (path, options) => {
+      if (options?.method === 'PATCH' && !state.release) await new Promise<void>((release) => (state.release = release));
       const response = await send(path, options);
-      if (!String(path).endsWith('/split') || response.status !== 201) return response;
-      window.fetch = send;
-      throw new TypeError('response lost');
+      if (String(path).endsWith('/split') && response.status === 201) throw new TypeError('response lost');
+      return response;
     };
+    return state;
   });
   await core.enter('Title', 'Retrospective');
   await expect(panel.getByRole('alert')).toBeVisible();
+  await expect.poll(() => retry.evaluate(({ release }) => release !== null)).toBe(true);
+  // The editor stays open when the calendar updates during the retry.
+  await core.post('/v1/events', event('Meanwhile', 400 + 40 * 7, '15:00'));
+  await expect(core.event('Meanwhile')).toBeVisible();
+  await retry.evaluate(({ release }) => release!());
   await expect.poll(() => found('retrospective')).toMatchObject([{ event: { recurrenceRules: [{ count: 12 }] } }]);
   await core.enter('Location', 'Annex');
   await expect.poll(() => found('retrospective')).toMatchObject([{ event: { locations: { 1: { name: 'Annex' } }, recurrenceRules: [{ count: 12 }] } }]);

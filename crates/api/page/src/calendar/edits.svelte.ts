@@ -88,6 +88,9 @@ export class Edit {
     if (!this.isDirty) this.occurrence = entry.occurrence;
   }
 
+  /** Whether a save that is still in progress has moved it from this ID to another. */
+  isLeaving = (id: string | null) => this.isBusy && id !== null && id !== this.id && this.#formerIds.includes(id);
+
   /** Gives up what isn't saved. */
   discard() {
     this.form = structuredClone(this.before);
@@ -290,6 +293,8 @@ class Edits {
 
   /** Opens this one, or none. What was open before is saved. */
   show(id: string | null, entry?: SavedEntry, askedAt = 0) {
+    // The address follows only when the save has finished.
+    if (this.open?.isLeaving(id)) return;
     const next = entry ? this.of(entry, askedAt) : (this.#all.find((it) => it.id === id) ?? null);
     if (next === this.open) return;
     if (this.open?.isDirty) void this.open.save();
