@@ -33,3 +33,15 @@ fn the_largest_upload_is_approved_and_reaches_apps_but_lists_can_omit_it() {
         assert!(short.text.contains("rules.pdf") && short.text.len() < 20_000, "{path}");
     }
 }
+
+/// The web UI writes occurrences of these back from the agenda.
+#[test]
+fn ordinary_events_keep_their_attachments_in_the_agenda() {
+    let node = TestNode::start();
+    let links = json!({ "notes": { "@type": "Link", "href": "data:text/plain;base64,QUJD" } });
+    let event = json!({ "start": "2024-04-01T09:00:00", "links": links });
+    assert_eq!(json(&node, "POST /v1/events", &event.to_string()).status, 201);
+    let request = "GET /v1/events?expand=true&from=2024-04-01&to=2024-04-02";
+    let agenda = send(&node, request, &[("prefer", "omit-attachments")], "").json();
+    assert_eq!(agenda["events"][0]["event"]["links"], links);
+}

@@ -122,6 +122,17 @@ impl EventText {
     pub fn object(&self) -> Object {
         serde_json::from_str(&self.0).unwrap_or_default()
     }
+
+    /// The JSON.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl From<Object> for EventText {
+    fn from(event: Object) -> Self {
+        Self(serde_json::Value::Object(event).to_string())
+    }
 }
 
 impl Serialize for EventText {

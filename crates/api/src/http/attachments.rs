@@ -1,24 +1,50 @@
-//! Leaves the content of inline attachments out of a JSON response, on `Prefer: omit-attachments`.
+//! Leaves the content of policies' documents out of a list, on `Prefer: omit-attachments`.
 //!
-//! The web UI asks for this when it reads lists, which would otherwise carry every policy's documents.
-//! Lists are streamed, so this filters bytes instead of parsing them.
+//! The web UI asks for this, because its lists would otherwise carry every policy's documents. Other events stay whole,
+//! because it copies and moves their occurrences from what it has listed.
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{Method, header};
+use axum::http::{HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use fasti_core::command::EventText;
+use fasti_core::domain::Policy;
 use futures::TryStreamExt as _;
+use serde_json::{Value, json};
 
 use crate::http::body;
 use crate::http::json::JSON;
 
 /// Quotes inside JSON strings are escaped, so this cannot match a user's text.
-const START: &[u8] = br#""href":"data:"#;
+const START: &str = r#""href":"data:"#;
 
+pub(crate) fn is_omission_requested(headers: &HeaderMap) -> bool {
+    headers.get("prefer").is_some_and(|value| value == "omit-attachments")
+}
+
+/// Shortens the data URLs in a policy's own links. Those of its overrides stay.
+pub(crate) fn omit_documents(text: &mut EventText) {
+    if !text.as_str().contains(START) {
+        return;
+    }
+    let mut event = text.object();
+    if Policy::of(&event).is_none() {
+        return;
+    }
+    let links = event.get_mut("links").and_then(Value::as_object_mut);
+    for link in links.into_iter().flat_map(serde_json::Map::values_mut) {
+        if link["href"].as_str().is_some_and(|href| href.starts_with("data:")) {
+            link["href"] = json!("data:");
+        }
+    }
+    *text = event.into();
+}
+
+/// For the list of policies and the report. They are streamed, so this filters bytes instead of parsing them.
 pub(crate) async fn omit_on_request(request: Request, next: Next) -> Response {
-    let is_requested = request.method() == Method::GET
-        && request.headers().get("prefer").is_some_and(|value| value == "omit-attachments");
+    let is_requested = matches!(request.uri().path(), "/v1/policies" | "/v1/report")
+        && is_omission_requested(request.headers());
     let mut response = next.run(request).await;
     if !is_requested || body::media_type(response.headers()) != JSON {
         return response;
@@ -45,8 +71,11 @@ impl Filter {
     fn keeps(&mut self, byte: u8) -> bool {
         match *self {
             Self::Copying { matched } => {
-                let matched =
-                    if byte == START[matched] { matched + 1 } else { usize::from(byte == b'"') };
+                let matched = if byte == START.as_bytes()[matched] {
+                    matched + 1
+                } else {
+                    usize::from(byte == b'"')
+                };
                 *self = match matched == START.len() {
                     true => Self::Skipping { is_escaped: false },
                     false => Self::Copying { matched },

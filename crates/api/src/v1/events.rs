@@ -4,7 +4,7 @@ mod bodies;
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::{HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, Once, Patch,
     Put, ReadScope, Restore, Version, Written, WrittenView,
@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::bodies::{Event, EventPatch, Events};
+use crate::http::attachments;
 use crate::http::body;
 use crate::http::conditions::{IfNoneMatch, Precondition, typed_etag};
 use crate::http::extract::{Id, Query, path_segment};
@@ -84,11 +85,12 @@ pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurr
 
 pub(crate) async fn list(
     State(app): State<AppState>,
+    headers: HeaderMap,
     Query(asked): Query<ListQuery>,
 ) -> Result<ListResponse, Problem> {
     me::check_mine(asked.mine)?;
     if asked.expand {
-        return expanded(&app, asked).await;
+        return expanded(&app, asked, attachments::is_omission_requested(&headers)).await;
     }
     if asked.zone.is_some() {
         return Err(Problem::malformed("zone requires expand=true"));
@@ -115,7 +117,11 @@ pub(crate) async fn list(
 }
 
 /// What takes place in a range: each event once, and its occurrences.
-async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Problem> {
+async fn expanded(
+    app: &AppState,
+    asked: ListQuery,
+    omits_documents: bool,
+) -> Result<ListResponse, Problem> {
     let (Some(from), Some(to), None) = (asked.from, asked.to, asked.after) else {
         let detail = "expand=true requires from and to, and does not support after";
         return Err(Problem::malformed(detail));
@@ -128,7 +134,13 @@ async fn expanded(app: &AppState, asked: ListQuery) -> Result<ListResponse, Prob
     let version = asked.version.unwrap_or_default();
     let read = move |reader: Reader<'_>| {
         let selected = reader.with_only_mine(asked.mine);
-        Ok(Rendered::new(Json(Reader(&selected).agenda_in(&query, version)?)))
+        let mut agenda = Reader(&selected).agenda_in(&query, version)?;
+        if omits_documents {
+            let events = agenda.events.iter_mut().map(|view| &mut view.event);
+            let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
+            events.chain(overridden).for_each(attachments::omit_documents);
+        }
+        Ok(Rendered::new(Json(agenda)))
     };
     app.handle.read(read).await.map(ListResponse::Agenda)
 }
