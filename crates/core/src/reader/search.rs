@@ -5,6 +5,7 @@ mod prefilter;
 mod signature;
 mod text;
 
+use self::index::Candidate;
 pub use self::index::SearchIndex;
 use self::prefilter::Prefilter;
 use self::text::{Searchable, plain};
@@ -57,26 +58,36 @@ impl Reader<'_> {
         // A private event can show under a title that its row lacks.
         let stand_in = plain(BUSY);
         let stored_words = || words.iter().filter(|word| !stand_in.contains(*word));
-        let mut candidates = index.candidates(stored_words(), now, version);
         let mut filter = Prefilter::new(stored_words());
+        let mut check = |uid: &str| {
+            let view = self.candidate_view(uid, version, &mut filter)?;
+            Ok::<_, DiskError>(view.and_then(|view| {
+                let in_title = Searchable::parse(&view.event.0).has_in_title(&words)?;
+                Some((view, in_title))
+            }))
+        };
         let (mut page, mut found) = (Vec::new(), 0);
-        for wants_title in [true, false] {
-            for candidate in &mut candidates {
-                if candidate.is_settled || wants_title && !candidate.may_be_in_title {
-                    continue;
-                }
-                let view = self.candidate_view(candidate.uid, version, &mut filter)?;
-                let text = view.as_ref().map(|view| Searchable::parse(&view.event.0));
-                let in_title = text.and_then(|text| text.has_in_title(&words));
-                candidate.is_settled = in_title != Some(false);
-                if in_title != Some(wants_title) {
-                    continue;
-                }
-                found += 1;
-                if found > skip.saturating_add(limit) {
+        let mut overflows = |view| {
+            found += 1;
+            let is_beyond = found > skip.saturating_add(limit);
+            page.extend((found > skip && !is_beyond).then_some(view));
+            is_beyond
+        };
+        let mut outside_title = Vec::new();
+        for Candidate { uid, may_be_in_title } in index.candidates(stored_words(), now, version) {
+            if !may_be_in_title {
+                outside_title.push(uid);
+            } else if let Some((view, in_title)) = check(uid)? {
+                if !in_title {
+                    outside_title.push(uid);
+                } else if overflows(view) {
                     return Ok((page, true));
                 }
-                page.extend(view.filter(|_| found > skip));
+            }
+        }
+        for uid in outside_title {
+            if check(uid)?.is_some_and(|(view, _)| overflows(view)) {
+                return Ok((page, true));
             }
         }
         Ok((page, false))

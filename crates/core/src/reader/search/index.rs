@@ -15,6 +15,7 @@ use crate::state::rows::{EffectiveRow, Stored, effective_key};
 pub struct SearchIndex {
     /// The numbering and the last change that the entries reflect.
     position: Option<(u64, u64)>,
+    /// In the order of [`Entry::order`].
     entries: Vec<Entry>,
 }
 
@@ -29,14 +30,16 @@ struct Entry {
     signature: Signature,
 }
 
+impl Entry {
+    fn order(&self) -> (i64, &str) {
+        (self.start, &self.uid)
+    }
+}
+
 /// An event that may match.
 pub(super) struct Candidate<'a> {
     pub(super) uid: &'a str,
     pub(super) may_be_in_title: bool,
-    /// Whether the search has listed or rejected it.
-    pub(super) is_settled: bool,
-    /// Whether it is past, and its distance in time.
-    order: (bool, i64),
 }
 
 impl SearchIndex {
@@ -61,23 +64,18 @@ impl SearchIndex {
         words: impl Iterator<Item = &'a String>,
         now: &str,
         version: Version,
-    ) -> Vec<Candidate<'_>> {
+    ) -> impl Iterator<Item = Candidate<'_>> {
         let wanted: Vec<u32> = words.flat_map(|word| trigrams(word)).collect();
         let now = sortable(now);
-        let matching = self.entries.iter().filter(|entry| {
-            entry.version.is_none_or(|own| own == version) && entry.signature.may_have(&wanted)
-        });
-        let mut candidates = Vec::from_iter(matching.map(|entry| {
-            let is_past = !entry.is_recurring && entry.start < now;
-            Candidate {
-                uid: &entry.uid,
-                may_be_in_title: entry.signature.may_have_in_title(&wanted),
-                is_settled: false,
-                order: (is_past, if is_past { -entry.start } else { entry.start }),
-            }
-        }));
-        candidates.sort_by_key(|candidate| (candidate.order, candidate.uid));
-        candidates
+        let (earlier, later) =
+            self.entries.split_at(self.entries.partition_point(|entry| entry.start < now));
+        let recurring = earlier.iter().filter(|entry| entry.is_recurring);
+        let past = earlier.iter().rev().filter(|entry| !entry.is_recurring);
+        recurring.chain(later).chain(past).filter_map(move |entry| {
+            let Entry { uid, signature, .. } = entry;
+            (entry.version.is_none_or(|own| own == version) && signature.may_have(&wanted))
+                .then(|| Candidate { uid, may_be_in_title: signature.may_have_in_title(&wanted) })
+        })
     }
 
     fn rebuild(&mut self, reader: Reader<'_>) -> Result<(), DiskError> {
@@ -97,6 +95,7 @@ impl SearchIndex {
             true
         })?;
         self.entries.shrink_to_fit();
+        self.sort();
         Ok(())
     }
 
@@ -106,9 +105,10 @@ impl SearchIndex {
             changed.extend(uids);
             true
         })?;
-        if !changed.is_empty() {
-            self.entries.retain(|entry| !changed.contains(&*entry.uid));
+        if changed.is_empty() {
+            return Ok(());
         }
+        self.entries.retain(|entry| !changed.contains(&*entry.uid));
         for uid in changed {
             let Some(row) = reader.0.get(Table::Views, uid.as_bytes())? else { continue };
             let effective = reader.0.get(Table::Meta, &effective_key(&uid))?;
@@ -118,7 +118,13 @@ impl SearchIndex {
             }
             self.add_row(&uid, effective.map(|_| Version::Working), &row);
         }
+        self.sort();
         Ok(())
+    }
+
+    /// The stable sort takes linear time when only the last entries are out of order.
+    fn sort(&mut self) {
+        self.entries.sort_by(|a, b| a.order().cmp(&b.order()));
     }
 
     fn add_row(&mut self, uid: &str, version: Option<Version>, row: &[u8]) {
