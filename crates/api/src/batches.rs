@@ -17,8 +17,8 @@ use serde::Serialize;
 use crate::Handle;
 use crate::handle::PERSON;
 
-/// The number of items that the core describes in one command. Each takes up to about 0.1 ms.
-const ITEMS_PER_COMMAND: usize = 8;
+/// The number of items that the core describes in one command. Each takes up to about 0.5 ms.
+const ITEMS_PER_COMMAND: usize = 2;
 
 /// Responses are compressed on the thread that also serves writes, so it yields after this many bytes.
 const CHUNK_BYTES: usize = 16 * 1024;

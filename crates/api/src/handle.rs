@@ -1,6 +1,8 @@
 //! The handle through which the API reaches the node: what is on the disk is read there, beside the core; other commands go to
 //! the thread that runs it, changes come back as they are durable, and [`Services`] provide the rest.
 
+mod worker;
+
 use std::io;
 use std::sync::Arc;
 
@@ -11,6 +13,7 @@ use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Disk, Reader, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
 
+use self::worker::Worker;
 use crate::node::Node;
 use crate::services::{Services, Storage};
 
@@ -56,8 +59,8 @@ pub struct Handle {
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     readers: Arc<Semaphore>,
     long_lists: Arc<Semaphore>,
-    /// One permit, so that batches of policies leave the other readers and a processor free.
-    long_reads: Arc<Semaphore>,
+    /// One batch of policies at a time leaves the other readers and a processor free.
+    long_reads: Arc<Mutex<Worker>>,
     search_index: Arc<Mutex<SearchIndex>>,
     services: Arc<Services>,
 }
@@ -79,7 +82,7 @@ impl Handle {
             appended: appended.downgrade(),
             readers,
             long_lists: Arc::new(Semaphore::new(1)),
-            long_reads: Arc::new(Semaphore::new(1)),
+            long_reads: Arc::default(),
             search_index: Arc::default(),
             services,
         };
@@ -121,13 +124,16 @@ impl Handle {
     ) -> Result<T, CommandError> {
         let handle = self.clone();
         detached(async move {
-            let _turn = match scope {
+            let worker = match scope {
                 ReadScope::One(_) => None,
-                ReadScope::Range(_) => Some(handle.long_reads.acquire().await),
+                ReadScope::Range(_) => Some(handle.long_reads.lock().await),
             };
             let plan = handle.ask(PlanRead { scope }).await?;
             let storage = Arc::clone(&handle.services.storage);
-            handle.aside(move || read(&plan, &snapshot(&*storage)?)).await?
+            let work = move || read(&plan, &snapshot(&*storage)?);
+            let Some(mut worker) = worker else { return handle.aside(work).await? };
+            let result = worker.run(work).await;
+            result.map_err(|error| CommandError::Unavailable(format!("it failed: {error}")))?
         })
         .await
     }
