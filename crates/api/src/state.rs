@@ -1,6 +1,7 @@
 //! What every route may use.
 
 use std::io;
+use std::ops::Deref;
 use std::sync::Arc;
 
 use fasti_calendar::Zone;
@@ -41,9 +42,20 @@ impl std::fmt::Debug for Guard {
     }
 }
 
-/// What every route may use.
+/// What every route may use. Each layer clones it for each request.
 #[derive(Clone)]
-pub(crate) struct AppState {
+pub(crate) struct AppState(Arc<Shared>);
+
+impl Deref for AppState {
+    type Target = Shared;
+
+    fn deref(&self) -> &Shared {
+        &self.0
+    }
+}
+
+/// The fields of [`AppState`].
+pub(crate) struct Shared {
     pub(crate) handle: Handle,
     pub(crate) token: Arc<str>,
     pub(crate) people: Arc<People>,
@@ -74,7 +86,7 @@ impl AppState {
         guard: &Guard,
         stopping: watch::Receiver<bool>,
     ) -> io::Result<Self> {
-        Ok(Self {
+        Ok(Self(Arc::new(Shared {
             people: People::load(handle.clone(), guard.sign_on.lapse)?,
             attempts: Arc::default(),
             hasher: Arc::new(Hasher::new()),
@@ -91,6 +103,6 @@ impl AppState {
             sign_on: Arc::new(guard.sign_on.clone()),
             zone: Zone::iana(&guard.zone).unwrap_or_else(Zone::utc),
             stopping,
-        })
+        })))
     }
 }

@@ -88,7 +88,7 @@ impl Open {
     ) -> Result<Snapshot, CommitError> {
         transact(&self.database, |txn| {
             let Some(journal) = &self.journal else { return change(txn) };
-            apply(txn, journal.rows().all())?;
+            apply(txn, &journal.rows().all())?;
             change(txn)?;
             tables::put_mark(txn, Some(journal.next_mark()))
         })?;
@@ -100,7 +100,7 @@ impl Open {
     fn end_journal(&mut self) -> Result<(), CommitError> {
         let Some(journal) = self.journal.take() else { return Ok(()) };
         transact(&self.database, |txn| {
-            apply(txn, journal.rows().all())?;
+            apply(txn, &journal.rows().all())?;
             tables::put_mark(txn, None)
         })
     }

@@ -160,7 +160,7 @@ pub(crate) async fn stream(
         None => asked.from.map_or(end, |from| from.saturating_sub(1)).min(end),
     };
     let follower = Follower {
-        handle: app.handle,
+        handle: app.handle.clone(),
         live,
         known,
         is_behind: known < end,
@@ -175,7 +175,7 @@ pub(crate) async fn stream(
     // The first message only carries where the stream begins, so that a client that is cut off before
     // the first change can resume as well.
     let first = Event::default().id(known.to_string()).retry(RETRY);
-    let (mut stopping, sessions) = (app.stopping, app.sessions);
+    let (mut stopping, sessions) = (app.stopping.clone(), Arc::clone(&app.sessions));
     let session_over = async move {
         match session {
             Some(session) => sessions.over(session).await,
