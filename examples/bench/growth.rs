@@ -32,7 +32,7 @@ const ERASURES: u32 = 20;
 const LOCAL_ITEMS: u32 = 5;
 
 /// Every list and status route, except `/v1/passwords`, which needs single sign-on.
-const ROUTES: [&str; 37] = [
+const ROUTES: [&str; 40] = [
     "/healthz",
     "/readyz",
     "/metrics",
@@ -61,6 +61,9 @@ const ROUTES: [&str; 37] = [
     "/v1/events/policy-P0/history",
     "/v1/search?words=budget",
     "/v1/search?words=budget&version=effective",
+    "/v1/search?words=nowhere",
+    "/v1/people",
+    "/v1/report/overview?limit=100",
     "/v1/records?person=user0@example.org&limit=100",
     "/v1/policies/P0",
     "/v1/policies?limit=100",
@@ -106,7 +109,7 @@ pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
             "browsers": browsers(node, "/v1/policies?approved=true")?,
             "browsers_on_conflicts": browsers(node, "/v1/conflicts?to_decide=true")?,
             "browsers_on_report": browsers(node, "/v1/report")?,
-            "routes": with_webhooks(node.api(), to * LOCAL_ITEMS, routes)?,
+            "routes": with_webhooks(node.api(), to * LOCAL_ITEMS, |api| time_routes(api, &ROUTES))?,
         }));
     }
     Ok(sizes.into())
@@ -132,6 +135,21 @@ pub(crate) fn startup(fasti: &Fasti) -> anyhow::Result<Value> {
         sizes.push(json!({ "bookings": bookings, "startup_seconds": seconds, "peak_rss_bytes": memory(node)?.1 }));
     }
     Ok(sizes.into())
+}
+
+/// Status and 20 browsers with 5,000 approved policies, of which 2,000 have a pending change, and nothing else.
+pub(crate) fn policies(fasti: &Fasti) -> anyhow::Result<Value> {
+    let mut cluster = Cluster::found(fasti, "Core")?;
+    let node = &mut cluster.nodes[0];
+    node.call(&["policy", "four-eyes", "off"])?;
+    in_parallel(0..10 * POLICIES, |number| approve(node.api(), number))?;
+    node.stop()?;
+    node.start()?;
+    Ok(json!({
+        "browsers": browsers(node, "/v1/policies?approved=true")?,
+        "browsers_on_conflicts": browsers(node, "/v1/conflicts?to_decide=true")?,
+        "routes": time_routes(node.api(), &["/readyz", "/metrics", "/v1/status"])?,
+    }))
 }
 
 /// Adds data until there is `to` times the smaller size.
@@ -262,9 +280,9 @@ fn approve(api: &Api, number: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn routes(api: &Api) -> anyhow::Result<Value> {
+fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
     let mut figures = Map::new();
-    for path in ROUTES {
+    for &path in paths {
         let (mut times, mut bytes) = (Vec::new(), 0);
         while times.len() < 9 && times.iter().sum::<Duration>() < ROUTE_TIME {
             let began = Instant::now();

@@ -11,10 +11,13 @@ use fasti_core::message::Message;
 use fasti_core::policy::PolicyEvent;
 use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::{
-    Command, Config, Core, DiskError, Input, Memory, NetworkId, Now, OfficeId, TicketId, Write,
+    Command, Config, Core, DiskError, Input, Memory, NetworkId, Now, OfficeId, Reader, TicketId,
+    Write,
 };
 use serde::Serialize;
 use serde_json::json;
+
+use crate::network::BATCH;
 
 /// All figures of this part.
 #[derive(Debug, Serialize)]
@@ -99,26 +102,23 @@ fn offices(reader: &Signer) -> anyhow::Result<(NetworkId, Office, Office)> {
 /// The time that a receiver's core takes for so many publications, up to each commit, and the rows of its commits.
 pub(crate) fn receive_burst(count: u64) -> anyhow::Result<(Duration, Vec<Vec<Write>>)> {
     let (_, mut author, mut receiver) = offices(&Signer::from_seed(&[2; 32]))?;
-    for number in 1..=count {
-        publish(&mut author, number);
-        if number % 100 == 0 || number == count {
-            author.step();
-        }
-    }
-    let (mut took, mut commits) = (Duration::ZERO, Vec::new());
-    for bundle in chunks(&author, 0)? {
-        let frame = Message::Push(bundle).encode();
+    let (mut took, mut commits, mut sent) = (Duration::ZERO, Vec::new(), 0);
+    for first in (0..count).step_by(BATCH as usize) {
+        (first..count.min(first + BATCH)).for_each(|number| publish(&mut author, number));
+        author.step();
+        let frames = chunks(&author, sent)?.into_iter().map(|chunk| Message::Push(chunk).encode());
+        let (frames, office) = (Vec::from_iter(frames), author.core.office());
+        sent = author.core.entries();
         let start = Instant::now();
-        receiver.handle(Input::Received(author.core.office(), frame));
+        frames.into_iter().for_each(|frame| receiver.handle(Input::Received(office, frame)));
         receiver.step_with(|writes| {
             took += start.elapsed();
             commits.push(writes.to_vec());
         });
     }
-    anyhow::ensure!(
-        receiver.core.frontier() == author.core.frontier(),
-        "the receiver lacks entries"
-    );
+    // A receiver may store entries and merge them later, which would leave out most of the work.
+    let last = format!("policy-YSP-{}", count - 1);
+    anyhow::ensure!(Reader(&*receiver.disk).event(&last)?.is_some(), "{last} is not merged");
     Ok((took, commits))
 }
 

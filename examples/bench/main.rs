@@ -97,6 +97,8 @@ enum What {
     Proofs,
     /// Startup, memory and every list with bookings, policies and meetings, at two sizes
     Growth,
+    /// Status, and memory with 20 browsers, with 5,000 policies
+    Policies,
     /// Startup and memory with 50,000 and 500,000 bookings
     Startup,
     /// One core by itself: applying and opening
@@ -202,6 +204,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Growth) {
         note("growth", growth::measure(fasti).context("growth")?);
+    }
+    if wants(What::Policies) {
+        note("policies", growth::policies(fasti).context("policies")?);
     }
     if wants(What::Startup) {
         note("startup", growth::startup(fasti).context("startup")?);

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::floor;
 use crate::network::{self, round};
 
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 7;
 
 struct Broker(Child);
 

@@ -14,7 +14,7 @@ pub(crate) const PUBLISHES: u64 = 300;
 pub(crate) const BURST: u64 = 10_000;
 const MISSED: u64 = 1_000;
 /// Publications in one request of a burst.
-const BATCH: u64 = 100;
+pub(crate) const BATCH: u64 = 100;
 
 /// p50 and p99 in milliseconds.
 pub(crate) fn percentiles(times: &mut [Duration]) -> Value {
