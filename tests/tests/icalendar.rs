@@ -20,7 +20,7 @@ const FILE: &str = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Other//EN\r\n\
 #[track_caller]
 fn imports(dir: &Path, args: &[&str], problem: &str) -> String {
     let said = fasti().says(dir, &[&["event", "import"], args].concat()).unwrap();
-    let error = format!("{problem}error: not all of {} can be imported: 1 problem\n", args[0]);
+    let error = format!("{problem}error: {} has 1 problem, listed above\n", args[0]);
     assert_eq!((said.status, said.err), (1, error), "{args:?}: {}", said.out);
     said.out
 }
@@ -51,7 +51,7 @@ fn a_calendar_comes_in_is_edited_at_two_offices_at_once_and_goes_out_with_both_e
     let again = fasti().says(&core, &["event", "import", name, "--json"]).unwrap();
     assert_eq!(again.status, 1);
     let error: Value = serde_json::from_str(&again.err).unwrap();
-    assert!(error["error"].as_str().unwrap().starts_with("not all of"), "{error}");
+    assert!(error["error"].as_str().unwrap().ends_with("has 1 problem, listed above"), "{error}");
     let again: Value = serde_json::from_str(&again.out).unwrap();
     assert_eq!((&again["created"], &again["updated"]), (&json!(0), &json!(2)));
     assert_eq!(again["problems"][0]["line"], 13);

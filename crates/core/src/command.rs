@@ -120,7 +120,7 @@ requests! {
     Written(Written) {
         /// Publish a policy event.
         Publish(PolicyEvent) for Office;
-        /// Create or replace an event; only what differs is written.
+        /// Create or replace an event; only differences are written.
         Put {
             /// Which; the event's own `uid`, if it has one, must be the same.
             uid: String,
@@ -138,7 +138,7 @@ requests! {
             /// When to write at all.
             condition: Condition,
         } for Office;
-        /// Make an event, or some of its fields, what it was; only what differs is written.
+        /// Restore an earlier version of an event or of some fields; only differences are written.
         Restore {
             /// Which.
             uid: String,
@@ -156,9 +156,9 @@ requests! {
             /// When to write at all.
             condition: Condition,
         } for Office;
-        /// Write what somebody's calendar app says of an event.
+        /// Save an event from a calendar app.
         Save(Save) for Office;
-        /// Cancel an event, and take it out of its calendar.
+        /// Cancel an event and remove it from its calendar.
         Discard {
             /// Which.
             uid: String,
@@ -215,14 +215,14 @@ requests! {
             /// The precondition.
             condition: Condition,
         } for Office;
-        /// Say what a calendar is called, its color and the like.
+        /// Set a calendar's name, color and other properties.
         EditCalendar {
             /// Its id.
             calendar: String,
             /// A JSON Merge Patch of a Group (RFC 8984, 5.3); none if the calendar is to be no more.
             patch: Option<Object>,
         } for Office;
-        /// Decide a conflict, by an entry on top of all that was said. Each choice says whom it is for.
+        /// Resolve a conflict. Each choice states who may make it.
         Resolve {
             /// The conflict's id.
             conflict: String,
@@ -234,7 +234,7 @@ requests! {
     /// False if it was not, as a state of the event is on its way to the system: what that has may be another thing by
     /// now.
     TakenOver(bool) {
-        /// Write what an external system says of an event.
+        /// Apply an edit from an external system.
         ImportEdit(ImportEdit) for Office;
     }
 
@@ -279,7 +279,7 @@ requests! {
 
     /// By uid, and whether there are more: ask again, after the last.
     Undone((Vec<UndoneView>, bool)) {
-        /// Take back what one of this office's people did, by new edits; for that person, and for operators.
+        /// Undo a local user's changes with new edits; for that user and operators.
         Undo {
             /// Who; empty for whoever had the node's token, and for the office's own systems.
             person: String,
@@ -296,7 +296,7 @@ requests! {
 
     /// How far it is.
     Erased(ErasureView) {
-        /// Destroy what was said of events, at every office.
+        /// Erase events and their history at every office.
         Erase {
             /// Which.
             uids: BTreeSet<String>,
@@ -405,14 +405,14 @@ requests! {
 
     /// The policy as it stands now.
     Policy(PolicyView) {
-        /// Ask approvers to approve a policy as it stands.
+        /// Request approval of a policy's current version.
         Propose {
             /// The policy's number, or an event's uid.
             policy: String,
             /// Only if the event is as the caller saw it.
             condition: Condition,
         } for Office;
-        /// Approve a policy as it stands.
+        /// Approve a policy's current version.
         Approve {
             /// The policy's number, or an event's uid.
             policy: String,
@@ -421,7 +421,7 @@ requests! {
             /// Only if the event is as the caller saw it.
             condition: Condition,
         } for Approver;
-        /// End what was proposed or approved; for approvers, and for who proposed it.
+        /// Withdraw a proposal or an approval; for approvers and the proposer.
         Withdraw {
             /// The policy's number, or an event's uid.
             policy: String,
@@ -469,7 +469,7 @@ requests! {
 
     /// The resource as it stands now.
     Resource(ResourceView) {
-        /// Define something that can be booked.
+        /// Add a room or another resource.
         AddResource(NewResource) for Office;
         /// Change a resource; for its owner. Admins can give it to another office.
         EditResource {
@@ -490,7 +490,7 @@ requests! {
     Booked(Vec<BookingView>) {
         /// Book times of a resource for an event.
         Book(BookRequest) for Office;
-        /// Give up all that an event has booked, and cancel the event; or one resource, and the event stays. For who booked, and for the resource's owner.
+        /// Cancel an event and its bookings, or release one resource; for the booking office and the resource's owner.
         CancelBooking {
             /// The event.
             uid: String,
@@ -520,15 +520,15 @@ requests! {
 
     /// The ticket is good, and leads to this network.
     Invited(NetworkId) {
-        /// Promise membership to the holder of a ticket.
+        /// Create an invitation ticket for a new office.
         Invite(Invite) for Admin;
     }
 
     /// It is as wanted.
     Done(()) {
-        /// Admit the office that came with a ticket.
+        /// Admit an office that presents a ticket.
         Admit(Admit) for Office;
-        /// End an office's membership, for ever; for admins, and for any other office that leaves.
+        /// Remove an office permanently; for admins, and for an office that removes itself.
         Remove(Remove) for Office;
         /// Change an office's name or roles.
         EditMember {
@@ -541,9 +541,9 @@ requests! {
             /// Whether the office approves policies.
             approver: Option<bool>,
         } for Admin;
-        /// Say how long a calendar is kept, or that something must not go.
+        /// Set a retention period or a legal hold.
         Keep(KeepEdit) for Admin;
-        /// Say whether policies take four eyes: whether who wrote or proposed one may approve it as well.
+        /// Set whether a policy's author or proposer may also approve it.
         FourEyes(FourEyes) for Admin;
         /// Raise the network's feature level.
         ActivateLevel {
@@ -552,7 +552,7 @@ requests! {
             /// Proceed even if some members have not advertised support.
             force: bool,
         } for Admin;
-        /// Let a new key have what this office has.
+        /// Rotate this office's key.
         Succeed(Succeed) for Office;
         /// Let a restored node deliver and grant bookings without catching up.
         SkipCatchUp {} for Anyone;

@@ -190,7 +190,7 @@ fn table() -> String {
     let free: Vec<String> = RIGHTS.iter().filter(is_free).map(|it| format!("`{}`", it.0)).collect();
     let free = format!("| {} | {} | |\n", free.join(", "), role(Right::Anyone));
     let rows = RIGHTS.iter().filter(|it| !is_free(it)).map(row).chain([free]);
-    format!("| request | role | what it does |\n|---|---|---|\n{}", rows.collect::<String>())
+    format!("| Request | Role | Effect |\n|---|---|---|\n{}", rows.collect::<String>())
 }
 
 #[test]

@@ -274,7 +274,7 @@ impl Driver {
                 self.report_listening();
             }
             SwarmEvent::ListenerError { error, .. } => {
-                tracing::warn!(%error, "a peer listener reported an error")
+                tracing::warn!(%error, "a peer listener reported an error");
             }
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {
                 if let Err(error) = reason {

@@ -268,7 +268,7 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
     std::fs::write(&file, format!("BEGIN:VCALENDAR\r\n{events}{busy}END:VCALENDAR\r\n")).unwrap();
     let (status, out, err) = denver.call(&import, "");
     assert_eq!((status, out.as_str()), (1, "9 events imported: 0 new, 9 existing\n"));
-    assert!(err.contains(":47: skipped VFREEBUSY") && err.contains("not all of"), "{err}");
+    assert!(err.contains(":47: skipped VFREEBUSY") && err.contains(", listed above"), "{err}");
 }
 
 #[test]

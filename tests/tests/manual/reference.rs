@@ -114,7 +114,7 @@ fn configuration(fasti: &Command) -> String {
         2. The environment: `FASTI_HTTP=0.0.0.0:8377`.\n\
         3. The TOML configuration file: `http = \"0.0.0.0:8377\"`.\n\n\
         A key in the file is the option's name without the leading dashes. Switches take `true` or `false`, and repeatable options \
-        also take an array. All other values are strings, including numbers. Unknown keys are errors, and so is `config`. \
+        also take an array. All other values are strings or whole numbers. Unknown keys are errors, and so is `config`. \
         [Configuring a node](../running.md) has examples.\n\n\
         | Option | Environment variable | Description |\n|---|---|---|\n"
         .to_owned();

@@ -95,7 +95,7 @@ pub(crate) struct AddedPassword {
 
 pub(crate) const ADD: Doc = Doc::new("addPassword", "Create an app password").details(
     "Requires single sign-on or a chosen password. The app password is shown only in this response and grants at most the editor \
-     role. With single sign-on, it expires if the user stops signing on (`fasti run --sign-on-lapse`).",
+     role. With single sign-on, it expires if the user stops signing in (`fasti run --sign-on-lapse`).",
 );
 
 pub(crate) async fn add(

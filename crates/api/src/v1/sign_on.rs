@@ -61,7 +61,7 @@ type SignedOn = (Extension<Did>, Extension<Caller>, SeeOther<(Location, SetCooki
 pub(crate) const ARRIVE: Doc = Doc::new("signedOn", "Finish single sign-on")
     .details("The identity provider redirects browsers here. Starts a session and redirects to the web UI.")
     .outcomes(&[
-        (400, "The sign-on expired, or was started in another browser."),
+        (400, "The sign-in expired, or was started in another browser."),
         (409, "The user name belongs to another account."),
     ])
     .errors(&[403, 404, 409, 422, 502, 507]);

@@ -283,7 +283,10 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
             _ => match open.last_mut() {
                 Some(component) => component.lines.push(line),
                 None => {
-                    bad.push(BadLine { at, reason: "the line is outside any BEGIN and END".into() })
+                    bad.push(BadLine {
+                        at,
+                        reason: "the line is outside any BEGIN and END".into(),
+                    });
                 }
             },
         }

@@ -89,12 +89,19 @@ impl Systems {
         show.act(&format!("Stop {office}'s scheduling system, and move the policy to May 1"));
         system.stop();
         core.api().publish("YSP-2024", "2024-05-01", "Youth Sports Grants")?;
-        let owed = || {
+        let has_failed_twice = || {
             let owed = node.api().get(&format!("/v1/deliveries?uid={UID}&status=pending"))?;
-            Ok(owed["deliveries"][0]["attempts"].as_u64().unwrap_or(0) >= 2)
+            anyhow::Ok(owed["deliveries"][0]["attempts"].as_u64().unwrap_or(0) >= 2)
         };
-        wait_for("two delivery attempts", owed)?;
-        let listed = cluster.fasti().call(node.dir(), &["system", "deliveries"])?;
+        let mut listed = String::new();
+        // The count restarts when the change settles, which can happen while it is being listed.
+        wait_for("two delivery attempts", || {
+            if !has_failed_twice()? {
+                return Ok(false);
+            }
+            listed = cluster.fasti().call(node.dir(), &["system", "deliveries"])?;
+            has_failed_twice()
+        })?;
         show.aside(&format!("{office}: fasti system deliveries"));
         listed.lines().take(2).for_each(|line| show.say(&line.replace("client error ", "")));
         let seen = || Ok(self.confirmed(core)?.0 + 1 == self.0.len() as u64);

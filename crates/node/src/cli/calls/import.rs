@@ -102,10 +102,7 @@ impl Job<'_> {
             bail!("{name} has no {missing} that could be imported");
         }
         let count = report.problems.len();
-        bail!(
-            "not all of {name} can be imported: {count} problem{}",
-            if count == 1 { "" } else { "s" }
-        )
+        bail!("{name} has {count} problem{}, listed above", if count == 1 { "" } else { "s" })
     }
 
     fn send_all(

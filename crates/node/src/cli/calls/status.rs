@@ -88,7 +88,12 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     let troubles = [
         ("conflicts", status.to_decide, YELLOW, "need a decision: fasti conflicts"),
         ("deferred", status.deferred, RED, "entries need a newer version: upgrade this node"),
-        ("rejected", status.rejected, YELLOW, "entries were rejected and have no effect"),
+        (
+            "rejected",
+            status.rejected,
+            YELLOW,
+            "entries have no effect: they were erased, or are not valid",
+        ),
         (
             "missing",
             status.missing,
