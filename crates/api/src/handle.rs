@@ -1,8 +1,6 @@
 //! The handle through which the API reaches the node: what is on the disk is read there, beside the core; other commands go to
 //! the thread that runs it, changes come back as they are durable, and [`Services`] provide the rest.
 
-mod worker;
-
 use std::io;
 use std::sync::Arc;
 
@@ -13,7 +11,6 @@ use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Disk, Reader, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
 
-use self::worker::Worker;
 use crate::node::Node;
 use crate::services::{Services, Storage};
 
@@ -59,8 +56,8 @@ pub struct Handle {
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     readers: Arc<Semaphore>,
     long_lists: Arc<Semaphore>,
-    /// One batch of policies at a time leaves the other readers and a processor free.
-    long_reads: Arc<Mutex<Worker>>,
+    /// One permit, so that batches of policies leave the other readers and a processor free.
+    long_reads: Arc<Semaphore>,
     search_index: Arc<Mutex<SearchIndex>>,
     services: Arc<Services>,
 }
@@ -82,7 +79,7 @@ impl Handle {
             appended: appended.downgrade(),
             readers,
             long_lists: Arc::new(Semaphore::new(1)),
-            long_reads: Arc::default(),
+            long_reads: Arc::new(Semaphore::new(1)),
             search_index: Arc::default(),
             services,
         };
@@ -124,16 +121,13 @@ impl Handle {
     ) -> Result<T, CommandError> {
         let handle = self.clone();
         detached(async move {
-            let worker = match scope {
+            let _turn = match scope {
                 ReadScope::One(_) => None,
-                ReadScope::Range(_) => Some(handle.long_reads.lock().await),
+                ReadScope::Range(_) => Some(handle.long_reads.acquire().await),
             };
             let plan = handle.ask(PlanRead { scope }).await?;
             let storage = Arc::clone(&handle.services.storage);
-            let work = move || read(&plan, &snapshot(&*storage)?);
-            let Some(mut worker) = worker else { return handle.aside(work).await? };
-            let result = worker.run(work).await;
-            result.map_err(|error| CommandError::Unavailable(format!("it failed: {error}")))?
+            handle.aside(move || read(&plan, &snapshot(&*storage)?)).await?
         })
         .await
     }
