@@ -24,6 +24,8 @@ const POLICIES: u32 = 500;
 /// Concurrent writers, which share commits.
 const WRITERS: u32 = 48;
 const BROWSERS: usize = 20;
+/// Enough for a stable p99, which a checkpoint of the journal every few hundred writes would otherwise decide.
+const IDLE_WRITES: usize = 3_000;
 
 /// Of each kind: concurrent titles, and two offices that book the same time.
 const CONFLICTS: u32 = 200;
@@ -307,7 +309,7 @@ fn browsers(node: &Node, path: &str) -> anyhow::Result<Value> {
     };
     // After a restart without peers, the first write waits for them.
     write()?;
-    let mut idle = (0..200).map(|_| write()).collect::<anyhow::Result<Vec<Duration>>>()?;
+    let mut idle = (0..IDLE_WRITES).map(|_| write()).collect::<anyhow::Result<Vec<Duration>>>()?;
     let is_done = AtomicBool::new(false);
     let mut busy = thread::scope(|scope| {
         let writer = scope.spawn(|| {
