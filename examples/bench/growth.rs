@@ -286,7 +286,7 @@ fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
     let mut figures = Map::new();
     for &path in paths {
         let (mut times, mut bytes) = (Vec::new(), 0);
-        while times.len() < 9 && times.iter().sum::<Duration>() < ROUTE_TIME {
+        while times.len() < 101 && times.iter().sum::<Duration>() < ROUTE_TIME {
             let began = Instant::now();
             let body = api.bytes(path)?;
             times.push(began.elapsed());
