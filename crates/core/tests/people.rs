@@ -49,6 +49,10 @@ fn only_whole_names_and_addresses_match() {
         ("kim@example.org", json!({"title": "Write to Kim@Example.org."}), true),
         ("Sofia", json!({"timeZone": "Europe/Sofia"}), false),
         ("Émile", json!({"title": "avec éMILE"}), true),
+        ("İlker Aksoy", json!({"title": "Lunch with İlker Aksoy"}), true),
+        ("Rene", json!({"title": "Lunch with Rene\u{301}e"}), false),
+        ("Κώστας", json!({"title": "ΚΏΣΤΑΣ, 9:00"}), true),
+        ("Kim Lee", json!({"description": "Guests:\\nKim Lee"}), true),
         ("山田太郎", json!({"title": "山田太郎さんと面談"}), true),
     ] {
         let (mut world, at) = World::new();

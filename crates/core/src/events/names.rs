@@ -133,7 +133,11 @@ fn joined(text: &str, joiners: &str) -> usize {
     let mut end = 0;
     for (at, character) in text.char_indices() {
         // Chinese and Japanese have no spaces, so each character is a token.
-        if character.is_alphanumeric() && !('\u{3040}'..='\u{9fff}').contains(&character) {
+        let is_letter =
+            character.is_alphanumeric() && !('\u{3040}'..='\u{9fff}').contains(&character);
+        // A combining accent belongs to its letter. The lowercase form of `İ` has one.
+        let is_accent = at == end && at > 0 && ('\u{300}'..='\u{36f}').contains(&character);
+        if is_letter || is_accent {
             end = at + character.len_utf8();
         } else if at != end || !joiners.contains(character) {
             break;
