@@ -34,7 +34,7 @@ const ERASURES: u32 = 20;
 const LOCAL_ITEMS: u32 = 5;
 
 /// Every list and status route, except `/v1/passwords`, which needs single sign-on.
-const ROUTES: [&str; 40] = [
+const ROUTES: [&str; 41] = [
     "/healthz",
     "/readyz",
     "/metrics",
@@ -67,6 +67,7 @@ const ROUTES: [&str; 40] = [
     "/v1/people",
     "/v1/report/overview?limit=100",
     "/v1/records?person=user0@example.org&limit=100",
+    "/v1/records?person=nobody@example.org",
     "/v1/policies/P0",
     "/v1/policies?limit=100",
     "/v1/policies?proposed=true",
@@ -294,8 +295,10 @@ fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
             let start = String::from_utf8_lossy(&body[..bytes.min(500)]);
             anyhow::ensure!(!start.contains("urn:fasti:problem"), "{path}: {start}");
         }
-        figures
-            .insert(path.into(), json!({ "ms": percentiles(&mut times)["p50"], "bytes": bytes }));
+        // The first request builds any index that the route uses.
+        let first_ms = round(times[0].as_secs_f64() * 1000.0);
+        let ms = percentiles(&mut times)["p50"].clone();
+        figures.insert(path.into(), json!({ "ms": ms, "first_ms": first_ms, "bytes": bytes }));
     }
     Ok(figures.into())
 }

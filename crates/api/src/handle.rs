@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use fasti_core::command::{self, Person, PlanRead, ReadPlan, ReadScope, ReportView};
 use fasti_core::proof::Evidence;
-use fasti_core::reader::SearchIndex;
+use fasti_core::reader::{RecordsIndex, SearchIndex};
 use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Disk, Reader, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
@@ -59,6 +59,7 @@ pub struct Handle {
     /// One permit, so that batches of policies leave the other readers and a processor free.
     long_reads: Arc<Semaphore>,
     search_index: Arc<Mutex<SearchIndex>>,
+    records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
 }
 
@@ -81,6 +82,7 @@ impl Handle {
             long_lists: Arc::new(Semaphore::new(1)),
             long_reads: Arc::new(Semaphore::new(1)),
             search_index: Arc::default(),
+            records_index: Arc::default(),
             services,
         };
         (handle, CoreEnd { requests, appended })
@@ -111,6 +113,11 @@ impl Handle {
     /// Waits for the index that all searches share.
     pub(crate) async fn search_index(&self) -> OwnedMutexGuard<SearchIndex> {
         Arc::clone(&self.search_index).lock_owned().await
+    }
+
+    /// Waits for the index that all reports on a person share.
+    pub(crate) async fn records_index(&self) -> OwnedMutexGuard<RecordsIndex> {
+        Arc::clone(&self.records_index).lock_owned().await
     }
 
     /// Asks the core for a plan, and executes it on a reader's thread. The snapshot has every write that the plan knows.

@@ -11,4 +11,5 @@ pub(crate) mod writer;
 
 pub use chunks::*;
 pub use graph::Wanted;
+pub(crate) use read::replaced_bodies;
 pub use read::{Entries, count, row};

@@ -33,7 +33,7 @@ use crate::state::rows::{
 
 pub use collections::{Item, ItemHead, News};
 pub use preview::present;
-pub use records::{PersonMatches, RECORDS_MAX};
+pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex};
 pub use search::{SearchIndex, SearchQuery};
 pub use users::{Commitments, Snapshot};
 

@@ -32,6 +32,7 @@ mod proof;
 mod publishing;
 mod ranges;
 mod receipts;
+mod records_index;
 mod recovery;
 mod removal;
 mod report;

@@ -80,7 +80,7 @@ pub(super) async fn other_offices(app: &AppState) -> Result<Vec<String>, Command
 pub(crate) const READ: Doc = Doc::new("recordsOfPerson", "Export the records about a person")
     .details(
         "For subject access requests. Returns the records that mention the person or that the person wrote, with other known \
-         names and email addresses redacted. This scans the whole log.",
+         names and email addresses redacted. The first request after a start or an erasure reads the whole log.",
     )
     .errors(&[422]);
 
@@ -94,8 +94,10 @@ pub(crate) async fn read(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
+    // Locked before the snapshot is taken, so that the index never moves backward.
+    let mut index = app.handle.records_index().await;
     let found = app.handle.read(move |it| {
-        Ok::<_, Problem>(it.page_of_records(&person, &(from..=to), skip, limit)?)
+        Ok::<_, Problem>(it.page_of_records(&mut index, &person, &(from..=to), skip, limit)?)
     });
     let (records, more) = found.await?;
     let next = Next::at(more.then(|| skip + limit));

@@ -32,6 +32,11 @@ pub fn count(disk: &dyn Disk) -> Result<u32, DiskError> {
     Ok(stored.map_or(0, |it| it.length))
 }
 
+/// A counter that changes whenever the body of a stored entry does.
+pub(crate) fn replaced_bodies(disk: &dyn Disk) -> Result<u64, DiskError> {
+    Ok(read(disk, Table::Meta, bodies::REPLACED)?.unwrap_or_default())
+}
+
 /// An entry of the local log, by its index.
 ///
 /// # Errors

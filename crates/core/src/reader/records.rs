@@ -1,32 +1,34 @@
 //! What is held of a person: all that somebody said in which the name occurs, and all that the person asked for. For requests
-//! by law, so other people's names are blacked out. Reads the whole log, twice.
+//! by law, so other people's names are blacked out.
+
+mod index;
+mod word_filter;
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
 
+use self::index::Identifiers;
+pub use self::index::RecordsIndex;
+use self::word_filter::Words;
 use super::Reader;
 use crate::approvals::{Approval, object};
 use crate::booking::resource::Reservation;
 use crate::disk::{DiskError, Table, read};
 use crate::events::event;
 use crate::events::names::{Names, normalize, tokens};
-use crate::events::people::{Search, identifiers, participants};
+use crate::events::people::Search;
 use crate::events::place::is_calendar;
 use crate::ids::OfficeId;
-use crate::log::entry::{Body, Link};
-use crate::log::row::Row;
-use crate::log::{self, Entries};
+use crate::log::Entries;
+use crate::log::entry::Link;
 use crate::model::RecordView;
 use crate::state::private::Overlay;
 use crate::statement::{Statement, is_erasable};
 
 /// Most records in an answer.
 pub const RECORDS_MAX: usize = 10_000;
-
-/// Who takes part in an event (RFC 8984, 4.4.6).
-const PARTICIPANTS: &str = "participants";
 
 /// In place of somebody else's name.
 const BLACK: &str = "█████";
@@ -52,29 +54,34 @@ impl Reader<'_> {
         person: &str,
         time: &RangeInclusive<i64>,
     ) -> Result<(Vec<RecordView>, bool), DiskError> {
-        self.page_of_records(person, time, 0, RECORDS_MAX)
+        self.page_of_records(&mut RecordsIndex::default(), person, time, 0, RECORDS_MAX)
     }
 
-    /// Like [`Self::records_of`], after skipping records in order of arrival.
+    /// Like [`Self::records_of`], after skipping records in order of arrival. Only a new index reads the whole log.
     ///
     /// # Errors
     /// [`DiskError`]
     pub fn page_of_records(
         &self,
+        index: &mut RecordsIndex,
         person: &str,
         time: &RangeInclusive<i64>,
         skip: usize,
         limit: usize,
     ) -> Result<(Vec<RecordView>, bool), DiskError> {
-        let people = self.people()?;
+        index.update(Reader(&self.for_user("")?))?;
+        let people = index.people();
         let mut own = aliases(person, &people);
         // A report by address also covers the names used with that address.
         let given = normalize(person);
-        own.extend(people.iter().filter(|names| names.contains(&given)).flatten().cloned());
-        let others = Names::new(people.iter().flatten().filter(|name| !own.contains(*name)));
+        own.extend(
+            people.iter().copied().filter(|names| names.contains(&given)).flatten().cloned(),
+        );
+        let others =
+            Names::new(people.iter().copied().flatten().filter(|name| !own.contains(*name)));
         let names = Names::new(&own);
         let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
-        self.each_record(&own, |mut record, _| {
+        self.each_record(index, &own, time, |mut record, _| {
             matches += usize::from(time.contains(&record.time));
             if matches > skip && time.contains(&record.time) {
                 more = records.len() >= limit.min(RECORDS_MAX);
@@ -98,9 +105,11 @@ impl Reader<'_> {
     /// # Errors
     /// [`DiskError`]
     pub fn find_person(&self, person: &str) -> Result<PersonMatches, DiskError> {
-        let names = aliases(person, &self.people()?);
+        let mut index = RecordsIndex::default();
+        index.update(*self)?;
+        let names = aliases(person, &index.people());
         let (mut uids, mut other_records) = (BTreeSet::new(), 0);
-        self.each_record(&names, |record, can_erase| {
+        self.each_record(&index, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
             match record.event.filter(|uid| can_erase && !is_calendar(uid)) {
                 Some(uid) => drop(uids.insert(uid)),
                 None => other_records += 1,
@@ -110,108 +119,71 @@ impl Reader<'_> {
         Ok(PersonMatches { names, uids, other_records })
     }
 
-    /// The normalized identifiers of each user and participant.
-    fn people(&self) -> Result<BTreeSet<Vec<String>>, DiskError> {
-        let (mut people, mut users) = (BTreeSet::new(), BTreeSet::new());
-        let mut add = |content: &Value| {
-            for participant in participants(content) {
-                let names = identifiers(participant).map(normalize);
-                people.insert(names.filter(|name| !name.is_empty()).collect::<Vec<_>>());
-            }
-        };
-        self.each_body(|row, body| {
-            if !users.contains(&*body.person) {
-                users.insert(body.person.to_string());
-            }
-            // Of millions of entries few name anybody.
-            if String::from_utf8_lossy(&body.statement).contains(PARTICIPANTS) {
-                add(&said(&row.entry.link));
-            }
-            true
-        })?;
-        self.each_private(|record| {
-            add(&record.said);
-            true
-        })?;
-        people.extend(users.iter().map(|user| vec![normalize(user)]));
-        Ok(people)
-    }
-
     /// Visits the records by or about a person, and says whether each is erasable, until `each` returns false.
+    /// It may skip records outside `time`.
     fn each_record(
         &self,
+        index: &RecordsIndex,
         person: &BTreeSet<String>,
+        time: &RangeInclusive<i64>,
         mut each: impl FnMut(RecordView, bool) -> bool,
     ) -> Result<(), DiskError> {
         let names = Names::new(person);
         let mentions = |content: &Value| Search::new(&names, content).mentions(content);
+        let words: Vec<Words> = person.iter().map(|name| Words::of_name(name)).collect();
         let first_words: Vec<&str> =
             person.iter().filter_map(|name| name.get(tokens(name).first()?.clone())).collect();
-        let mut wants_more = true;
-        self.each_body(|row, body| {
+        let mut entries = Entries::new(self.0);
+        for at in index.entries(&words, time) {
+            let entry = entries.row(at)?.entry;
+            let (link, office) = (&entry.link, entry.log.author);
+            let Ok(body) = &link.body else { continue };
             let is_author = names.contains(&body.person);
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
             if !is_author && !first_words.iter().any(|word| text.contains(word)) {
-                return true;
+                continue;
             }
-            let (link, office) = (&row.entry.link, row.entry.log.author);
             let said = said(link);
-            if !said.is_null() && (is_author || mentions(&said)) {
-                let (event, person) =
-                    (said["event"].as_str().map(str::to_owned), body.person.to_string());
-                wants_more = each(
-                    RecordView { time: link.time, office, person, event, said },
-                    is_erasable(link.kind),
-                );
+            if said.is_null() || !(is_author || mentions(&said)) {
+                continue;
             }
-            wants_more
-        })?;
-        self.each_private(|record| wants_more && (!mentions(&record.said) || each(record, true)))
-    }
-
-    /// Visits this office's private details, which are not in the log.
-    fn each_private(&self, mut each: impl FnMut(RecordView) -> bool) -> Result<(), DiskError> {
-        let mut uids: Vec<String> = Vec::new();
-        self.0.range(Table::Own, &[], &mut |uid, _| {
-            uids.push(String::from_utf8_lossy(uid).into_owned());
-            true
-        })?;
-        for uid in uids {
-            let Some(own) = read::<Overlay>(self.0, Table::Own, uid.as_bytes())? else { continue };
-            // A request by law covers every user's private events.
-            let stored = Reader(&self.for_user("")?).event(&uid)?;
-            let office =
-                stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
-            let event = stored.map_or_else(
-                || event::unflatten(&own.apply(event::Flat::new())),
-                |stored| stored.event,
-            );
-            let said = json!({ "event": uid, "private": true, "set": event });
-            if !each(RecordView {
-                time: own.updated(),
-                office,
-                person: String::new(),
-                event: Some(uid),
-                said,
-            }) {
-                break;
+            let (event, person) =
+                (said["event"].as_str().map(str::to_owned), body.person.to_string());
+            let record = RecordView { time: link.time, office, person, event, said };
+            if !each(record, is_erasable(link.kind)) {
+                return Ok(());
             }
         }
-        Ok(())
-    }
-
-    /// Gives each entry that was not erased, until `each` has enough.
-    fn each_body(&self, mut each: impl FnMut(&Row, &Body) -> bool) -> Result<(), DiskError> {
-        let mut entries = Entries::new(self.0);
-        for at in 0..log::count(self.0)? {
-            let row = entries.row(at)?;
-            if let Ok(body) = &row.entry.link.body
-                && !each(&row, body)
+        for uid in index.private_uids(&words) {
+            if let Some(record) = self.private_record(uid)?
+                && mentions(&record.said)
+                && !each(record, true)
             {
                 break;
             }
         }
         Ok(())
+    }
+
+    /// This office's private details of an event, which are not in the log.
+    fn private_record(&self, uid: &str) -> Result<Option<RecordView>, DiskError> {
+        let Some(own) = read::<Overlay>(self.0, Table::Own, uid.as_bytes())? else {
+            return Ok(None);
+        };
+        // A request by law covers every user's private events.
+        let stored = Reader(&self.for_user("")?).event(uid)?;
+        let office = stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
+        let event = stored.map_or_else(
+            || event::unflatten(&own.apply(event::Flat::new())),
+            |stored| stored.event,
+        );
+        Ok(Some(RecordView {
+            time: own.updated(),
+            office,
+            person: String::new(),
+            event: Some(uid.to_owned()),
+            said: json!({ "event": uid, "private": true, "set": event }),
+        }))
     }
 }
 
@@ -262,13 +234,13 @@ fn words(statement: &Statement) -> Value {
 
 /// A name or an address, and the addresses used with it. An address that also appears under an unrelated name is a
 /// shared mailbox and does not identify the person.
-fn aliases(person: &str, people: &BTreeSet<Vec<String>>) -> BTreeSet<String> {
+fn aliases(person: &str, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
     let person = normalize(person);
     let words = |name: &str| -> BTreeSet<String> {
         tokens(name).into_iter().map(|range| name[range].to_owned()).collect()
     };
     let used_with = |known: &String| -> BTreeSet<&String> {
-        people.iter().filter(|names| names.contains(known)).flatten().collect()
+        people.iter().copied().filter(|names| names.contains(known)).flatten().collect()
     };
     let own_words = words(&person);
     let is_related = |name: &&String| {

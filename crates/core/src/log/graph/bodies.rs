@@ -20,6 +20,9 @@ const STRETCH_BYTES_MAX: usize = 64 * 1024;
 /// Longest row of bodies: what a backup has room for.
 const ROW_BYTES_MAX: usize = 1024 * 1024;
 
+/// A key in [`Table::Meta`]: how often a stored body was erased or filled in. Absent means zero.
+pub(in crate::log) const REPLACED: &[u8] = b"replaced bodies";
+
 /// What an entry says, who vouches for it and what it is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Said {
@@ -123,6 +126,8 @@ impl Graph {
         at: Index,
         change: impl FnOnce(&mut Result<Body, Erased>),
     ) {
+        let replaced: u64 = self.pages.read_as(Table::Meta, REPLACED).unwrap_or_default();
+        self.pages.put_as(Table::Meta, REPLACED, &replaced.wrapping_add(1));
         let key = at.to_be_bytes();
         if let Some(mut said) = self.pages.read_as::<Said>(Table::Young, &key) {
             change(&mut said.body);

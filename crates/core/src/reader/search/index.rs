@@ -10,7 +10,7 @@ use crate::model::Version;
 use crate::reader::Reader;
 use crate::state::rows::{EffectiveRow, Stored, effective_key};
 
-/// Lets [`Reader::search_with`] skip events that cannot match. It takes about 150 bytes per event and holds no event text.
+/// Lets [`Reader::search_with`] skip events that cannot match. It holds no event text.
 #[derive(Debug, Default)]
 pub struct SearchIndex {
     /// The numbering and the last change that the entries reflect.
