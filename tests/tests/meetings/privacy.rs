@@ -81,6 +81,15 @@ fn colleagues_and_subscriptions_see_what_other_offices_see() {
         assert!(seen.contains("Busy") && !seen.contains(WORD) && !seen.contains("top-secret"));
         assert_eq!(outsider.api("GET /v1/events/top-secret", &Value::Null).0, 404);
     }
+    // A match would reveal a title or an attendee, even if the result shows only "Busy".
+    for words in [WORD, CY.trim_start_matches("mailto:")] {
+        let finds_private = |user: &User| {
+            let (status, found) = user.api(&format!("GET /v1/search?words={words}"), &Value::Null);
+            assert_eq!(status, 200, "{found}");
+            found["events"].as_array().unwrap().iter().any(|event| event["uid"] == "private")
+        };
+        assert_eq!([ann, &operator, bob].map(finds_private), [true, false, false], "{words}");
+    }
     for uid in ["private", "top-secret"] {
         assert!(ann.text(uid).contains(WORD) && cy.text(uid).contains(WORD));
         assert_eq!(denver.api().get(&format!("/v1/events/{uid}")).unwrap()["title"], WORD);

@@ -6,6 +6,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use crate::events::people::identifiers;
+
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Searchable {
@@ -42,13 +44,12 @@ impl Searchable {
     /// The texts other than the title.
     pub(super) fn details(&self) -> impl Iterator<Item = &str> {
         let places = self.locations.values().map(|place| &*place.name);
-        let people = members(&self.participants)
-            .flat_map(|participant| [&participant["name"], &participant["email"]]);
+        let people = members(&self.participants).flat_map(identifiers);
         let overrides = self.overrides.iter().flat_map(BTreeMap::values);
         let overridden = overrides.flat_map(|patch| [&patch["title"], &patch["description"]]);
-        let values = members(&self.policy.payload).chain(people).chain(overridden);
+        let values = members(&self.policy.payload).chain(overridden);
         let fixed = [&*self.policy.id, &self.description];
-        fixed.into_iter().chain(places).chain(values.filter_map(Value::as_str))
+        fixed.into_iter().chain(places).chain(people).chain(values.filter_map(Value::as_str))
     }
 
     /// Whether the title alone has all words, or `None` if the event lacks one.
