@@ -13,11 +13,13 @@ import { keepNotices, signOut } from './office';
 const FASTI = process.env.FASTI_PROGRAM!;
 const SECRET = 'known-to-the-two-and-to-nobody-else';
 const running: ChildProcess[] = [];
+const groups: ChildProcess[] = [];
 const serving: Server[] = [];
 
 test.beforeEach(({ context }) => keepNotices(context));
 test.afterEach(() => {
   for (const process of running.splice(0)) process.kill('SIGKILL');
+  for (const leader of groups.splice(0)) process.kill(-leader.pid!, 'SIGKILL');
   for (const server of serving.splice(0)) server.close();
 });
 
@@ -139,7 +141,8 @@ ACTIVE_JWKS = [{ ${key.join(', ')} }]
   const client = ['--client-id', 'fasti', '--client-secret', SECRET, '--client-name', 'Fasti', '--client-uri', `http://127.0.0.1:${port}`];
   canaille('create', 'client', ...client, '--redirect-uris', `http://127.0.0.1:${port}/sign-on/done`, ...flow, ...scopes);
   canaille('set', 'client', 'fasti', '--audience', 'fasti');
-  running.push(spawn(program, ['run', '--bind', `127.0.0.1:${there}`], { env, cwd: dir, stdio: 'inherit' }));
+  // Its own process group, so that its workers can be stopped with it.
+  groups.push(spawn(program, ['run', '--bind', `127.0.0.1:${there}`], { env, cwd: dir, stdio: 'inherit', detached: true }));
   await answers(`http://127.0.0.1:${there}/.well-known/openid-configuration`);
   const url = await office(port, `http://127.0.0.1:${there}`);
 
