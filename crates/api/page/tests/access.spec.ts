@@ -150,7 +150,7 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   await core.close();
 });
 
-test('on a phone nothing covers what has the focus', async ({ browser }) => {
+test('the focused element is never covered on a phone', async ({ browser }) => {
   const core = await Office.open(browser, nodes()[0]!, { viewport: { width: 320, height: 600 } });
   const { page } = core;
   await core.logIn();
@@ -176,7 +176,7 @@ test('on a phone nothing covers what has the focus', async ({ browser }) => {
   await core.close();
 });
 
-test('edges can be seen, on all grounds', async ({ browser }) => {
+test('borders have enough contrast on every background', async ({ browser }) => {
   const core = await open(browser);
   await core.logIn();
   const luminance = (name: string) =>
@@ -197,7 +197,7 @@ test('edges can be seen, on all grounds', async ({ browser }) => {
   await core.close();
 });
 
-test('what is held waits for whoever needs more time', async ({ browser }) => {
+test('delayed actions can wait for users who need more time', async ({ browser }) => {
   const core = await open(browser);
   const { page } = core;
   await page.clock.install();

@@ -281,7 +281,7 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   await expect(page.getByRole('alert')).toContainText('Policy DOGS already exists');
 });
 
-test('an approver is shown all that a signature covers, can stop it, and signs nothing that came meanwhile', async () => {
+test('an approver previews everything that a signature covers, can cancel, and signs no later change', async () => {
   const { page } = core;
   await publish('FEES', { description: 'Fees stay.', text: 'Fees double.', budget: 250_000 });
   await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { end: 'when we say so' } });

@@ -33,7 +33,7 @@ async function apart(uid: string, atCore: object, atDenver: object) {
   await core.cut();
 }
 
-test('an event is added in one line, dragged and resized at one office, seen at the other, and taken back', async () => {
+test('an event is added with quick add, dragged and resized at one office, seen at the other, and undone', async () => {
   await core.calendar('Week');
   await denver.calendar('Week');
   await core.add('Standup today 9-10 #team');
@@ -113,7 +113,7 @@ test('an event of several days is drawn in a month, dragged in a week, and given
   await expect.poll(async () => (await core.get('/v1/search?words=fair')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
 });
 
-test('all of it can be done with the keyboard', async () => {
+test('every task works with the keyboard alone', async () => {
   const { page } = core;
   await core.go('today');
   await page.keyboard.press('n');
@@ -226,7 +226,7 @@ test('an event is deleted at one office and gone at the other, and can be brough
   await expect(core.event('off</b>')).toBeVisible();
 });
 
-test('what others change beside it takes nothing that is typed, and only the same field asks', async () => {
+test('concurrent changes keep typed input, and only the same field prompts', async () => {
   await core.post('/v1/events', event('Contested', 0, '16:00', { uid: 'contested' }));
   await core.calendar('Week');
   await core.edit(core.event('Contested'));
@@ -249,7 +249,7 @@ test('what others change beside it takes nothing that is typed, and only the sam
   await expect.poll(async () => (await core.get('/v1/events/contested')).title).toBe('Mine');
 });
 
-test('what is typed outlives a session, a lost connection and a reload', async () => {
+test('typed input survives session expiry, a lost connection and a reload', async () => {
   await core.post('/v1/events', event('Kept', 0, '17:00', { uid: 'kept' }));
   await core.calendar('Week');
   await core.edit(core.event('Kept'));
@@ -281,7 +281,7 @@ test('what is typed outlives a session, a lost connection and a reload', async (
   await expect(page.getByText('“Half of an idea” was added.')).toBeVisible();
 });
 
-test('a field that is edited two ways while offices are cut off is decided by one click, at either', async () => {
+test('a field conflict from a partition is resolved with one click at either office', async () => {
   await core.post('/v1/events', event('Retreat', 0, '12:00', { uid: 'split' }));
   await core.calendar('Week');
   await denver.calendar('Week');
@@ -370,7 +370,7 @@ test('an event that one office moves while another makes it longer asks with bot
   await expect(denver.event('Review')).toHaveAccessibleName(/9:00.AM – 11:00.AM/);
 });
 
-test('a room says whether it is free before one saves; a time is found, and the room changed', async () => {
+test('room availability is shown before saving; a time is found, and the room changed', async () => {
   const { page } = core;
   await core.go('rooms');
   await expect(page.getByText('No rooms yet')).toBeVisible();
@@ -531,7 +531,7 @@ test('events and policies are found from anywhere', async () => {
   await expect(core.panel.getByRole('heading')).toHaveText('Counting ferries');
 });
 
-test('the page speaks the reader’s language', async ({ browser }) => {
+test('the UI uses the browser’s language', async ({ browser }) => {
   for (const [locale, words, invite, line] of [
     ['de-DE', 'Zu erledigen', 'Amt einladen', 'Yoga jeden Dienstag und Donnerstag um 10 bis 28. Februar'],
     ['es-ES', 'Requiere su atención', 'Invitar a una oficina', 'Yoga cada martes y jueves a las 10 hasta el 28 de febrero'],
