@@ -80,6 +80,7 @@ responses! {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurrences")
+    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents.")
     .outcomes(&[(200, "A page of events, or with `expand` an agenda.")])
     .errors(&[422]);
 

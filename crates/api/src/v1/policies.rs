@@ -60,8 +60,9 @@ pub(crate) struct PolicyList {
     next: Next,
 }
 
-pub(crate) const LIST: Doc =
-    Doc::new("listPolicies", "List policies and their approvals").errors(&[422]);
+pub(crate) const LIST: Doc = Doc::new("listPolicies", "List policies and their approvals")
+    .details("The header `Prefer: omit-attachments` leaves out the content of documents.")
+    .errors(&[422]);
 
 pub(crate) async fn list(
     State(app): State<AppState>,

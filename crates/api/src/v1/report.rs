@@ -89,6 +89,7 @@ pub(crate) const REPORT: Doc = Doc::new(
     "report",
     "Report policy versions, their approvals and each office's receipt and sign-off",
 )
+.details("The header `Prefer: omit-attachments` leaves out the content of documents.")
 .errors(&[404, 409, 422]);
 
 pub(crate) async fn report(
