@@ -44,7 +44,9 @@ fn the_tutorial_does_what_it_says() {
         SETTLE.to_owned() + &blocks.join(&format!("echo '{SEPARATOR}'; settle\n")) + "wait";
 
     let scratch = tempfile::tempdir().unwrap();
-    let binaries = Path::new(env!("CARGO_BIN_EXE_fasti")).parent().unwrap();
+    // A release also runs this with the installed package.
+    let binary = std::env::var("FASTI_INSTALLED").unwrap_or(env!("CARGO_BIN_EXE_fasti").into());
+    let binaries = Path::new(&binary).parent().unwrap();
     let log = File::create(scratch.path().join("output")).unwrap();
     let shell = isolated(&mut Command::new("timeout"))
         .args(["170", "bash", "-eo", "pipefail", "-c", &script])
