@@ -507,7 +507,7 @@ fn thunderbird_and_evolution_invite_one_room_apart_and_see_who_has_it() {
     assert_eq!(busy.unwrap(), "20360401T150000Z");
 
     cluster.divide(&[&[0, 1]]).unwrap();
-    bob.wait_for_answer("talk", room, "DECLINED Room 1 (taken, free next 2036-04-01 16:00");
+    bob.wait_for_answer("talk", room, "DECLINED Room 1 (taken, next available 2036-04-01 16:00");
     bob.does(&["edit", "talk", "SUMMARY:Talk", "SUMMARY:Walk"]);
     ann.wait_to_read("talk", &["SUMMARY:Walk"]);
     ann.does(&["edit", "meeting", "20360401T090000", "20360401T083000"]);
@@ -633,7 +633,7 @@ fn offices_that_are_cut_off_book_one_room_in_evolution_and_in_radicale() {
     bob.wait_for_answer("visit", room, "NEEDS-ACTION");
 
     cluster.divide(&[&[0, 1]]).unwrap();
-    bob.wait_for_answer("visit", room, "DECLINED Room 1 (taken, free next 2036-04-01 11:00");
+    bob.wait_for_answer("visit", room, "DECLINED Room 1 (taken, next available 2036-04-01 11:00");
     room_shows("SUMMARY:[Room taken: free 2036-04-01 11:00] Visit");
 
     radicale.delete("budget.ics").unwrap();

@@ -116,7 +116,7 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     book(denver, "Visit");
     let conflict = only(&dirs, "booking");
     let list = says(denver, &["conflicts"]);
-    assert!(list.contains("title: \"Round\"") && list.contains("holds the time"), "{list}");
+    assert!(list.contains("title: \"Round\"") && list.contains("has the booking"), "{list}");
     let next = conflict["choices"][0]["keep"].as_str().unwrap();
     assert_eq!(next, "2024-05-06T16:00:00Z");
     let refused = fasti()

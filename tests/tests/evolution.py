@@ -49,7 +49,7 @@ def obey(what, *words):
         lines.append(f"ATTENDEE;CUTYPE=ROOM;PARTSTAT=NEEDS-ACTION;RSVP=TRUE:mailto:{guest}")
         return obey("add", "\n".join(["BEGIN:VEVENT", *lines, "END:VEVENT", "END:VCALENDAR"]))
     if what == "answer":
-        # What a guest has answered, and the name that is shown: "DECLINED Room 1 (taken, free next ...)".
+        # What a guest has answered, and the name that is shown: "DECLINED Room 1 (taken, next available ...)".
         uid, guest = words
         event, kind = ICalGLib.Component.new_from_string(obey("read", uid)), ICalGLib.PropertyKind.ATTENDEE_PROPERTY
         line = event.get_first_property(kind)

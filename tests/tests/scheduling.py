@@ -43,7 +43,7 @@ assert (answers(first), inbox(bob)) == (["ACCEPTED", "ACCEPTED"], [])
 replies = inbox(ann)
 assert [it.is_invite_reply() for it in replies] == [True] * 3, replies
 (lost,) = [it for it in replies if it.id == "second"]
-assert "free next 2090-04-01 10:00" in lost.icalendar_component["comment"], lost.data
+assert "next available 2090-04-01 10:00" in lost.icalendar_component["comment"], lost.data
 for it in replies:
     it.delete()
 assert inbox(ann) == []

@@ -38,6 +38,27 @@ fn does(node: &Node, line: &str) -> String {
     node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
 }
 
+/// Explanations for people in the fixtures of 0.1, and their current wording.
+const REWORDED: [(&str, &str); 8] = [
+    (
+        "the time was booked before; it gets it if it becomes free",
+        "an earlier booking has this time; this one is on the waiting list",
+    ),
+    ("\"Boston\" shows at every office", "keep \"Boston\" at every office"),
+    ("\"Denver\" shows at every office", "keep \"Denver\" at every office"),
+    (
+        "Boston moves the event there, and books Hall for it (for Boston)",
+        "move the event to this time and book Hall (Boston only)",
+    ),
+    (
+        "Hall is given up for this time; the event stays (for Boston, and the owner of Hall)",
+        "cancel this booking of Hall and keep the event (Boston or the owner of Hall)",
+    ),
+    ("holds the time", "has the booking"),
+    ("shows until someone decides", "shown until resolved"),
+    ("written as well", "concurrent value"),
+];
+
 /// A later version may say more than an earlier one, and nothing else.
 #[track_caller]
 pub(crate) fn still_says(then: &Value, now: &Value, at: &str) {
@@ -48,7 +69,10 @@ pub(crate) fn still_says(then: &Value, now: &Value, at: &str) {
         (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
             then.iter().zip(now).for_each(|(then, now)| still_says(then, now, at));
         }
-        _ => assert_eq!(now, then, "{at}"),
+        _ => match REWORDED.iter().find(|(old, _)| then == old) {
+            Some((_, new)) => assert_eq!(now, new, "{at}"),
+            None => assert_eq!(now, then, "{at}"),
+        },
     }
 }
 

@@ -79,7 +79,7 @@ fn a_field_offers_its_values_and_takes_any_other() {
         together(&mut world, &ids);
         let conflict = only(&mut world, &ids);
         assert_eq!((conflict.kind, &conflict.path[..]), (ConflictKind::Field, "title"));
-        assert_eq!(whats(&conflict), ["shows until someone decides", "written as well"]);
+        assert_eq!(whats(&conflict), ["shown until resolved", "concurrent value"]);
         assert_eq!(keeps(&conflict)[0], conflict.values[0].value);
         resolve(&mut world, ids[1], &conflict, &json!(keep)).unwrap();
         assert_none(&mut world, &ids);
@@ -425,7 +425,7 @@ fn a_displaced_booking_is_moved_or_given_up() {
         world.settle();
         let conflict = only(&mut world, &ids);
         assert_eq!((conflict.kind, &conflict.uid[..]), (ConflictKind::Booking, "second"));
-        assert_eq!(whats(&conflict), ["holds the time", "displaced"]);
+        assert_eq!(whats(&conflict), ["has the booking", "displaced"]);
         let keeps = keeps(&conflict);
         assert_eq!(keeps[0], "2030-01-01T17:00:00Z");
         assert_eq!(*keeps.last().unwrap(), "cancel");

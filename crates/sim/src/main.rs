@@ -174,7 +174,7 @@ fn run_many(
         "{booked} bookings; {settled} claims settled and looked for {kept} times; {excused} excused, of which {displaced} displaced"
     );
     println!(
-        "{deliveries} deliveries tried, {confirmed} confirmed; {dead} given up, {replayed} replayed; {taken_over} edits at systems taken over"
+        "{deliveries} deliveries tried, {confirmed} confirmed; {dead} failed permanently, {replayed} replayed; {taken_over} external edits imported"
     );
     for (path, failure) in &failures {
         println!("{failure}\nreplay: {}", failure.replay(path, mutation));

@@ -43,7 +43,7 @@ fn lay_over(line: &mut Line, rsvp: &Rsvp) {
         Attendance::Declined => ("DECLINED", if rsvp.resource.is_some() { "2.0" } else { "3.7" }),
     };
     let why = match &rsvp.next_free {
-        Some(at) => format!("{}, free next {at}", rsvp.reason),
+        Some(at) => format!("{}, next available {at}", rsvp.reason),
         None => rsvp.reason.clone(),
     };
     let (name, kind) =

@@ -53,7 +53,7 @@ fn a_room_answers_in_the_event_and_its_answer_is_no_edit() {
     put(dav, "a.ics", &invitation("a", &[ROOM]), &[]);
     put(dav, "b.ics", &invitation("b", &[ROOM]).replace("NEEDS-ACTION", "ACCEPTED"), &[]);
     assert_attendee(dav, "a.ics", ROOM, &["=ACCEPTED", "STATUS=2.0", "CUTYPE=ROOM", "CN=Room 1;"]);
-    assert_attendee(dav, "b.ics", ROOM, &["=DECLINED", "free next 2090-04-01 10:00"]);
+    assert_attendee(dav, "b.ics", ROOM, &["=DECLINED", "next available 2090-04-01 10:00"]);
     let (etag, declined) = dav.read("b.ics").unwrap().unwrap();
     let since = token(&sync(dav, "", None));
 

@@ -120,7 +120,7 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
             responses.push(declined("the event is canceled"));
         } else if register.live(uid, |_| true).next().is_none() {
             responses.push(declined(match register.books(uid).next() {
-                Some(_) => "given up",
+                Some(_) => "booking canceled",
                 None if calendars.private().is_secret(uid) => {
                     "a confidential event cannot book a resource; make it private instead"
                 }
@@ -216,7 +216,7 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
         let time = zone.to_local(timestamp(register.next_free((*key)?).next()?.start));
         Some(format!("{} {}", time.strftime("%Y-%m-%d %H:%M"), zone.name()))
     });
-    let cause = if displaced.is_some() { "taken" } else { "given up" };
+    let cause = if displaced.is_some() { "taken" } else { "booking canceled" };
     if lost.len() == claimed.len() {
         return Rsvp { attendance: Attendance::Declined, reason: cause.into(), next_free, ..base };
     }

@@ -332,7 +332,9 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
 
 fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
-        Some(State::Waits) => "the time was booked before; it gets it if it becomes free".into(),
+        Some(State::Waits) => {
+            "an earlier booking has this time; this one is on the waiting list".into()
+        }
         Some(State::Out(Why::TooMany)) => {
             format!("its office has reached the limit of {OPEN_MAX} bookings of this resource")
         }
@@ -342,7 +344,7 @@ fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
         Some(State::Held | State::Released) => String::new(),
         None => {
             let owner = log.name_of(&register.owner());
-            format!("it was granted by a previous owner, and now waits for {owner}")
+            format!("a previous owner granted it, and {owner} has not confirmed it yet")
         }
     }
 }
@@ -371,7 +373,7 @@ pub(crate) fn displaced(
             "title": title(log, calendars, actor, &booked.uid), "uid": booked.uid,
             "start": utc(span.start), "end": utc(span.end),
         });
-        let what = if of == key { "displaced" } else { "holds the time" };
+        let what = if of == key { "displaced" } else { "has the booking" };
         conflict_value(log, booked.at, value, what)
     };
     let sides = holders(register, key).into_iter().map(|it| it.0).chain([key]);
@@ -380,7 +382,7 @@ pub(crate) fn displaced(
     let mut choices = Vec::new();
     if can_move(log, calendars, register, key) {
         choices.extend(fits(register, key).into_iter().map(|free| ChoiceView {
-            does: format!("{name} moves the event there, and books {resource} for it (for {name})"),
+            does: format!("move the event to this time and book {resource} ({name} only)"),
             keep: json!(free.start),
             may: true,
         }));
@@ -388,7 +390,7 @@ pub(crate) fn displaced(
     choices.push(ChoiceView {
         keep: json!("cancel"),
         does: format!(
-            "{resource} is given up for this time; the event stays (for {name}, and the owner of {resource})"
+            "cancel this booking of {resource} and keep the event ({name} or the owner of {resource})"
         ),
         may: true,
     });

@@ -32,10 +32,9 @@ pub(super) fn field(
         let Some(at) = log.graph().index_by_prefix(&written.by) else { continue };
         let value = written.leaf.to_json();
         if choices.iter().all(|choice| choice.keep != value) {
-            choices.push(choice(value.clone(), format!("{value} shows at every office")));
+            choices.push(choice(value.clone(), format!("keep {value} at every office")));
         }
-        let label =
-            if values.is_empty() { "shows until someone decides" } else { "written as well" };
+        let label = if values.is_empty() { "shown until resolved" } else { "concurrent value" };
         values.push(conflict_value(log, at, value, label));
     }
     let problem = format!("{path} was edited concurrently at different offices");
@@ -157,7 +156,7 @@ pub(super) fn moved(
     } else {
         ("moved", format!("{room} is booked for the event's current time"))
     };
-    let deciders = format!("for {booker}, and the owner of {room}");
+    let deciders = format!("{booker} or the owner of {room}");
     let mover = log.name_of(&log.graph().author(at));
     let problem =
         format!("{mover} {action} the event, but {booker}'s booking of {room} did not change");
