@@ -75,7 +75,7 @@ fn each_office_s_system_gets_a_policy_and_every_office_sees_that() {
     wait_for("the failed attempt", || Ok(boston.call(&["system", "deliveries"])?.contains("503 ")))
         .unwrap();
     let listed = fasti().prints(boston.dir(), &["system", "deliveries"]);
-    assert!(listed.contains("503 Service Unavailable: as it was told to"), "{listed}");
+    assert!(listed.contains("503 Service Unavailable: simulated failure"), "{listed}");
     let args = ["system", "deliveries", "Schedule", "--event", uid, "--body"];
     let body: Value = serde_json::from_str(&fasti().prints(boston.dir(), &args)).unwrap();
     assert_eq!(

@@ -149,7 +149,9 @@ impl Handle {
             let _turn = turn;
             work()
         });
-        working.await.map_err(|error| CommandError::Unavailable(format!("it failed: {error}")))
+        working.await.map_err(|error| {
+            CommandError::Unavailable(format!("a read failed unexpectedly: {error}"))
+        })
     }
 
     /// Asks the core on behalf of the person whose request is being answered, waiting for room in its queue if need be.
@@ -249,7 +251,9 @@ async fn detached<T: Send + 'static>(
         Ok(person) => tokio::spawn(PERSON.scope(person, work)),
         Err(_) => tokio::spawn(work),
     };
-    task.await.map_err(|error| CommandError::Unavailable(format!("it failed: {error}")))?
+    task.await.map_err(|error| {
+        CommandError::Unavailable(format!("a read failed unexpectedly: {error}"))
+    })?
 }
 
 fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandError> {

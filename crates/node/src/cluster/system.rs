@@ -184,7 +184,7 @@ async fn take(
     }
     if fails {
         inner.taken.failed += 1;
-        return (StatusCode::SERVICE_UNAVAILABLE, "as it was told to".into());
+        return (StatusCode::SERVICE_UNAVAILABLE, "simulated failure".into());
     }
     (StatusCode::OK, confirm(state.version.max(known.unwrap_or(0))))
 }
