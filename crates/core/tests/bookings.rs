@@ -103,7 +103,7 @@ fn a_displaced_booking_says_by_whom_and_what_is_free() {
     let second = book(&mut world, denver, "Room 1", "review", &[(9, 11)]).remove(0);
     assert_eq!(second.state, Displaced);
     assert_eq!(second.displaced_by[0].uid, "standup");
-    assert!(second.reason.contains("booked before"), "{}", second.reason);
+    assert!(second.reason.contains("an earlier booking has this time"), "{}", second.reason);
     assert_eq!(second.next_free[0].start, "2030-01-01T10:00:00Z");
     assert_eq!(second.next_free[0].end, "2030-01-01T12:00:00Z");
     world.settle();
@@ -327,7 +327,7 @@ fn an_admin_takes_a_room_over_and_what_was_settled_unheard_is_decided_anew() {
         assert_eq!(states(&mut world, austin, uid), states_now, "{uid}");
         let view = bookings(&mut world, austin, uid).remove(0);
         assert_eq!(view.waits_for.unwrap().office, denver);
-        assert!(view.reason.contains("now waits for Core"), "{}", view.reason);
+        assert!(view.reason.contains("Core has not confirmed"), "{}", view.reason);
     }
     let listed: Vec<String> = world.conflicts(austin).into_iter().map(|it| it.uid).collect();
     assert_eq!(listed, ["granted", "unheard", "unheard"]);
