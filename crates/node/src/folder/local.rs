@@ -43,13 +43,14 @@ impl Connector<()> for SocketConnector {
     ) -> Result<Option<Socket>, ureq::Error> {
         let config = details.config;
         let buffers = LazyBuffers::new(config.input_buffer_size(), config.output_buffer_size());
-        Ok(Some(Socket { buffers, stream: UnixStream::connect(&self.0)? }))
+        Ok(Some(Socket { buffers, stream: UnixStream::connect(&self.0)?, is_closed: false }))
     }
 }
 
 struct Socket {
     buffers: LazyBuffers,
     stream: UnixStream,
+    is_closed: bool,
 }
 
 /// What took too long says so as ureq does.
@@ -68,7 +69,14 @@ impl Transport for Socket {
 
     fn transmit_output(&mut self, amount: usize, timeout: NextTimeout) -> Result<(), ureq::Error> {
         self.stream.set_write_timeout(timeout.not_zero().map(|it| *it))?;
-        in_time(self.stream.write_all(&self.buffers.output()[..amount]), &timeout)
+        match self.stream.write_all(&self.buffers.output()[..amount]) {
+            // A node that does not need the body may respond and close first. Its response can still be read.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
+                self.is_closed = true;
+                Ok(())
+            }
+            written => in_time(written, &timeout),
+        }
     }
 
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, ureq::Error> {
@@ -80,12 +88,40 @@ impl Transport for Socket {
 
     /// Each call of the command line asks a few things at once, and the node keeps connections for longer than that.
     fn is_open(&mut self) -> bool {
-        true
+        !self.is_closed
     }
 }
 
 impl std::fmt::Debug for Socket {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Socket")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Posts more than the socket buffers to a server that reads only the start, responds and closes.
+    fn post_to_early_closer(response: &'static [u8]) -> Result<u16, ureq::Error> {
+        let dir = tempfile::tempdir().unwrap();
+        let (listener, path) = listen(dir.path()).unwrap();
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            stream.read_exact(&mut [0; 16]).unwrap();
+            stream.write_all(response).unwrap();
+            stream.shutdown(std::net::Shutdown::Both).unwrap();
+            stream
+        });
+        let config = ureq::Agent::config_builder().proxy(None).build();
+        let result = agent(&path, config).post("http://127.0.0.1/").send(vec![0; 4 << 20]);
+        server.join().unwrap();
+        result.map(|response| response.status().as_u16())
+    }
+
+    #[test]
+    fn a_response_that_precedes_the_end_of_the_request_is_read() {
+        assert_eq!(post_to_early_closer(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap(), 204);
+        assert!(post_to_early_closer(b"").is_err());
     }
 }
