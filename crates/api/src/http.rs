@@ -10,3 +10,4 @@ pub(crate) mod operation;
 pub(crate) mod paging;
 pub(crate) mod problem;
 pub(crate) mod response;
+pub(crate) mod unread_body;

@@ -23,6 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use crate::Handle;
 use crate::access::places::{Place, Places};
 use crate::guard::auth::Peer;
+use crate::http::unread_body;
 use crate::routes::router;
 use crate::state::{AppState, Guard};
 
@@ -168,7 +169,7 @@ async fn converse(
             place.touch(Instant::now());
             request.extensions_mut().insert(Arc::clone(place));
         }
-        router.call(request)
+        router.call(unread_body::discard_on_drop(request))
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

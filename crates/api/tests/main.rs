@@ -20,3 +20,4 @@ mod search;
 mod sessions;
 mod sign_on;
 mod stream;
+mod unread_bodies;
