@@ -1,7 +1,5 @@
 //! What a transaction changes.
 
-use std::borrow::Borrow;
-
 use fasti_core::Write;
 use redb::WriteTransaction;
 
@@ -39,14 +37,11 @@ pub(crate) fn put_settings(
 
 /// Opens each table that it changes once, as the core gives its writes table by table; and no others, as each costs a page
 /// or two.
-pub(crate) fn apply(
-    txn: &WriteTransaction,
-    writes: &[impl Borrow<Write>],
-) -> Result<(), CommitError> {
-    for of_table in writes.chunk_by(|a, b| a.borrow().table == b.borrow().table) {
-        let table = of_table[0].borrow().table;
+pub(crate) fn apply(txn: &WriteTransaction, writes: &[Write]) -> Result<(), CommitError> {
+    for of_table in writes.chunk_by(|a, b| a.table == b.table) {
+        let table = of_table[0].table;
         let mut rows = txn.open_table(rows_of(table)).map_err(CommitError::storage)?;
-        for Write { key, value, .. } in of_table.iter().map(Borrow::borrow) {
+        for Write { key, value, .. } in of_table {
             match value {
                 _ if table.is_compressed() => packed::put(&mut rows, key, value.as_deref()),
                 Some(value) => rows.insert(&key[..], &seal(key, value)[..]).map(drop),

@@ -83,7 +83,7 @@ impl Journal {
         for offset in (BLOCK..capacity).step_by(BLOCK) {
             match parse(&bytes[offset..], &mark) {
                 Some((generation, body)) if generation == mark.generation && offset == end => {
-                    rows = rows.with(&decode(body).ok_or_else(|| damaged("is unreadable"))?);
+                    rows.insert(&decode(body).ok_or_else(|| damaged("is unreadable"))?);
                     end += padded(body.len());
                 }
                 // Only the last record can be torn.
@@ -105,7 +105,8 @@ impl Journal {
         &self.rows
     }
 
-    /// Makes writes durable. Returns false, and writes nothing, if they are too large or the journal is full.
+    /// Makes writes durable; [`Self::add_rows`] must follow. Returns false, and writes nothing, if they are too large or the
+    /// journal is full.
     pub(crate) fn append(&mut self, writes: &[Write]) -> io::Result<bool> {
         let size = |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len);
         if writes.iter().map(size).sum::<usize>() > COMMIT_BYTES_MAX {
@@ -122,8 +123,12 @@ impl Journal {
         self.file.write(self.end as u64, &record)?;
         self.file.sync_data()?;
         self.end += length;
-        self.rows = self.rows.with(writes);
         Ok(true)
+    }
+
+    /// Adds appended writes to [`Self::rows`]. They change in place unless a snapshot shares them.
+    pub(crate) fn add_rows(&mut self, writes: &[Write]) {
+        self.rows.insert(writes);
     }
 
     /// The mark that a checkpoint commits together with [`Self::rows`].

@@ -17,7 +17,7 @@ use redb::{
 
 use crate::change::{Change, apply};
 use crate::error::{CommitError, OpenError, ReadError, is_full};
-use crate::journal::{Journal, Location};
+use crate::journal::{Journal, JournaledRows, Location};
 use crate::snapshot::Snapshot;
 use crate::tables::{self, FORMAT, FORMAT_WITH_JOURNAL};
 
@@ -88,7 +88,7 @@ impl Open {
     ) -> Result<Snapshot, CommitError> {
         transact(&self.database, |txn| {
             let Some(journal) = &self.journal else { return change(txn) };
-            apply(txn, &journal.rows().all())?;
+            apply(txn, &journal.rows().to_writes())?;
             change(txn)?;
             tables::put_mark(txn, Some(journal.next_mark()))
         })?;
@@ -100,7 +100,7 @@ impl Open {
     fn end_journal(&mut self) -> Result<(), CommitError> {
         let Some(journal) = self.journal.take() else { return Ok(()) };
         transact(&self.database, |txn| {
-            apply(txn, &journal.rows().all())?;
+            apply(txn, &journal.rows().to_writes())?;
             tables::put_mark(txn, None)
         })
     }
@@ -293,10 +293,7 @@ impl Reopenable {
             let failed = |error| CommitError::storage(redb::Error::Io(error));
             if let Some(journal) = &mut open.journal {
                 if journal.append(writes).map_err(failed)? {
-                    return Ok(self
-                        .latest()
-                        .map_err(DiskError::from)?
-                        .with_journaled(journal.rows()));
+                    return Ok(self.publish_journaled(journal, writes).map_err(DiskError::from)?);
                 }
             } else if std::mem::take(&mut open.may_create_journal) {
                 open.journal = Journal::create(&self.journal).ok();
@@ -307,6 +304,19 @@ impl Reopenable {
             open.checkpoint(|txn| apply(txn, writes))
         };
         self.with_writer(commit, || Some(Change::Rows(writes.to_vec())))
+    }
+
+    /// Makes durable writes visible. The latest snapshot first releases the journal's rows, so that they need no copy.
+    fn publish_journaled(
+        &self,
+        journal: &mut Journal,
+        writes: &[Write],
+    ) -> Result<Snapshot, ReadError> {
+        let mut latest = self.latest.write().unwrap_or_else(PoisonError::into_inner);
+        let tables =
+            latest.take().ok_or(ReadError::Closed)?.with_journaled(&JournaledRows::default());
+        journal.add_rows(writes);
+        Ok(latest.insert(tables.with_journaled(journal.rows())).clone())
     }
 
     /// Runs a commit, and publishes the snapshot that it returns.

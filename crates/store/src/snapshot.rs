@@ -80,8 +80,8 @@ impl Snapshot {
     }
 
     fn try_get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
-        if let Some(write) = self.journaled.get(table, key) {
-            return Ok(write.value.clone());
+        if let Some(row) = self.journaled.get(table, key) {
+            return Ok(row.value().map(<[u8]>::to_vec));
         }
         let rows = self.rows(table)?;
         if table.is_compressed() {
@@ -96,16 +96,16 @@ impl Snapshot {
         let mut journaled = self.journaled.range(table, from).peekable();
         let mut wants_more = true;
         self.stored_range(table, from, &mut |key, value| {
-            while wants_more && let Some(write) = journaled.next_if(|write| &*write.key < key) {
-                wants_more = write.value.as_ref().is_none_or(|value| each(&write.key, value));
+            while wants_more && let Some(row) = journaled.next_if(|row| row.key() < key) {
+                wants_more = row.value().is_none_or(|value| each(row.key(), value));
             }
-            if wants_more && journaled.peek().is_none_or(|write| write.key != key) {
+            if wants_more && journaled.peek().is_none_or(|row| row.key() != key) {
                 wants_more = each(key, value);
             }
             wants_more
         })?;
-        while wants_more && let Some(write) = journaled.next() {
-            wants_more = write.value.as_ref().is_none_or(|value| each(&write.key, value));
+        while wants_more && let Some(row) = journaled.next() {
+            wants_more = row.value().is_none_or(|value| each(row.key(), value));
         }
         Ok(())
     }

@@ -350,5 +350,6 @@ impl Follower {
 
 fn entry_message(change: Appended) -> Event {
     let id = change.number.to_string();
-    Event::default().event("entry").id(id).data(json!(Change::from(change)).to_string())
+    let data = serde_json::to_string(&Change::from(change)).unwrap_or_default();
+    Event::default().event("entry").id(id).data(data)
 }

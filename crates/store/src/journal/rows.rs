@@ -4,68 +4,98 @@ use std::sync::Arc;
 
 use fasti_core::{Table, Write};
 
-/// A commit copies only the chunks that it changes.
+/// While a reader holds a snapshot, a commit copies only the chunks that it changes.
 const CHUNK_ROWS_MAX: usize = 32;
 
-/// Never empty.
-type Chunk = Arc<Vec<Arc<Write>>>;
-
-/// The last write of each row, sorted by table and key. Immutable, so that snapshots can share it.
+/// The last write of each row, sorted by table and key. Clones share their memory until one of them changes.
 #[derive(Clone, Default)]
 pub(crate) struct JournaledRows(Arc<Vec<Chunk>>);
 
-impl JournaledRows {
-    pub(crate) fn all(&self) -> Vec<&Write> {
-        self.0.iter().flat_map(|chunk| chunk.iter().map(Arc::as_ref)).collect()
+#[derive(Clone)]
+struct Chunk {
+    /// A row at the chunk's lowest position, kept here to save cache misses. Ignored in the first chunk.
+    start: Row,
+    rows: Arc<Vec<Row>>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Row {
+    table: Table,
+    is_deletion: bool,
+    key_length: usize,
+    /// The key, then the value.
+    bytes: Arc<[u8]>,
+}
+
+impl Row {
+    fn new(Write { table, key, value }: &Write) -> Self {
+        let bytes = [key, value.as_deref().unwrap_or_default()].concat().into();
+        Self { table: *table, is_deletion: value.is_none(), key_length: key.len(), bytes }
     }
 
-    pub(crate) fn get(&self, table: Table, key: &[u8]) -> Option<&Write> {
-        let chunk = self.0.get(chunk_of(&self.0, (table, key)))?;
-        let at = chunk.binary_search_by(|row| position(row).cmp(&(table, key))).ok()?;
-        Some(&chunk[at])
+    pub(crate) fn key(&self) -> &[u8] {
+        &self.bytes[..self.key_length]
+    }
+
+    /// `None` if the row is deleted.
+    pub(crate) fn value(&self) -> Option<&[u8]> {
+        (!self.is_deletion).then(|| &self.bytes[self.key_length..])
+    }
+
+    fn position(&self) -> (Table, &[u8]) {
+        (self.table, self.key())
+    }
+
+    fn to_write(&self) -> Write {
+        let value = self.value().map(<[u8]>::to_vec);
+        Write { table: self.table, key: self.key().to_vec(), value }
+    }
+}
+
+impl JournaledRows {
+    pub(crate) fn to_writes(&self) -> Vec<Write> {
+        self.0.iter().flat_map(|chunk| chunk.rows.iter().map(Row::to_write)).collect()
+    }
+
+    pub(crate) fn get(&self, table: Table, key: &[u8]) -> Option<&Row> {
+        let rows = &self.0.get(chunk_of(&self.0, (table, key)))?.rows;
+        let at = rows.binary_search_by(|row| row.position().cmp(&(table, key))).ok()?;
+        Some(&rows[at])
     }
 
     /// A table's rows from a key on, including deletions.
-    pub(crate) fn range(
-        &self,
-        table: Table,
-        from: &[u8],
-    ) -> impl Iterator<Item = &Write> + use<'_> {
+    pub(crate) fn range(&self, table: Table, from: &[u8]) -> impl Iterator<Item = &Row> + use<'_> {
         let chunks = &self.0[chunk_of(&self.0, (table, from))..];
-        let is_before = |row: &Arc<Write>| position(row) < (table, from);
-        let start = chunks.first().map_or(0, |chunk| chunk.partition_point(is_before));
-        let rows = chunks.iter().flat_map(|chunk| chunk.iter()).skip(start);
-        rows.map(Arc::as_ref).take_while(move |row| row.table == table)
+        let is_before = |row: &Row| row.position() < (table, from);
+        let start = chunks.first().map_or(0, |chunk| chunk.rows.partition_point(is_before));
+        let rows = chunks.iter().flat_map(|chunk| chunk.rows.iter()).skip(start);
+        rows.take_while(move |row| row.table == table)
     }
 
-    pub(super) fn with(&self, writes: &[Write]) -> Self {
-        let mut chunks = Vec::clone(&self.0);
-        for write in writes {
-            let (new, index) = (Arc::new(write.clone()), chunk_of(&chunks, position(write)));
-            let Some(rows) = chunks.get_mut(index).map(Arc::make_mut) else {
-                chunks.push(Arc::new(vec![new]));
+    pub(super) fn insert(&mut self, writes: &[Write]) {
+        let chunks = Arc::make_mut(&mut self.0);
+        for new in writes.iter().map(Row::new) {
+            let index = chunk_of(chunks, new.position());
+            let Some(chunk) = chunks.get_mut(index) else {
+                chunks.push(Chunk { start: new.clone(), rows: Arc::new(vec![new]) });
                 continue;
             };
-            match rows.binary_search_by(|row| position(row).cmp(&position(write))) {
+            let rows = Arc::make_mut(&mut chunk.rows);
+            match rows.binary_search_by(|row| row.position().cmp(&new.position())) {
                 Ok(at) => rows[at] = new,
                 Err(at) => rows.insert(at, new),
             }
             if rows.len() > CHUNK_ROWS_MAX {
                 let upper = rows.split_off(CHUNK_ROWS_MAX / 2);
-                chunks.insert(index + 1, Arc::new(upper));
+                chunks.insert(index + 1, Chunk { start: upper[0].clone(), rows: Arc::new(upper) });
             }
         }
-        Self(Arc::new(chunks))
     }
 }
 
 /// The index of the chunk in which a row belongs. Zero if there are none.
 fn chunk_of(chunks: &[Chunk], wanted: (Table, &[u8])) -> usize {
-    chunks.partition_point(|chunk| position(&chunk[0]) <= wanted).saturating_sub(1)
-}
-
-fn position(write: &Write) -> (Table, &[u8]) {
-    (write.table, &write.key)
+    chunks.get(1..).unwrap_or_default().partition_point(|chunk| chunk.start.position() <= wanted)
 }
 
 #[cfg(test)]
@@ -82,19 +112,21 @@ mod tests {
             let write = |number: u8| Write {
                 table: tables[usize::from(number % 2)],
                 key: vec![commit.wrapping_mul(37).wrapping_add(number * 29)],
-                value: (number != 3).then(|| vec![commit]),
+                value: (number != 3).then(|| vec![commit; usize::from(number % 4)]),
             };
             let writes: Vec<Write> = (0..7).map(write).collect();
-            let (rows, mut map) = versions[usize::from(commit)].clone();
+            let (mut rows, mut map) = versions[usize::from(commit)].clone();
             map.extend(writes.iter().map(|row| ((row.table, row.key.clone()), row.clone())));
-            versions.push((rows.with(&writes), map));
+            rows.insert(&writes);
+            versions.push((rows, map));
         }
         for (rows, map) in versions.iter().step_by(10) {
-            assert_eq!(rows.all(), Vec::from_iter(map.values()));
+            assert_eq!(rows.to_writes(), Vec::from_iter(map.values().cloned()));
             for (table, key) in (0..=255).flat_map(|key| tables.map(|table| (table, vec![key]))) {
-                assert_eq!(rows.get(table, &key), map.get(&(table, key.clone())));
+                let found = rows.get(table, &key).map(Row::to_write);
+                assert_eq!(found.as_ref(), map.get(&(table, key.clone())));
                 let expected = map.values().filter(|row| row.table == table && row.key >= key);
-                assert!(rows.range(table, &key).eq(expected));
+                assert!(rows.range(table, &key).map(Row::to_write).eq(expected.cloned()));
             }
         }
     }
