@@ -13,6 +13,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
 
 use crate::node::Node;
 use crate::services::{Services, Storage};
+use crate::yielding::YieldingDisk;
 
 tokio::task_local! {
     /// Whose request is being answered: so that no route can forget to say on whose behalf it writes.
@@ -259,7 +260,7 @@ async fn detached<T: Send + 'static>(
 fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandError> {
     let unavailable =
         |error| CommandError::Unavailable(format!("cannot read the database: {error}"));
-    storage.snapshot().map_err(unavailable)
+    Ok(Arc::new(YieldingDisk::new(storage.snapshot().map_err(unavailable)?)))
 }
 
 async fn answered(answer: oneshot::Receiver<Reply>) -> Reply {

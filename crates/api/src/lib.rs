@@ -36,6 +36,7 @@ mod state;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod v1;
+mod yielding;
 
 pub use access::identity::{Identity, is_group_id};
 pub use access::sessions::LINK_TTL;

@@ -1,0 +1,52 @@
+//! Makes long reads yield their processor to writes.
+//!
+//! A low priority is not enough. Linux often queues a waking thread behind a running reader until the next timer tick, about
+//! 4 ms later, even while another processor is idle.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use fasti_core::disk::Each;
+use fasti_core::{Disk, DiskError, Table};
+
+const INTERVAL_MICROS: u64 = 200;
+
+/// A snapshot whose reader yields between rows.
+pub(crate) struct YieldingDisk {
+    snapshot: Arc<dyn Disk>,
+    created: Instant,
+    /// In microseconds since `created`.
+    next_yield: AtomicU64,
+}
+
+impl YieldingDisk {
+    pub(crate) fn new(snapshot: Arc<dyn Disk>) -> Self {
+        Self { snapshot, created: Instant::now(), next_yield: AtomicU64::new(INTERVAL_MICROS) }
+    }
+
+    fn yield_if_due(&self) {
+        let now = || self.created.elapsed().as_micros() as u64;
+        let before = now();
+        if before >= self.next_yield.load(Ordering::Relaxed) {
+            std::thread::yield_now();
+            let after = now();
+            // On a saturated machine, each yield forfeits a time slice. This caps the loss at half of the read's time.
+            self.next_yield.store(after + INTERVAL_MICROS.max(after - before), Ordering::Relaxed);
+        }
+    }
+}
+
+impl Disk for YieldingDisk {
+    fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
+        self.yield_if_due();
+        self.snapshot.get(table, key)
+    }
+
+    fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError> {
+        self.snapshot.range(table, from, &mut |key, value| {
+            self.yield_if_due();
+            each(key, value)
+        })
+    }
+}
