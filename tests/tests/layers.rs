@@ -122,7 +122,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "http services",
+            "http services yielding",
             "node doctor",
             "handle",
             "batches piecewise",
