@@ -107,7 +107,7 @@ pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
     }
     if !is_whole {
         drop(bytes);
-        in_time(throw_away(&mut parts)).await?;
+        in_time(throw_away(&mut parts, THROWN_AWAY_MAX)).await?;
         return Err(too_large(max));
     }
     // That took as long as the client wanted: they may have been shown the door meanwhile.
@@ -142,9 +142,9 @@ async fn collect(
 
 /// Most clients look for an answer only when they have sent everything, and find a closed connection if nobody reads
 /// that: so what is too long is read on for a while.
-async fn throw_away(parts: &mut BodyDataStream) -> Result<(), axum::Error> {
+pub(super) async fn throw_away(parts: &mut BodyDataStream, max: usize) -> Result<(), axum::Error> {
     let mut length = 0;
-    while length <= THROWN_AWAY_MAX
+    while length <= max
         && let Some(part) = parts.next().await.transpose()?
     {
         length += part.len();

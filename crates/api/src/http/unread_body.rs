@@ -8,10 +8,9 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::{Request, header};
-use futures::StreamExt as _;
 use hyper::body::{Frame, Incoming, SizeHint};
 
-use crate::http::body::BATCH_BYTES_MAX;
+use crate::http::body::{BATCH_BYTES_MAX, throw_away};
 
 /// The client may be unauthenticated, so it gets no more time than for a request's head.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -67,13 +66,6 @@ impl Drop for DiscardOnDrop {
 }
 
 async fn discard(body: Body) {
-    let (mut parts, mut length) = (body.into_data_stream(), 0);
-    let reading = async {
-        while length <= BATCH_BYTES_MAX
-            && let Some(Ok(part)) = parts.next().await
-        {
-            length += part.len();
-        }
-    };
-    let _ = tokio::time::timeout(TIMEOUT, reading).await;
+    let mut parts = body.into_data_stream();
+    let _ = tokio::time::timeout(TIMEOUT, throw_away(&mut parts, BATCH_BYTES_MAX)).await;
 }
