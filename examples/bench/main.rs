@@ -71,6 +71,8 @@ enum What {
     Traffic,
     /// Network bytes of an edit in the simulator; 300 offices take several minutes
     Simulated,
+    /// Where the bytes of a single edit among 40 simulated offices go, and their lower bound
+    LoneEdit,
     /// Bytes written to disk for each publication
     Disk,
     /// A fresh node gets everything
@@ -161,6 +163,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
         let all: anyhow::Result<Vec<Value>> =
             args.offices.iter().map(|n| traffic::simulated(*n)).collect();
         note("simulated", json!(all.context("simulated")?));
+    }
+    if wants(What::LoneEdit) {
+        note("lone_edit", traffic::lone_edit().context("lone-edit")?);
     }
     if wants(What::Disk) {
         note("disk", traffic::disk(fasti).context("disk")?);

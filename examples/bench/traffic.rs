@@ -22,20 +22,7 @@ const AFTERMATH: Duration = Duration::from_secs(20);
 /// Bytes per ordinary edit in a simulated network, with one edit every 30 seconds for two round intervals. Includes
 /// the rounds of acknowledgments, and excludes what the network sends without edits.
 pub(crate) fn simulated(offices: usize) -> anyhow::Result<Value> {
-    let run = |scenario: &Scenario| -> anyhow::Result<Stats> {
-        let outcome = fasti_sim::run(scenario, 1, Options::default());
-        outcome.result.map_err(|failure| anyhow::anyhow!("{failure}"))?;
-        Ok(outcome.stats)
-    };
-    let file = "../crates/sim/scenarios/large/edits.toml";
-    let mut scenario = Scenario::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join(file))?;
-    let interval = 15 * offices as u64;
-    (scenario.offices, scenario.seconds) = (offices, 2 * interval);
-    scenario.heal_seconds = interval + 300;
-    let busy = run(&scenario)?;
-    scenario.seconds = busy.simulated_us / 1_000_000;
-    scenario.clients.edit_every_ms = 0;
-    let idle = run(&scenario)?;
+    let (busy, idle) = simulate(edits_among(offices)?, Options::default())?;
     let bytes = (busy.bytes - idle.bytes) / busy.edits;
     Ok(json!({
         "offices": offices,
@@ -44,6 +31,49 @@ pub(crate) fn simulated(offices: usize) -> anyhow::Result<Value> {
         "bytes_per_edit_and_office": bytes / offices as u64,
         "of_which_notices": (busy.notices - idle.notices) / busy.edits,
     }))
+}
+
+/// The bytes of one edit with a round of acknowledgments to itself. The first copies of those acknowledgments are a lower bound:
+/// no routing can tell every office what every other one holds with less.
+pub(crate) fn lone_edit() -> anyhow::Result<Value> {
+    let mut scenario = edits_among(OFFICES)?;
+    // After the round that follows startup.
+    scenario.clients.from_second = scenario.seconds * 3 / 4;
+    scenario.clients.edits_max = 1;
+    let (busy, idle) = simulate(scenario, Options { measure: true, ..Options::default() })?;
+    anyhow::ensure!(busy.edits == 1, "the simulator made {} edits", busy.edits);
+    let (bytes, notices) = (busy.bytes - idle.bytes, busy.notices - idle.notices);
+    let first_copies = busy.first_notice_bytes - idle.first_notice_bytes;
+    Ok(json!({
+        "offices": OFFICES,
+        "bytes": bytes,
+        "edit": bytes - notices,
+        "first_copies_of_acknowledgments": first_copies,
+        "further_copies_and_frames": notices - first_copies,
+    }))
+}
+
+/// A scenario that lasts two round intervals.
+fn edits_among(offices: usize) -> anyhow::Result<Scenario> {
+    let file = "../crates/sim/scenarios/large/edits.toml";
+    let mut scenario = Scenario::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join(file))?;
+    let interval = 15 * offices as u64;
+    (scenario.offices, scenario.seconds) = (offices, 2 * interval);
+    scenario.heal_seconds = interval + 300;
+    Ok(scenario)
+}
+
+/// Runs a scenario, then runs it for the same time without edits.
+fn simulate(mut scenario: Scenario, options: Options) -> anyhow::Result<(Stats, Stats)> {
+    let run = |scenario: &Scenario| -> anyhow::Result<Stats> {
+        let outcome = fasti_sim::run(scenario, 1, options);
+        outcome.result.map_err(|failure| anyhow::anyhow!("{failure}"))?;
+        Ok(outcome.stats)
+    };
+    let busy = run(&scenario)?;
+    scenario.seconds = busy.simulated_us / 1_000_000;
+    scenario.clients.edit_every_ms = 0;
+    Ok((busy, run(&scenario)?))
 }
 
 /// Bytes sent in a network of 40 offices, including heartbeats, without TCP and Noise framing.

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::EntryHash;
+use fasti_core::message::Message;
+use fasti_core::notice::Topic;
+use fasti_core::{EntryHash, OfficeId};
 use serde::Serialize;
 
 /// Counts while a run goes on.
@@ -15,6 +17,8 @@ pub(crate) struct Meter {
     delays: Vec<u32>,
     /// Pushed copies for each pair of entry and office.
     copies: BTreeMap<(u32, u32), u8>,
+    /// The highest counter sent, by receiver, author and topic.
+    notices: BTreeMap<(OfficeId, OfficeId, Topic), u64>,
 }
 
 /// What was measured. Times in milliseconds of simulated time.
@@ -69,6 +73,20 @@ impl Meter {
                 *copies = copies.saturating_add(1);
             }
         }
+    }
+
+    /// Records a frame, and returns the size of its notices that are new to the receiver.
+    pub(crate) fn first_notice_bytes(&mut self, to: OfficeId, frame: &[u8]) -> u64 {
+        let Ok(Message::Notices { notices, .. }) = Message::decode(frame) else { return 0 };
+        let mut bytes = 0;
+        for notice in notices.iter().filter(|notice| notice.office != to) {
+            let highest = self.notices.entry((to, notice.office, notice.topic)).or_default();
+            if notice.counter > *highest {
+                *highest = notice.counter;
+                bytes += notice.encode().len() as u64;
+            }
+        }
+        bytes
     }
 
     /// What came of it.

@@ -145,6 +145,8 @@ pub struct Stats {
     pub bytes: u64,
     /// Bytes of notices among them: presence, what is held, how systems fare.
     pub notices: u64,
+    /// Of those, the bytes of notices that had not been sent to their receiver before. Counted only in a measured run.
+    pub first_notice_bytes: u64,
     /// Edits that were answered as written.
     pub edits: u64,
     /// Bookings that were answered as written.

@@ -122,6 +122,10 @@ impl World {
         self.stats.bytes += frame.bytes.len() as u64;
         if frame.kind() == "notices" {
             self.stats.notices += frame.bytes.len() as u64;
+            if let Some(meter) = &mut self.meter {
+                self.stats.first_notice_bytes +=
+                    meter.first_notice_bytes(self.offices[to].id, &frame.bytes);
+            }
         }
         let now = self.now;
         self.note(from, "send", &frame.bytes, || {
