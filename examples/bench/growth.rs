@@ -4,15 +4,15 @@
 
 use std::net::TcpListener;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fasti_tests::{Api, Cluster, Fasti, Node, wait_for};
+use fasti_tests::{Api, Cluster, Fasti, wait_for};
 use jiff::ToSpan as _;
 use jiff::civil::date;
 use serde_json::{Map, Value, json};
 
+use crate::browsers;
 use crate::large::memory;
 use crate::network::{percentiles, round};
 
@@ -23,9 +23,8 @@ const BOOKINGS: u32 = 5_000;
 const POLICIES: u32 = 500;
 /// Concurrent writers, which share commits.
 const WRITERS: u32 = 48;
-const BROWSERS: usize = 20;
-/// Enough for a stable p99, which a checkpoint of the journal every few hundred writes would otherwise decide.
-const IDLE_WRITES: usize = 3_000;
+/// The list that every open page loads.
+const APPROVED_POLICIES: &str = "/v1/policies?approved=true";
 
 /// Of each kind: concurrent titles, and two offices that book the same time.
 const CONFLICTS: u32 = 200;
@@ -98,6 +97,8 @@ pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
         // The second office would compete for the processors.
         cluster.nodes[1].stop()?;
         let node = &mut cluster.nodes[0];
+        // The import and the erasures make a compaction due. Its effect is measured separately.
+        browsers::wait_until_compacted(node)?;
         node.stop()?;
         let began = Instant::now();
         node.start()?;
@@ -109,13 +110,38 @@ pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
             "conflicts": status["conflicts"],
             "startup_seconds": round(began.elapsed().as_secs_f64()),
             "rss_bytes": memory(node)?.0,
-            "browsers": browsers(node, "/v1/policies?approved=true")?,
-            "browsers_on_conflicts": browsers(node, "/v1/conflicts?to_decide=true")?,
-            "browsers_on_report": browsers(node, "/v1/report")?,
+            "browsers": browsers::measure(node, APPROVED_POLICIES)?,
+            "browsers_on_conflicts": browsers::measure(node, "/v1/conflicts?to_decide=true")?,
+            "browsers_on_report": browsers::measure(node, "/v1/report")?,
             "routes": with_webhooks(node.api(), to * LOCAL_ITEMS, |api| time_routes(api, &ROUTES))?,
         }));
     }
+    restart_with_compaction_due(&mut cluster)?;
+    sizes[1]["browsers_during_compaction"] =
+        browsers::during_compaction(&cluster.nodes[0], APPROVED_POLICIES)?;
     Ok(sizes.into())
+}
+
+/// Completes an erasure, which needs the second office, then restarts the first alone.
+fn restart_with_compaction_due(cluster: &mut Cluster) -> anyhow::Result<()> {
+    cluster.nodes[1].start()?;
+    cluster.wait_until_equal()?;
+    let api = cluster.nodes[0].api();
+    erase_new_event(api, "erased-last")?;
+    wait_for("the erasure", || {
+        let list = api.get("/v1/erasures")?;
+        Ok(list["erasures"]
+            .as_array()
+            .is_some_and(|all| all.iter().all(|it| it["state"] == "done")))
+    })?;
+    cluster.nodes[0].stop()?;
+    cluster.nodes[1].stop()?;
+    cluster.nodes[0].start()
+}
+
+fn erase_new_event(api: &Api, uid: &str) -> anyhow::Result<()> {
+    api.send("POST", "/v1/events", &json!({ "uid": uid, "start": "2040-01-01T09:00:00" }))?;
+    api.send("POST", "/v1/erasures", &json!({ "events": [uid] })).map(drop)
 }
 
 /// Startup and memory after one year and ten years of bookings.
@@ -149,8 +175,8 @@ pub(crate) fn policies(fasti: &Fasti) -> anyhow::Result<Value> {
     node.stop()?;
     node.start()?;
     Ok(json!({
-        "browsers": browsers(node, "/v1/policies?approved=true")?,
-        "browsers_on_conflicts": browsers(node, "/v1/conflicts?to_decide=true")?,
+        "browsers": browsers::measure(node, APPROVED_POLICIES)?,
+        "browsers_on_conflicts": browsers::measure(node, "/v1/conflicts?to_decide=true")?,
         "routes": time_routes(node.api(), &["/readyz", "/metrics", "/v1/status"])?,
     }))
 }
@@ -171,9 +197,7 @@ fn grow(cluster: &Cluster, from: u32, to: u32) -> anyhow::Result<()> {
         api.send("POST", "/v1/feeds", &json!({ "calendar": "default" }))?;
     }
     for number in from * ERASURES..to * ERASURES {
-        let uid = format!("erased-{number}");
-        api.send("POST", "/v1/events", &json!({ "uid": uid, "start": "2040-01-01T09:00:00" }))?;
-        api.send("POST", "/v1/erasures", &json!({ "events": [uid] }))?;
+        erase_new_event(api, &format!("erased-{number}"))?;
     }
     add_conflicts(cluster, from * CONFLICTS..to * CONFLICTS)
 }
@@ -238,7 +262,7 @@ fn in_parallel(
     })
 }
 
-fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+pub(crate) fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
@@ -301,36 +325,4 @@ fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
         figures.insert(path.into(), json!({ "ms": ms, "first_ms": first_ms, "bytes": bytes }));
     }
     Ok(figures.into())
-}
-
-/// Write latency on an idle node, and while browsers load a list at once.
-fn browsers(node: &Node, path: &str) -> anyhow::Result<Value> {
-    let api = node.api();
-    let write = || {
-        let (began, event) = (Instant::now(), json!({ "start": "2040-01-01T09:00:00" }));
-        api.send("POST", "/v1/events", &event).map(|_| began.elapsed())
-    };
-    // After a restart without peers, the first write waits for them.
-    write()?;
-    let mut idle = (0..IDLE_WRITES).map(|_| write()).collect::<anyhow::Result<Vec<Duration>>>()?;
-    let is_done = AtomicBool::new(false);
-    let mut busy = thread::scope(|scope| {
-        let writer = scope.spawn(|| {
-            let mut times = vec![write()?];
-            while !is_done.load(Ordering::Relaxed) {
-                times.push(write()?);
-            }
-            anyhow::Ok(times)
-        });
-        let load = || api.bytes(path).map(drop);
-        let readers: Vec<_> = (0..BROWSERS).map(|_| scope.spawn(load)).collect();
-        let loaded = readers.into_iter().try_for_each(join);
-        is_done.store(true, Ordering::Relaxed);
-        loaded.and(join(writer))
-    })?;
-    Ok(json!({
-        "idle_write_ms": percentiles(&mut idle),
-        "write_ms": percentiles(&mut busy),
-        "peak_rss_bytes": memory(node)?.1,
-    }))
 }

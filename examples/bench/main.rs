@@ -9,6 +9,7 @@
 //! Figures depend on the machine, so each run measures the machine as well: what a sync of its disk and
 //! an HTTP request cost.
 
+mod browsers;
 mod caldav;
 mod decades;
 mod deliver;
