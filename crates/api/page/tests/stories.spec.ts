@@ -198,6 +198,8 @@ test('a series on some weekdays, every other week', async () => {
   await core.page.getByRole('button', { name: 'New event' }).click();
   const { panel } = core;
   await panel.getByLabel('Title').fill('Patrol');
+  // The default is the next hour, which could fill a time that a later test expects to be free.
+  await panel.getByLabel('Start time').fill('05:00');
   await panel.getByLabel('Repeat', { exact: true }).selectOption('weekly');
   // With keys, as some drivers fill in numbers behind what is there.
   await panel.getByRole('spinbutton', { name: 'Every' }).press('ArrowUp');
