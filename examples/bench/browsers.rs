@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 use fasti_tests::{Api, Node, wait_for};
 use serde_json::{Value, json};
 
-use crate::growth::join;
 use crate::large::memory;
 use crate::network::percentiles;
 
 const BROWSERS: usize = 20;
 /// Enough for a stable p99, which a checkpoint of the journal every few hundred writes would otherwise decide.
 const IDLE_WRITES: usize = 3_000;
-/// A node checks every five seconds whether a compaction is due.
+/// Longer than the five seconds between a node's checks for a due compaction.
 const COMPACTION_CHECK: Duration = Duration::from_secs(7);
 
 /// Compares an idle node with the same node under load.
@@ -74,4 +73,9 @@ fn under_load(node: &Node, path: &str) -> anyhow::Result<Value> {
         loaded.and(join(writer))
     })?;
     Ok(json!({ "write_ms": percentiles(&mut times), "peak_rss_bytes": memory(node)?.1 }))
+}
+
+/// Waits for a thread, and passes on its panic.
+pub(crate) fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }

@@ -12,7 +12,7 @@ use jiff::ToSpan as _;
 use jiff::civil::date;
 use serde_json::{Map, Value, json};
 
-use crate::browsers;
+use crate::browsers::{self, join};
 use crate::large::memory;
 use crate::network::{percentiles, round};
 
@@ -260,10 +260,6 @@ fn in_parallel(
         let writers: Vec<_> = (0..WRITERS).map(spawn).collect();
         writers.into_iter().try_for_each(join)
     })
-}
-
-pub(crate) fn join<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
-    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// Four meetings per room and day. One in fifty also starts an endless weekly series without a room.

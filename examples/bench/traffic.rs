@@ -33,8 +33,8 @@ pub(crate) fn simulated(offices: usize) -> anyhow::Result<Value> {
     }))
 }
 
-/// The bytes of one edit with a round of acknowledgments to itself. The first copies of those acknowledgments are a lower bound:
-/// no routing can tell every office what every other one holds with less.
+/// The bytes of one edit with a round of acknowledgments to itself. Their first copies are a lower bound for any routing that
+/// gives every office every other one's acknowledgment in this format.
 pub(crate) fn lone_edit() -> anyhow::Result<Value> {
     let mut scenario = edits_among(OFFICES)?;
     // After the round that follows startup.
