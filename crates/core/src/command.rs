@@ -4,6 +4,7 @@
 #[macro_use]
 mod table;
 mod once;
+mod slices;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 pub use self::once::{IdempotencyKey, Once};
+pub use self::slices::{BookingSlice, ConflictCounts, ConflictCursor, ConflictRef, ConflictSlice};
 pub use crate::approvals::FourEyes;
 pub use crate::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::events::calendar_object::CalendarObject;
@@ -39,7 +41,6 @@ pub use crate::model::{FileImport, FileImported, FileItem, ImportOutcome, Predic
 pub use crate::person::{Person, PersonRole};
 pub use crate::read_plan::{PLANNED_POLICIES_MAX, PolicyRange, ReadPlan, ReadScope};
 use crate::receipt_proof::ReceiptProof;
-use crate::rules::conflicts::Conflict;
 use crate::statement::{Admit, Invite, Remove, Role, Succeed};
 use crate::systems::{self, NewSubscription, Subscription, SubscriptionEdit};
 
@@ -388,11 +389,33 @@ requests! {
         } for Anyone;
     }
 
+    /// One slice.
+    ConflictSlice(ConflictSlice) {
+        /// Find the open conflicts in one slice without describing them.
+        ScanConflicts {
+            /// The filter.
+            query: ConflictsQuery,
+            /// Only conflicts whose ID sorts before this one.
+            before: Option<String>,
+            /// Where the slice starts.
+            from: ConflictCursor,
+        } for Anyone;
+    }
+
+    /// One slice.
+    ConflictCounts(ConflictCounts) {
+        /// Count the open conflicts in one slice.
+        CountConflicts {
+            /// Where the slice starts.
+            from: ConflictCursor,
+        } for Anyone;
+    }
+
     /// Those that are still open.
     DescribedConflicts(Vec<ConflictView>) {
         /// Describe selected conflicts.
         DescribeConflicts {
-            /// Results of [`SelectConflicts`].
+            /// Results of [`SelectConflicts`] or [`ScanConflicts`].
             conflicts: Vec<ConflictRef>,
         } for Anyone;
     }
@@ -505,6 +528,17 @@ requests! {
         Bookings(BookingsQuery) for Anyone;
     }
 
+    /// One slice.
+    BookingSlice(BookingSlice) {
+        /// List the bookings of a few resources.
+        ScanBookings {
+            /// The filter. Its limit applies to this slice, and may be 0.
+            query: BookingsQuery,
+            /// The first resource, or `None` for the first slice.
+            from: Option<ResourceId>,
+        } for Anyone;
+    }
+
     /// The resource; and in order when a booking with what it needs before and after it fits.
     Free((ResourceId, Vec<FreeView>)) {
         /// When a resource is free.
@@ -596,6 +630,8 @@ requests! {
     Status(StatusView) {
         /// How the node and the network fare.
         Status {} for Anyone;
+        /// Like [`Status`], with both numbers of conflicts left at 0. See [`CountConflicts`].
+        StatusWithoutConflicts {} for Anyone;
     }
 
     /// The subscription as it stands now.
@@ -757,6 +793,7 @@ impl Command {
                 Self::Agenda(_)
                     | Self::Bookings(_)
                     | Self::Conflicts(_)
+                    | Self::CountConflicts(_)
                     | Self::Deliveries(_)
                     | Self::Delivery(_)
                     | Self::DescribeConflicts(_)
@@ -779,8 +816,11 @@ impl Command {
                     | Self::RemoteUsers(_)
                     | Self::Report(_)
                     | Self::Resources(_)
+                    | Self::ScanBookings(_)
+                    | Self::ScanConflicts(_)
                     | Self::SelectConflicts(_)
                     | Self::Status(_)
+                    | Self::StatusWithoutConflicts(_)
                     | Self::Subscriptions(_)
                     | Self::Target(_)
                     | Self::Unconfirmed(_)
@@ -824,14 +864,6 @@ pub struct SchedulingContext {
     pub users: Arc<[String]>,
     /// The IANA time zone in which a floating event books its resources.
     pub zone: String,
-}
-
-/// A conflict that was open when it was selected.
-#[derive(Clone, Debug)]
-pub struct ConflictRef {
-    /// Its ID at that time.
-    pub id: String,
-    pub(crate) conflict: Conflict,
 }
 
 /// Which events to list.

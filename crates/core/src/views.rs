@@ -226,6 +226,7 @@ fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
     missing.map(|at| wall.saturating_sub(graph.node(at).time)).max().unwrap_or(0)
 }
 
+/// The caller adds the numbers of conflicts.
 pub(crate) fn status(
     log: &Replica,
     calendars: &CalendarState,
@@ -236,7 +237,6 @@ pub(crate) fn status(
 ) -> StatusView {
     let members = members(log, gossip, actor, wall);
     let office = log.office();
-    let [conflicts, to_decide] = conflicts::count(log, calendars, actor, wall);
     StatusView {
         office,
         name: log.name_of(&office),
@@ -255,8 +255,8 @@ pub(crate) fn status(
         clock: gossip.clocks.view(),
         peers: gossip.peers().collect(),
         members,
-        conflicts,
-        to_decide,
+        conflicts: 0,
+        to_decide: 0,
         deferred: log.graph().deferred.len() as u64,
         rejected: log.graph().rejected,
         forks: log.graph().forks().map(|it| it.0).collect::<BTreeSet<_>>().len() as u64,

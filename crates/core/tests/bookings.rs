@@ -119,6 +119,17 @@ fn a_displaced_booking_says_by_whom_and_what_is_free() {
     assert_eq!(world.conflicts(denver), []);
 }
 
+#[test]
+fn free_times_are_found_both_soon_and_weeks_ahead() {
+    let (mut world, denver) = World::new();
+    add(&mut world, denver, "Room 1");
+    // Two hours are free at hour 20, at hour 106, which is nearly four days after the meeting, and at hour 500.
+    book(&mut world, denver, "Room 1", "taken", &[(9, 20), (22, 106), (108, 300), (301, 500)]);
+    let displaced = book(&mut world, denver, "Room 1", "review", &[(9, 11)]).remove(0);
+    let starts = Vec::from_iter(displaced.next_free.iter().map(|free| &free.start[..]));
+    assert_eq!(starts, ["2030-01-01T20:00:00Z", "2030-01-05T10:00:00Z", "2030-01-21T20:00:00Z"]);
+}
+
 /// A liar could fill everybody's list with bookings of a room of its own that stand in each other's way.
 #[test]
 fn what_only_others_decide_is_not_in_the_way_of_what_we_decide() {

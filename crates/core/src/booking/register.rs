@@ -14,6 +14,8 @@ use crate::log::graph::{Graph, Index};
 
 /// How far ahead free times are looked for: a quarter of a year.
 const AHEAD: i64 = 92 * 86_400;
+/// The range that is searched first, because a busy resource has hundreds of bookings within [`AHEAD`].
+const NEAR: i64 = 4 * 86_400;
 
 /// A resource with its bookings.
 #[derive(Clone, Copy)]
@@ -50,14 +52,21 @@ impl<'a> ResourceBookings<'a> {
         self.summary.fold.held.free(self.rows, within)
     }
 
-    /// Where a displaced claim fits next, unless it waits for the owner's word and no more.
-    pub(crate) fn next_free(self, key: Key) -> impl Iterator<Item = Span> {
+    /// Up to `count` times at which a displaced claim fits next. None if it only awaits its owner's confirmation.
+    pub(crate) fn next_free(self, key: Key, count: usize) -> Vec<Span> {
+        if self.state(key).is_none() {
+            return Vec::new();
+        }
         let span = self.span(key);
         let length = span.end - span.start;
-        let ahead = Span { start: span.start, end: span.end + AHEAD };
-        let free = self.state(key).map(|_| self.free(ahead)).unwrap_or_default();
-        let fits = free.into_iter().filter(move |it| it.end - it.start >= length);
-        fits.map(move |it| Span { start: it.start, end: it.start + length })
+        let within = |ahead: i64| -> Vec<Span> {
+            let free = self.free(Span { start: span.start, end: span.end + ahead }).into_iter();
+            let fits = free.filter(|gap| gap.end - gap.start >= length).take(count);
+            fits.map(|gap| Span { start: gap.start, end: gap.start + length }).collect()
+        };
+        // A shorter search finds a prefix of the same times.
+        let near = within(NEAR);
+        if near.len() == count { near } else { within(AHEAD) }
     }
 
     /// The claims that hold the time that a claim wants, oldest first, with their buffers.

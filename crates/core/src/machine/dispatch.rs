@@ -14,7 +14,7 @@ use crate::handlers::{
 use crate::idempotency::{self, Created, Lookup};
 use crate::ids::{Incarnation, OfficeId};
 use crate::interpret::Change;
-use crate::model::{ClockView, CopyOwner, ImportEdit, PrivateVisibility};
+use crate::model::{ClockView, CopyOwner, ImportEdit, PrivateVisibility, StatusView};
 use crate::outbox::{self, Outbox};
 use crate::person::Tag;
 use crate::read_plan::ReadPlan;
@@ -222,6 +222,12 @@ impl Dispatcher<'_> {
                     now.wall,
                 ))
             }),
+            Command::ScanConflicts(scan) => {
+                scan.reply(|scan| Ok(views::conflicts::scan(log, calendars, actor, scan, now.wall)))
+            }
+            Command::CountConflicts(query) => query.reply(|query| {
+                Ok(views::conflicts::count_slice(log, calendars, actor, query.from, now.wall))
+            }),
             Command::DescribeConflicts(query) => query.reply(|query| {
                 Ok(views::conflicts::describe(log, calendars, actor, &query.conflicts, now.wall))
             }),
@@ -261,6 +267,9 @@ impl Dispatcher<'_> {
             Command::Bookings(query) => {
                 query.reply(|query| views::bookings::bookings(log, calendars, actor, &query))
             }
+            Command::ScanBookings(scan) => {
+                scan.reply(|scan| views::bookings::slice(log, calendars, actor, &scan))
+            }
             Command::Free(query) => query.reply(|query| views::bookings::free(calendars, &query)),
 
             Command::Members(query) => {
@@ -268,9 +277,13 @@ impl Dispatcher<'_> {
             }
             Command::FormerMembers(query) => query.reply(|_| Ok(views::former_members(log))),
             Command::Status(query) => query.reply(|_| {
-                let local = (self.outbox.count(), self.upkeep.retention_status(log, calendars));
-                Ok(views::status(log, calendars, gossip, actor, now.wall, local))
+                let [conflicts, to_decide] =
+                    views::conflicts::count(log, calendars, actor, now.wall);
+                Ok(StatusView { conflicts, to_decide, ..self.status_without_conflicts(actor) })
             }),
+            Command::StatusWithoutConflicts(query) => {
+                query.reply(|_| Ok(self.status_without_conflicts(actor)))
+            }
 
             Command::Subscribe(new) => new.reply(|new| self.outbox.subscribe(now, new)),
             Command::EditSubscription(request) => {
@@ -358,6 +371,12 @@ impl Dispatcher<'_> {
     fn transaction(&mut self, actor: Actor) -> Transaction<'_> {
         let is_catching_up = self.recovery.is_catching_up();
         Transaction::new(self.log, self.calendars, self.notes, actor, self.now.wall, is_catching_up)
+    }
+
+    fn status_without_conflicts(&self, actor: &Actor) -> StatusView {
+        let (log, calendars) = (&*self.log, &*self.calendars);
+        let local = (self.outbox.count(), self.upkeep.retention_status(log, calendars));
+        views::status(log, calendars, self.gossip, actor, self.now.wall, local)
     }
 
     fn refresh_bookings(&mut self) {

@@ -1,16 +1,16 @@
-//! Detects conflicts, and lists those that await a decision.
+//! Detects conflicts, and determines which await a decision.
 //!
 //! The list follows from the log, and a decision is an ordinary entry, so all offices agree.
 
 pub(crate) mod guests;
+mod listing;
 pub(crate) mod moved;
 pub(crate) mod schedules;
 pub(crate) mod splits;
 mod times;
 mod writes;
 
-use std::collections::BTreeMap;
-
+pub(crate) use self::listing::{Position, is_open, open, slice};
 use super::history;
 use crate::booking::Key;
 use crate::events::event::{self, Flat};
@@ -34,9 +34,6 @@ pub(crate) const DROP: &str = "drop";
 pub(crate) const ADD: &str = "add";
 /// The decision that restores a dropped occurrence.
 pub(crate) const TAKES_PLACE: &str = "confirmed";
-
-/// How long a displaced booking remains a conflict after its time: 30 days, in seconds.
-const DISPLACED_LISTED: i64 = 30 * 86_400;
 
 /// The fields that a merge can derive from a policy's days.
 const DERIVED: [&str; 3] = [START, DURATION, RULES];
@@ -73,59 +70,6 @@ impl Conflict {
             Self::Booking { .. } | Self::Fork { .. } => None,
         }
     }
-}
-
-/// The open conflicts at a Unix time in milliseconds.
-pub(crate) fn open<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    now: i64,
-) -> impl Iterator<Item = Conflict> + 'a {
-    let since = displaced_since(now);
-    let index = calendars.conflicts();
-    let of_events = index.marks().filter_map(|(uid, mark)| from_mark(log, calendars, uid, mark));
-    let policies = index.policies().keys().map(|uid| Conflict::Policy { uid: uid.clone() });
-    let bookings = calendars.bookings().registers().flat_map(move |register| {
-        // No one decides on the bookings of a removed office.
-        let mut is_member = BTreeMap::new();
-        let displaced = register.displaced(since).into_iter().filter(move |key| {
-            let author = register.author(*key);
-            *is_member.entry(author).or_insert_with(|| log.roster().has_member(&author))
-        });
-        displaced.map(move |key| Conflict::Booking { resource: register.id, key })
-    });
-    let forks = log.graph().forks().filter(move |(forked, seq)| {
-        let mut histories = log.graph().histories_at(forked, *seq).into_iter();
-        log.roster().member(&forked.author).is_some()
-            && histories.any(|at| !index.is_reviewed(&log.graph().node(at).hash))
-    });
-    let forks = forks.map(|(log, seq)| Conflict::Fork { log, seq });
-    of_events.chain(policies).chain(bookings).chain(forks)
-}
-
-/// Whether [`open`] lists a conflict.
-pub(crate) fn is_open(
-    log: &Replica,
-    calendars: &CalendarState,
-    conflict: &Conflict,
-    now: i64,
-) -> bool {
-    match (conflict, conflict.event()) {
-        (Conflict::Policy { uid }, _) => calendars.conflicts().policies().contains_key(uid),
-        (_, Some(uid)) => (calendars.conflicts().marks_of(uid))
-            .any(|mark| from_mark(log, calendars, uid, mark).as_ref() == Some(conflict)),
-        (Conflict::Booking { resource, key }, _) => {
-            calendars.bookings().register(resource).is_some_and(|register| {
-                register.is_displaced(*key, displaced_since(now))
-                    && log.roster().has_member(&register.author(*key))
-            })
-        }
-        _ => open(log, calendars, now).any(|other| other == *conflict),
-    }
-}
-
-fn displaced_since(now: i64) -> i64 {
-    now.div_euclid(1000) - DISPLACED_LISTED
 }
 
 /// Whether concurrent edits of an event await a decision.

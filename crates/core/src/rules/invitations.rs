@@ -213,7 +213,7 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
     }
     let displaced = lost.iter().find(|one| is(one, BookingState::Displaced));
     let next_free = displaced.and_then(|(Occurrence { zone, .. }, key)| {
-        let time = zone.to_local(timestamp(register.next_free((*key)?).next()?.start));
+        let time = zone.to_local(timestamp(register.next_free((*key)?, 1).pop()?.start));
         Some(format!("{} {}", time.strftime("%Y-%m-%d %H:%M"), zone.name()))
     });
     let cause = if displaced.is_some() { "taken" } else { "booking canceled" };

@@ -117,8 +117,11 @@ impl Conflicts {
         &mut self.pages
     }
 
-    pub(crate) fn marks(&self) -> impl Iterator<Item = (&str, Mark)> {
-        self.marks.iter().map(|(uid, mark)| (uid.as_str(), Mark::parse(mark)))
+    /// The marks of all events from a UID on.
+    pub(crate) fn marks_from(&self, uid: String) -> impl Iterator<Item = (&str, Mark)> {
+        self.marks
+            .range((uid, String::new())..)
+            .map(|(uid, mark)| (uid.as_str(), Mark::parse(mark)))
     }
 
     pub(crate) fn marks_of(&self, uid: &str) -> impl Iterator<Item = Mark> {

@@ -10,7 +10,7 @@ use super::title;
 use crate::actor::Actor;
 use crate::booking::resource::Slot;
 use crate::booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
-use crate::command::Free;
+use crate::command::{BookingSlice, Free, ScanBookings};
 use crate::error::{CommandError, invalid};
 use crate::events::address;
 use crate::ids::{OfficeId, ResourceId};
@@ -29,6 +29,8 @@ use crate::systems::RoomTaken;
 
 /// Most bookings on one page.
 const BOOKINGS_MAX: usize = 1000;
+/// The number of resources and bookings after which a slice ends. Each takes about 10 µs.
+const SLICE_SIZE: usize = 20;
 /// How many winners, and how many free times, a displaced booking names.
 const NAMED_MAX: usize = 3;
 
@@ -103,24 +105,50 @@ pub(crate) fn bookings(
     actor: &Actor,
     query: &BookingsQuery,
 ) -> Result<(Vec<BookingView>, bool), CommandError> {
+    let query = BookingsQuery { limit: query.limit.max(1), ..query.clone() };
+    let page = list(log, calendars, actor, &ScanBookings { query, from: None }, usize::MAX)?;
+    Ok((page.bookings, page.is_truncated))
+}
+
+/// The bookings of a few resources.
+pub(crate) fn slice(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    scan: &ScanBookings,
+) -> Result<BookingSlice, CommandError> {
+    list(log, calendars, actor, scan, SLICE_SIZE)
+}
+
+/// Starts no further resource once `size` resources and bookings were read.
+fn list(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    ScanBookings { query, from }: &ScanBookings,
+    size: usize,
+) -> Result<BookingSlice, CommandError> {
     let only = query.resource.as_ref().map(|name| bookings::find(calendars, name)).transpose()?;
     let after = query.after.as_ref().map(|cursor| position(log, calendars, cursor)).transpose()?;
-    let limit = query.limit.clamp(1, BOOKINGS_MAX);
-    let (mut page, mut titles) = (Vec::new(), Titles::new());
+    let first = after.map(|(resource, _)| resource).max(*from);
+    let limit = query.limit.min(BOOKINGS_MAX);
+    let (mut bookings, mut titles) = (Vec::new(), Titles::new());
     let registers = calendars.bookings().registers().filter(|register| {
-        only.is_none_or(|only| only == register.id)
-            && after.is_none_or(|(resource, _)| resource <= register.id)
+        only.is_none_or(|only| only == register.id) && first <= Some(register.id)
     });
-    for register in registers {
+    for (resources, register) in registers.enumerate() {
+        if resources + bookings.len() >= size {
+            return Ok(BookingSlice { bookings, is_truncated: false, next: Some(register.id) });
+        }
         let last = after.filter(|(resource, _)| *resource == register.id).map(|(_, key)| key);
         for key in matching(register, query, last) {
-            if page.len() == limit {
-                return Ok((page, true));
+            if bookings.len() == limit {
+                return Ok(BookingSlice { bookings, is_truncated: true, next: None });
             }
-            page.push(booking(log, calendars, actor, register, key, &mut titles));
+            bookings.push(booking(log, calendars, actor, register, key, &mut titles));
         }
     }
-    Ok((page, false))
+    Ok(BookingSlice { bookings, is_truncated: false, next: None })
 }
 
 /// The claims on one resource that pass a query's filters and follow `last`, in order. Their bookings are read lazily.
@@ -231,7 +259,7 @@ pub(crate) fn taken(
     };
     let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
     let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
-    let next_free = register.next_free(first).next().map(|it| it.start);
+    let next_free = register.next_free(first, 1).pop().map(|it| it.start);
     Some(RoomTaken { count: lost.len(), start: register.slot(first).start, next_free })
 }
 
@@ -350,7 +378,7 @@ fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
 }
 
 fn fits(register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
-    register.next_free(key).take(NAMED_MAX).map(|it| free_view(&it)).collect()
+    register.next_free(key, NAMED_MAX).iter().map(free_view).collect()
 }
 
 fn free_view(span: &Span) -> FreeView {

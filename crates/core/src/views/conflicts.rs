@@ -9,7 +9,9 @@ use serde_json::json;
 use super::bookings;
 use super::choices::{choice, conflict_value};
 use crate::actor::Actor;
-use crate::command::{CONFLICTS_AT_ONCE, ConflictRef};
+use crate::command::{
+    CONFLICTS_AT_ONCE, ConflictCounts, ConflictCursor, ConflictRef, ConflictSlice, ScanConflicts,
+};
 use crate::ids::LogId;
 use crate::model::{ConflictKind, ConflictView, ConflictsQuery, conflict_id};
 use crate::replica::Replica;
@@ -24,7 +26,30 @@ const VALUES_MAX: usize = 16;
 
 /// The number of open conflicts, and of those that the actor can decide. Bookings must be refreshed.
 pub(crate) fn count(log: &Replica, calendars: &CalendarState, actor: &Actor, now: i64) -> [u64; 2] {
-    visible(log, calendars, actor, now).fold([0, 0], |[open, decidable], conflict| {
+    tally(log, calendars, actor, conflicts::open(log, calendars, now))
+}
+
+/// Like [`count`] for one slice.
+pub(crate) fn count_slice(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    from: ConflictCursor,
+    now: i64,
+) -> ConflictCounts {
+    let (found, next) = conflicts::slice(log, calendars, from.0, now);
+    let [open, to_decide] = tally(log, calendars, actor, found.into_iter());
+    ConflictCounts { open, to_decide, next: next.map(ConflictCursor) }
+}
+
+fn tally(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    conflicts: impl Iterator<Item = Conflict>,
+) -> [u64; 2] {
+    let visible = conflicts.filter(|conflict| is_visible(log, calendars, actor, conflict));
+    visible.fold([0, 0], |[open, decidable], conflict| {
         [open + 1, decidable + u64::from(can_decide(log, calendars, actor, &conflict))]
     })
 }
@@ -53,18 +78,29 @@ pub(crate) fn select(
     limit: usize,
     now: i64,
 ) -> Vec<ConflictRef> {
-    let is_wanted = |conflict: &Conflict| {
-        query.to_decide.is_none_or(|wanted| wanted == can_decide(log, calendars, actor, conflict))
-    };
     let mut found: Vec<ConflictRef> = conflicts::open(log, calendars, now)
         .map(|conflict| ConflictRef { id: indexed_id(log, calendars, &conflict), conflict })
         .filter(|found| found.id > query.after)
         .collect();
     found.sort_by(|a, b| a.id.cmp(&b.id));
-    let matching = found.into_iter().filter(|ConflictRef { conflict, .. }| {
-        is_wanted(conflict) && is_visible(log, calendars, actor, conflict)
-    });
-    matching.take(limit).collect()
+    let is_match = |found: &ConflictRef| matches(log, calendars, actor, query, &found.conflict);
+    found.into_iter().filter(is_match).take(limit).collect()
+}
+
+/// Like [`select`] for one slice.
+pub(crate) fn scan(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    ScanConflicts { query, before, from }: ScanConflicts,
+    now: i64,
+) -> ConflictSlice {
+    let (found, next) = conflicts::slice(log, calendars, from.0, now);
+    let conflicts = (found.into_iter())
+        .map(|conflict| ConflictRef { id: indexed_id(log, calendars, &conflict), conflict })
+        .filter(|found| found.id > query.after && before.as_ref().is_none_or(|id| found.id < *id))
+        .filter(|found| matches(log, calendars, actor, &query, &found.conflict));
+    ConflictSlice { conflicts: conflicts.collect(), next: next.map(ConflictCursor) }
 }
 
 /// Describes those of the selected conflicts that are still open. Bookings must be refreshed.
@@ -82,17 +118,18 @@ pub(crate) fn describe(
         .collect()
 }
 
-/// The open conflicts, except those within other users' private events.
-fn visible<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    actor: &'a Actor,
-    now: i64,
-) -> impl Iterator<Item = Conflict> + 'a {
-    conflicts::open(log, calendars, now)
-        .filter(move |conflict| is_visible(log, calendars, actor, conflict))
+fn matches(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    query: &ConflictsQuery,
+    conflict: &Conflict,
+) -> bool {
+    query.to_decide.is_none_or(|wanted| wanted == can_decide(log, calendars, actor, conflict))
+        && is_visible(log, calendars, actor, conflict)
 }
 
+/// Conflicts within other users' private events are hidden.
 fn is_visible(
     log: &Replica,
     calendars: &CalendarState,
@@ -171,7 +208,9 @@ pub(crate) fn view(
         ),
         Conflict::Fork { log: forked, seq } => fork(log, forked, *seq),
     };
-    view.id = id(log, calendars, conflict);
+    if view.id.is_empty() {
+        view.id = id(log, calendars, conflict);
+    }
     view.values.truncate(VALUES_MAX);
     if view.kind == ConflictKind::Field {
         view.choices.truncate(VALUES_MAX);

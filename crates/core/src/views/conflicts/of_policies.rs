@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::of_events::base;
+use super::policy_id;
 use crate::approvals::What;
 use crate::error::Object;
 use crate::events::event::{self, Flat, Leaf};
@@ -48,6 +49,7 @@ pub(super) fn contested(
         values.push(conflict_value(log, at, Value::Null, &label));
     }
     Some(ConflictView {
+        id: policy_id(uid, &policy.version),
         values,
         choices: choices(&policy),
         ..base(log, calendars, uid, kind, problem.into())
