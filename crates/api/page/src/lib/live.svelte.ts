@@ -62,11 +62,12 @@ class Live {
   #open() {
     clearTimeout(this.#retry);
     this.#source?.close();
-    const source = new EventSource('/v1/stream');
+    const source = new EventSource('/v1/stream?entries_only=true');
     this.#source = source;
     source.onopen = () => {
       // The stream goes on where it was, unless it is a new one.
-      if (this.state === 'lost') this.#tell({ ...nothing(), whole: true });
+      // Conflicts are also read again after the first connection, because one may have opened just before it.
+      this.#tell({ ...nothing(), whole: this.state === 'lost' });
       this.state = 'live';
     };
     source.onerror = () => this.#lost();
@@ -74,7 +75,6 @@ class Live {
       const entry = JSON.parse((message as MessageEvent<string>).data) as { uids: string[] };
       this.#tell({ ...nothing(), entries: 1, uids: new Set(entry.uids) });
     });
-    source.addEventListener('conflicts', () => this.#tell(nothing()));
   }
 
   #lost() {
