@@ -122,10 +122,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "http services yielding",
+            "http readers services yielding",
             "node doctor",
             "handle",
-            "batches piecewise",
+            "batches piecewise slices",
             "listing",
             "access",
             "state",

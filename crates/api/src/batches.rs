@@ -1,14 +1,11 @@
-//! Lists that need the core's state, built in batches so that no write waits long for them.
-//!
-//! Policies and reports are read from snapshots. Conflicts and erasures are described by the core, a few per command.
+//! Lists of policies and reports, read from snapshots in batches so that memory use stays bounded.
 
 use std::io;
 use std::sync::Arc;
 
-use axum::body::{Body, Bytes};
+use axum::body::Body;
 use fasti_core::command::{
-    AsOf, ConflictView, ConflictsQuery, DescribeConflicts, ErasureSlice, ErasureView, PolicyRange,
-    PolicyReport, PolicyView, ReadPlan, ReadScope, ReportView, SelectConflicts,
+    AsOf, PolicyRange, PolicyReport, PolicyView, ReadPlan, ReadScope, ReportView,
 };
 use fasti_core::{CommandError, Disk};
 use futures::stream::{self, StreamExt as _};
@@ -16,12 +13,7 @@ use serde::Serialize;
 
 use crate::Handle;
 use crate::handle::PERSON;
-
-/// The number of items that the core describes in one command. Each takes up to about 0.5 ms.
-const ITEMS_PER_COMMAND: usize = 2;
-
-/// Responses are compressed on the thread that also serves writes, so it yields after this many bytes.
-const CHUNK_BYTES: usize = 16 * 1024;
+use crate::http::chunks;
 
 /// A list with one item for each policy.
 pub(crate) trait Source: Send + 'static {
@@ -165,12 +157,7 @@ impl<S: Source> Cursor<S> {
             let piece = writer.piece(&array?, &cursor);
             Ok::<_, io::Error>(Some((piece, (handle, person, cursor, writer))))
         });
-        let chunks =
-            stream::iter([Ok(start)]).chain(later).flat_map(|piece| stream::iter(chunks(piece)));
-        Ok(Body::from_stream(chunks.then(async |chunk| {
-            tokio::task::yield_now().await;
-            chunk
-        })))
+        Ok(chunks::yielding(stream::iter([Ok(start)]).chain(later)))
     }
 }
 
@@ -194,44 +181,5 @@ impl ListWriter {
             None => format!("]{fields}}}"),
         };
         [comma, items, end.as_bytes()].concat()
-    }
-}
-
-fn chunks(piece: io::Result<Vec<u8>>) -> Vec<io::Result<Bytes>> {
-    match piece.map(Bytes::from) {
-        Ok(bytes) => bytes.chunks(CHUNK_BYTES).map(|chunk| Ok(bytes.slice_ref(chunk))).collect(),
-        Err(error) => vec![Err(error)],
-    }
-}
-
-/// A page of open conflicts, and the ID after which the next page starts.
-pub(crate) async fn conflicts(
-    handle: &Handle,
-    query: ConflictsQuery,
-    limit: usize,
-) -> Result<(Vec<ConflictView>, Option<String>), CommandError> {
-    let mut selected = handle.ask_in_turn(SelectConflicts { query, limit: limit + 1 }).await?;
-    let has_more = selected.len() > limit;
-    selected.truncate(limit);
-    let mut page = Vec::new();
-    for some in selected.chunks(ITEMS_PER_COMMAND) {
-        page.extend(handle.ask_in_turn(DescribeConflicts { conflicts: some.to_vec() }).await?);
-    }
-    ConflictView::sort(&mut page);
-    Ok((page, selected.pop().filter(|_| has_more).map(|last| last.id)))
-}
-
-/// All erasures, oldest first.
-pub(crate) async fn erasures(handle: &Handle) -> Result<Vec<ErasureView>, CommandError> {
-    let mut all = Vec::new();
-    loop {
-        let some =
-            handle.ask_in_turn(ErasureSlice { skip: all.len(), limit: ITEMS_PER_COMMAND }).await?;
-        let is_last = some.len() < ITEMS_PER_COMMAND;
-        all.extend(some);
-        if is_last {
-            all.sort_by_key(|erasure| (erasure.by.time, erasure.by.entry));
-            return Ok(all);
-        }
     }
 }

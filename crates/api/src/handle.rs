@@ -10,8 +10,10 @@ use fasti_core::reader::{RecordsIndex, SearchIndex};
 use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Disk, Reader, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, broadcast, mpsc, oneshot};
+use tokio::task::JoinSet;
 
 use crate::node::Node;
+use crate::readers::{Pool, ReaderThreads};
 use crate::services::{Services, Storage};
 use crate::yielding::YieldingDisk;
 
@@ -27,9 +29,12 @@ const REQUESTS_MAX: usize = 1024;
 /// Batches that a follower may lag before it has to read changes from the disk: a few seconds under load.
 const BATCHES_MAX: usize = 1024;
 
-/// Readers of the disk at a time. More than an office's machine has processors, so that none waits for another's disk; few
-/// enough that the core gets its turn, and that their answers fit into memory.
-const READERS_MAX: usize = 8;
+/// The kinds of lists that [`Handle::in_turn`] queues separately.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LongList {
+    Conflicts,
+    Bookings,
+}
 
 /// A command on its way to the core.
 #[derive(Debug)]
@@ -55,10 +60,10 @@ pub struct CoreEnd {
 pub struct Handle {
     requests: mpsc::Sender<Request>,
     appended: broadcast::WeakSender<Arc<[Appended]>>,
-    readers: Arc<Semaphore>,
-    long_lists: Arc<Semaphore>,
-    /// One permit, so that batches of policies leave the other readers and a processor free.
-    long_reads: Arc<Semaphore>,
+    short_reads: Pool,
+    long_reads: Pool,
+    conflict_lists: Arc<Semaphore>,
+    booking_lists: Arc<Semaphore>,
     search_index: Arc<Mutex<SearchIndex>>,
     records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
@@ -75,18 +80,28 @@ impl Handle {
         let services = Arc::new(services);
         let (request_sender, requests) = mpsc::channel(REQUESTS_MAX);
         let appended = broadcast::Sender::new(BATCHES_MAX);
-        let readers = Arc::new(Semaphore::new(READERS_MAX));
         let handle = Self {
             requests: request_sender,
             appended: appended.downgrade(),
-            readers,
-            long_lists: Arc::new(Semaphore::new(1)),
-            long_reads: Arc::new(Semaphore::new(1)),
+            short_reads: Pool::short(None),
+            long_reads: Pool::long(None),
+            conflict_lists: Arc::new(Semaphore::new(1)),
+            booking_lists: Arc::new(Semaphore::new(1)),
             search_index: Arc::default(),
             records_index: Arc::default(),
             services,
         };
         (handle, CoreEnd { requests, appended })
+    }
+
+    /// Reads on these threads instead of the blocking pool of the caller's runtime.
+    #[must_use]
+    pub fn with_reader_threads(self, threads: &ReaderThreads) -> Self {
+        Self {
+            short_reads: Pool::short(Some(threads)),
+            long_reads: Pool::long(Some(threads)),
+            ..self
+        }
     }
 
     /// Reads the disk as it is now, on a thread that may take its time: whoever reads waits for no writer, and no writer for
@@ -102,9 +117,33 @@ impl Handle {
         T: Send + 'static,
         E: From<CommandError> + Send + 'static,
     {
+        self.read_in(&self.short_reads, read).await
+    }
+
+    /// Like [`Self::read`], for a read that may occupy a processor for a long time.
+    pub(crate) async fn read_long<T, E>(
+        &self,
+        read: impl FnOnce(Reader<'_>) -> Result<T, E> + Send + 'static,
+    ) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<CommandError> + Send + 'static,
+    {
+        self.read_in(&self.long_reads, read).await
+    }
+
+    async fn read_in<T, E>(
+        &self,
+        pool: &Pool,
+        read: impl FnOnce(Reader<'_>) -> Result<T, E> + Send + 'static,
+    ) -> Result<T, E>
+    where
+        T: Send + 'static,
+        E: From<CommandError> + Send + 'static,
+    {
         let storage = Arc::clone(&self.services.storage);
         let user = PERSON.try_with(|person| person.name.clone()).unwrap_or_default();
-        let reading = self.aside(move || {
+        let reading = pool.turn().await.run(move || {
             let disk = snapshot(&*storage)?;
             read(Reader(&Reader(&*disk).for_user(&user).map_err(CommandError::from)?))
         });
@@ -129,13 +168,18 @@ impl Handle {
     ) -> Result<T, CommandError> {
         let handle = self.clone();
         detached(async move {
-            let _turn = match scope {
+            // A long read is planned in its turn, so that few plans wait in memory.
+            let long_turn = match scope {
                 ReadScope::One(_) => None,
-                ReadScope::Range(_) => Some(handle.long_reads.acquire().await),
+                ReadScope::Range(_) => Some(handle.long_reads.turn().await),
             };
             let plan = handle.ask(PlanRead { scope }).await?;
             let storage = Arc::clone(&handle.services.storage);
-            handle.aside(move || read(&plan, &snapshot(&*storage)?)).await?
+            let work = move || read(&plan, &snapshot(&*storage)?);
+            match long_turn {
+                Some(turn) => turn.run(work).await?,
+                None => handle.aside(work).await?,
+            }
         })
         .await
     }
@@ -145,14 +189,7 @@ impl Handle {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, CommandError> {
-        let turn = Arc::clone(&self.readers).acquire_owned().await;
-        let working = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
-            work()
-        });
-        working.await.map_err(|error| {
-            CommandError::Unavailable(format!("a read failed unexpectedly: {error}"))
-        })
+        self.short_reads.turn().await.run(work).await
     }
 
     /// Asks the core on behalf of the person whose request is being answered, waiting for room in its queue if need be.
@@ -163,16 +200,19 @@ impl Handle {
         R::from_reply(answered(self.send(request.into()).await?).await)
     }
 
-    /// Like [`Self::ask`], for one part of a long list. The core gets one such request at a time, so a write waits for at
-    /// most one of them.
-    pub(crate) async fn ask_in_turn<R>(&self, request: R) -> Result<R::Answer, CommandError>
-    where
-        R: command::Request<Answer: Send> + Send + 'static,
-    {
-        let handle = self.clone();
+    /// Collects one list of a kind at a time, which bounds the memory of unfinished responses.
+    pub(crate) async fn in_turn<T: Send + 'static>(
+        &self,
+        list: LongList,
+        collect: impl Future<Output = Result<T, CommandError>> + Send + 'static,
+    ) -> Result<T, CommandError> {
+        let turns = Arc::clone(match list {
+            LongList::Conflicts => &self.conflict_lists,
+            LongList::Bookings => &self.booking_lists,
+        });
         detached(async move {
-            let _turn = handle.long_lists.acquire().await;
-            handle.ask(request).await
+            let _turn = turns.acquire().await;
+            collect.await
         })
         .await
     }
@@ -248,11 +288,14 @@ impl Handle {
 async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, CommandError>> + Send + 'static,
 ) -> Result<T, CommandError> {
-    let task = match PERSON.try_with(Arc::clone) {
-        Ok(person) => tokio::spawn(PERSON.scope(person, work)),
-        Err(_) => tokio::spawn(work),
+    // Dropping the set cancels the work when its client disconnects.
+    let mut task = JoinSet::new();
+    match PERSON.try_with(Arc::clone) {
+        Ok(person) => task.spawn(PERSON.scope(person, work)),
+        Err(_) => task.spawn(work),
     };
-    task.await.map_err(|error| {
+    let result = task.join_next().await.expect("the set has a task");
+    result.map_err(|error| {
         CommandError::Unavailable(format!("a read failed unexpectedly: {error}"))
     })?
 }

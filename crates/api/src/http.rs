@@ -2,6 +2,7 @@
 
 pub(crate) mod attachments;
 pub(crate) mod body;
+pub(crate) mod chunks;
 pub(crate) mod compression;
 pub(crate) mod conditions;
 pub(crate) mod extract;

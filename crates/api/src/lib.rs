@@ -13,8 +13,8 @@
 //! | `server`, `routes` | connections with their limits; which path leads where, and who may go there |
 //! | `guard`, `access` | who asks, and what foreign pages may not do; people, sessions, feeds |
 //! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
-//! | `http`, `listing`, `batches`, `piecewise`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
-//! | `handle`, `state` | the way to the node |
+//! | `http`, `listing`, `batches`, `slices`, `piecewise`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
+//! | `handle`, `readers`, `state` | the way to the node |
 //! | [`services`], `node` | the traits that the node implements, one per job; the combined trait of release 0.1 |
 
 mod access;
@@ -29,9 +29,11 @@ mod node;
 mod openapi;
 mod page;
 mod piecewise;
+mod readers;
 mod routes;
 mod server;
 pub mod services;
+mod slices;
 mod state;
 #[cfg(feature = "testing")]
 pub mod testing;
@@ -44,6 +46,7 @@ pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
 pub use node::{Checked, Node, Tested};
+pub use readers::ReaderThreads;
 pub use routes::openapi_description;
 #[cfg(feature = "testing")]
 pub use server::respond;

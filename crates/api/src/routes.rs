@@ -264,6 +264,7 @@ pub(crate) fn router(app: AppState) -> Router {
         .layer(from_fn(attachments::omit_on_request))
         .layer(from_fn_with_state(app.clone(), browser::guard))
         .layer(from_fn_with_state(app.clone(), audit_log::write))
+        .layer(from_fn(crate::http::compression::in_chunks))
         .layer(crate::http::compression::layer())
         .with_state(app)
 }

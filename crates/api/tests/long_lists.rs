@@ -101,7 +101,7 @@ fn the_list_of_policies_is_complete_or_paged() {
 #[test]
 fn large_responses_are_compressed_on_request() {
     let node = TestNode::start();
-    publish(&node, 50);
+    publish(&node, 200);
     let fetch = |path: &str| {
         let request = agent().get(format!("http://{}{path}", node.address));
         let token = format!("Bearer {}", TestNode::TOKEN);
@@ -118,4 +118,15 @@ fn large_responses_are_compressed_on_request() {
     for path in ["/v1/members", "/v1/stream"] {
         assert!(!fetch(path).headers().contains_key("content-encoding"), "{path}");
     }
+}
+
+#[test]
+fn a_large_response_keeps_its_length_without_a_common_encoding() {
+    let node = TestNode::start();
+    publish(&node, 200);
+    let plain = send(&node, "GET /v1/events", &[], "");
+    assert!(plain.text.len() > 32 * 1024);
+    let got = send(&node, "GET /v1/events", &[("accept-encoding", "br")], "");
+    assert_eq!(got.header("content-length"), plain.text.len().to_string());
+    assert_eq!(got.text, plain.text);
 }

@@ -19,5 +19,6 @@ mod retries;
 mod search;
 mod sessions;
 mod sign_on;
+mod slices;
 mod stream;
 mod unread_bodies;

@@ -23,6 +23,7 @@ mod node;
 mod notices;
 mod open;
 mod renewal;
+mod requests;
 mod services;
 mod successor;
 mod system_log;

@@ -1,9 +1,18 @@
 //! Compresses large responses for clients that accept gzip.
 
+use std::io;
+
+use axum::body::HttpBody as _;
+use axum::extract::Request;
 use axum::http::{Extensions, HeaderMap, StatusCode, Version, header};
+use axum::middleware::Next;
+use axum::response::Response;
+use futures::TryStreamExt as _;
 use tower_http::CompressionLevel;
 use tower_http::compression::predicate::SizeAbove;
 use tower_http::compression::{CompressionLayer, Predicate};
+
+use super::chunks::{self, CHUNK_BYTES};
 
 /// Responses that hold a secret are smaller, so their compressed size cannot reveal it.
 const BYTES_MIN: u64 = 8 * 1024;
@@ -15,6 +24,27 @@ const MEDIA_TYPES: [&str; 5] =
 pub(crate) fn layer() -> CompressionLayer<impl Predicate + Send + Sync> {
     let when = SizeAbove::new(BYTES_MIN).and(is_compressible);
     CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(when)
+}
+
+/// Runs inside [`layer`], so that a large body is not compressed in one go. Streamed bodies arrive in parts already.
+pub(crate) async fn in_chunks(request: Request, next: Next) -> Response {
+    let may_compress = request.headers().contains_key(header::ACCEPT_ENCODING);
+    let mut response = next.run(request).await;
+    let length = response.body().size_hint().exact();
+    let Some(length) = length.filter(|length| may_compress && *length > CHUNK_BYTES as u64) else {
+        return response;
+    };
+    if !is_compressible(
+        response.status(),
+        response.version(),
+        response.headers(),
+        response.extensions(),
+    ) {
+        return response;
+    }
+    // Compression removes this header. It stays for a client that accepts only other encodings.
+    response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    response.map(|body| chunks::yielding(body.into_data_stream().map_err(io::Error::other)))
 }
 
 /// A strong ETag identifies exact bytes, and clients send it back in `If-Match`.

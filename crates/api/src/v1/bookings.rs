@@ -17,7 +17,8 @@ use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
-use crate::http::response::Created;
+use crate::http::response::{Created, Rendered};
+use crate::slices;
 use crate::state::AppState;
 use crate::v1::events::random_uid;
 use crate::v1::idempotency::Idempotent;
@@ -297,7 +298,7 @@ pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[
 pub(crate) async fn list(
     State(app): State<AppState>,
     Query(asked): Query<ListQuery>,
-) -> Result<Json<BookingPage>, Problem> {
+) -> Result<Rendered<Json<BookingPage>>, Problem> {
     let limit = asked.limit.unwrap_or(BOOKINGS);
     if !(1..=BOOKINGS).contains(&limit) {
         return Err(Problem::malformed(format!("limit must be from 1 to {BOOKINGS}")));
@@ -312,9 +313,9 @@ pub(crate) async fn list(
         limit,
         after: asked.after,
     };
-    let (bookings, more) = app.handle.ask(query).await?;
+    let (bookings, more) = slices::bookings(&app.handle, query).await?;
     let next = bookings.last().filter(|_| more).map(BookingView::cursor);
-    Ok(Json(BookingPage { bookings, more, next }))
+    Ok(app.handle.aside(move || Rendered::new(Json(BookingPage { bookings, more, next }))).await?)
 }
 
 pub(crate) const BOOK: Doc = Doc::new("book", "Book a resource for an event")

@@ -8,7 +8,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::batches;
 use crate::guard::audit::{self, Did};
 use crate::http::body;
 use crate::http::extract::{Id, Query};
@@ -16,6 +15,8 @@ use crate::http::json::JsonObject;
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::Problem;
+use crate::http::response::Rendered;
+use crate::slices;
 use crate::state::AppState;
 use crate::v1::events::{self, WriteResult};
 
@@ -51,11 +52,11 @@ pub(crate) const LIST: Doc = Doc::new("listConflicts", "List open conflicts");
 pub(crate) async fn list(
     State(app): State<AppState>,
     Query(ListQuery { to_decide, after, limit }): Query<ListQuery>,
-) -> Result<Json<ConflictPage>, Problem> {
+) -> Result<Rendered<Json<ConflictPage>>, Problem> {
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?.unwrap_or(CONFLICTS_AT_ONCE);
     let query = ConflictsQuery { to_decide, after };
-    let (conflicts, next) = batches::conflicts(&app.handle, query, limit).await?;
-    Ok(Json(ConflictPage { conflicts, next }))
+    let (conflicts, next) = slices::conflicts(&app.handle, query, limit).await?;
+    Ok(app.handle.aside(move || Rendered::new(Json(ConflictPage { conflicts, next }))).await?)
 }
 
 #[derive(Deserialize, JsonSchema)]

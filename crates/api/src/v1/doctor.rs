@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use fasti_core::command::{Status, SubscriptionView, Subscriptions};
+use fasti_core::command::{SubscriptionView, Subscriptions};
 use fasti_core::outbox::Target;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -13,6 +13,7 @@ use serde::Serialize;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::slices;
 use crate::state::AppState;
 
 #[derive(Serialize, JsonSchema)]
@@ -43,7 +44,7 @@ pub(crate) async fn diagnose(State(app): State<AppState>) -> Result<Json<Diagnos
         schedule: services.backups.schedule(),
         not_admitted: services.health.not_admitted(),
         is_catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
-        status: app.handle.ask(Status).await.map_err(|error| error.to_string()),
+        status: slices::status(&app.handle).await.map_err(|error| error.to_string()),
         subscriptions: subscriptions.into_iter().map(with_read_error).collect(),
         client_certificates,
         now: Timestamp::now().as_millisecond(),

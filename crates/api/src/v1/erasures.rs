@@ -11,13 +11,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::batches;
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
+use crate::slices;
 use crate::state::AppState;
 use crate::v1::idempotency::KeyHeader;
 
@@ -58,7 +58,7 @@ pub(crate) async fn list(
     State(app): State<AppState>,
     paging: Paging,
 ) -> Result<Json<ErasureList>, Problem> {
-    let all = batches::erasures(&app.handle).await?;
+    let all = slices::erasures(&app.handle).await?;
     let (erasures, next) =
         paging.page(all, |erasure| time_key(erasure.by.time, erasure.by.entry))?;
     let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };

@@ -132,7 +132,7 @@ async fn expanded(
     if !(1..=OCCURRENCES_MAX).contains(&query.limit) {
         return Err(Problem::malformed(format!("limit must be from 1 to {OCCURRENCES_MAX}")));
     }
-    let version = asked.version.unwrap_or_default();
+    let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
     let read = move |reader: Reader<'_>| {
         let selected = reader.with_only_mine(asked.mine);
         let mut agenda = Reader(&selected).agenda_in(&query, version)?;
@@ -143,7 +143,15 @@ async fn expanded(
         }
         Ok(Rendered::new(Json(agenda)))
     };
-    app.handle.read(read).await.map(ListResponse::Agenda)
+    let agenda =
+        if is_long { app.handle.read_long(read).await } else { app.handle.read(read).await };
+    agenda.map(ListResponse::Agenda)
+}
+
+/// Whether a range is longer than the week that most pages show. A day's allowance covers inclusive ends.
+fn exceeds_a_week(query: &AgendaQuery) -> bool {
+    let [from, to] = [&query.from, &query.to].map(|text| text.parse::<DateTime>().ok());
+    from.zip(to).is_some_and(|(from, to)| to.duration_since(from).as_hours() > 8 * 24)
 }
 
 /// What happens in a range, as much as can be asked for at once.

@@ -5,8 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use axum::extract::State;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, Status,
-    StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, StatusView,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -23,6 +22,7 @@ use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, NoContent};
+use crate::slices;
 use crate::state::AppState;
 
 /// A day: a ticket is a key, and keys that lie around get lost.
@@ -229,7 +229,7 @@ pub(crate) async fn status(
         Some(policy) => Some(app.handle.ask(Reach { policy }).await?),
     };
     Ok(Json(NodeStatus {
-        core: app.handle.ask(Status).await?,
+        core: slices::status(&app.handle).await?,
         not_admitted: app.handle.services().health.not_admitted(),
         not_ready: app.handle.services().health.unready(),
         // Status must keep working when the disk does not.

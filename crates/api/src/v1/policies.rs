@@ -105,7 +105,7 @@ async fn in_range(
     let (uids, next) = paging.page(uids, String::clone)?;
     let mut policies = Vec::new();
     for policy in uids {
-        match app.handle.ask_in_turn(Policy { policy }).await {
+        match app.handle.ask(Policy { policy }).await {
             Ok(policy) => policies.push(policy),
             Err(CommandError::UnknownPolicy(_)) => {}
             Err(error) => return Err(error.into()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use fasti_core::command::{Status, StatusView, SubscriptionView, Subscriptions};
+use fasti_core::command::{StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions};
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
@@ -13,6 +13,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{PlainText, Prometheus};
 use crate::services::Targets;
+use crate::slices;
 use crate::state::AppState;
 use crate::{Metric, MetricKind};
 
@@ -30,7 +31,7 @@ pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve
 
 pub(crate) async fn ready(State(app): State<AppState>) -> Result<PlainText, Problem> {
     // A busy core is ready as well. The request also makes the engine notice a failed disk.
-    let status = tokio::time::timeout(PATIENCE, app.handle.ask(Status)).await;
+    let status = tokio::time::timeout(PATIENCE, app.handle.ask(StatusWithoutConflicts)).await;
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
@@ -51,7 +52,7 @@ pub(crate) const METRICS: Doc = Doc::new("readMetrics", "Get Prometheus metrics"
 pub(crate) async fn metrics(State(app): State<AppState>) -> Prometheus {
     let mut metrics = app.handle.services().health.metrics();
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
-    if let Ok(status) = app.handle.ask(Status).await {
+    if let Ok(status) = slices::status(&app.handle).await {
         metrics.extend(of_network(&status));
     }
     if let Ok(all) = app.handle.ask(Subscriptions).await {

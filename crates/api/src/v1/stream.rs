@@ -34,13 +34,13 @@ use tokio::time::Instant;
 
 use crate::Handle;
 use crate::access::sessions::SessionId;
-use crate::batches;
 use crate::guard::auth::Caller;
 use crate::handle::PERSON;
 use crate::http::extract::Query;
 use crate::http::operation::{Doc, Input, Operation, Output, Success};
 use crate::http::problem::Problem;
 use crate::http::response::unstructured;
+use crate::slices;
 use crate::state::AppState;
 use crate::v1::changes::Change;
 use crate::v1::me;
@@ -325,7 +325,7 @@ impl Follower {
     async fn tell_conflicts(&mut self) -> Result<(), CommandError> {
         self.conflicts_due = None;
         let asked = ConflictsQuery { to_decide: Some(true), ..ConflictsQuery::default() };
-        let (conflicts, _) = batches::conflicts(&self.handle, asked, CONFLICTS_AT_ONCE).await?;
+        let (conflicts, _) = slices::conflicts(&self.handle, asked, CONFLICTS_AT_ONCE).await?;
         let open: Vec<&str> = conflicts.iter().map(|it| it.id.as_str()).collect();
         let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
         let changed: Vec<&ConflictView> = conflicts.iter().filter(is_new).collect();

@@ -22,6 +22,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::effects::{Callers, EffectRunner};
 use super::joins::{self, Protocol};
 use super::membership::Membership;
+use super::requests::Requests;
 use super::services::NodeServices;
 use crate::folder::host;
 
@@ -71,7 +72,7 @@ pub(crate) struct Io {
     pub(crate) store: Arc<Store>,
     pub(crate) services: Arc<NodeServices>,
     pub(crate) runtime: tokio::runtime::Handle,
-    pub(crate) requests: mpsc::Receiver<Request>,
+    pub(crate) requests: Requests,
     pub(crate) events: mpsc::Receiver<net::Event>,
     /// What came of deliveries, never more than are under way; and what was read.
     pub(crate) reports: mpsc::UnboundedReceiver<Report>,
@@ -138,11 +139,22 @@ impl Engine {
         let runtime = self.io.runtime.clone();
         let mut going = true;
         while going {
-            let wakeup = self.try_next().unwrap_or_else(|| {
+            let mut first = self.try_next();
+            if first.is_none() && !self.io.requests.has_queries() {
                 let due = self.io.clock.at(self.core.next_due().0);
-                runtime.block_on(self.next(due))
-            });
-            let result = self.turn(wakeup, &mut going);
+                first = Some(runtime.block_on(self.next(due)));
+            }
+            let (mut inputs, mut result) = (1, Ok(()));
+            if let Some(first) = first {
+                result = self.turn(|engine| inputs = engine.take_all(first, &mut going));
+            }
+            // Queries get their own step, so they delay no commit. One for each input keeps them moving under any load.
+            if result.is_ok() && self.io.requests.has_queries() {
+                let limit = if going { inputs } else { usize::MAX };
+                result = self.turn(|engine| engine.take_queries(limit));
+                // Otherwise a stream of queries keeps the processor from the thread that receives the next write.
+                std::thread::yield_now();
+            }
             // This makes a starting node ready. Before its first step, the network would refuse every ticket.
             self.io.services.addresses.set_own(&self.addresses);
             if let Err(error) = result
@@ -156,20 +168,35 @@ impl Engine {
     /// One step: what happened, what waits beside it, and what follows. Whatever fails on the way, a panic
     /// included, has told nobody anything that is not on the disk: so the core is opened again from there, and whoever
     /// sent what it failed at harms only who waited in the same step.
-    fn turn(&mut self, first: Wakeup, going: &mut bool) -> Result<(), Failure> {
+    fn turn(&mut self, take: impl FnOnce(&mut Self)) -> Result<(), Failure> {
         let work = || {
-            *going = self.take(first);
-            for _ in 1..INPUTS_PER_STEP {
-                if !*going || self.core.unstored() >= WRITES_PER_STEP {
-                    break;
-                }
-                let Some(wakeup) = self.try_next() else { break };
-                *going = self.take(wakeup);
-            }
+            take(self);
             self.io.services.faults.panic_if_requested();
             self.step()
         };
         catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Failure::Panic))
+    }
+
+    /// Takes an input and those that wait behind it, except queries. Returns their number.
+    fn take_all(&mut self, first: Wakeup, going: &mut bool) -> usize {
+        *going = self.take(first);
+        let mut inputs = 1;
+        while *going
+            && inputs < INPUTS_PER_STEP
+            && self.core.unstored() < WRITES_PER_STEP
+            && let Some(wakeup) = self.try_next()
+        {
+            *going = self.take(wakeup);
+            inputs += 1;
+        }
+        inputs
+    }
+
+    fn take_queries(&mut self, limit: usize) {
+        for _ in 0..limit {
+            let Some(Request { command, reply }) = self.io.requests.pop_query() else { return };
+            self.ask(command, reply);
+        }
     }
 
     async fn next(&mut self, due: tokio::time::Instant) -> Wakeup {
@@ -190,7 +217,7 @@ impl Engine {
         self.quiet_until.is_some()
     }
 
-    /// What waits already, by turns: nothing can keep the others waiting for ever.
+    /// What waits already, by turns: nothing can keep the others waiting for ever. Queries are set aside.
     fn try_next(&mut self) -> Option<Wakeup> {
         let quiet = self.is_quiet();
         let Io { events, requests, reports, .. } = &mut self.io;
@@ -198,7 +225,7 @@ impl Engine {
         (0..3).find_map(|at| match (self.turn + at) % 3 {
             0 if quiet => None,
             0 => events.try_recv().ok().map(Wakeup::Event),
-            1 => requests.try_recv().ok().map(Wakeup::Request),
+            1 => requests.try_recv_write().map(Wakeup::Request),
             _ => reports.try_recv().ok().map(Wakeup::Report),
         })
     }

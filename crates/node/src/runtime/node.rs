@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_api::Handle;
+use fasti_api::{Handle, ReaderThreads};
 use fasti_core::entry::Signer;
 use fasti_core::{Disk, NetworkId};
 use fasti_delivery::{Deliverer, Reach};
@@ -20,6 +20,7 @@ use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
+use super::requests::Requests;
 use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
 use super::{keeper, notices, successor};
@@ -67,15 +68,18 @@ fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
         .enable_all()
         .on_thread_start(lower_thread_priority)
         .build();
-    let runtime = match runtime {
-        Ok(runtime) => runtime,
+    let threads =
+        runtime.and_then(|runtime| Ok((runtime, ReaderThreads::new(lower_thread_priority)?)));
+    let (runtime, readers) = match threads {
+        Ok(threads) => threads,
         Err(error) => return drop(ready.send(Err(StartError::System(error)))),
     };
-    let (parts, http) = match runtime.block_on(start(config)) {
+    let (parts, http) = match runtime.block_on(start(config, &readers)) {
         Ok(started) => started,
         Err(error) => {
             // The network's task may still hold a port.
             runtime.shutdown_timeout(BLOCKING_TASKS_TIMEOUT);
+            readers.shut_down(BLOCKING_TASKS_TIMEOUT);
             return drop(ready.send(Err(error)));
         }
     };
@@ -92,17 +96,21 @@ fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
     }));
     let result = runtime.block_on(parts.serve(http, stop_requested));
     runtime.shutdown_timeout(BLOCKING_TASKS_TIMEOUT);
+    readers.shut_down(BLOCKING_TASKS_TIMEOUT);
     tracing::info!("stopped");
     stopped.send_replace(Some(result));
 }
 
 /// Starts all parts and background tasks. After a failure, no thread is left running.
-async fn start(mut config: Config) -> Result<(Parts, Option<HttpServer>), StartError> {
+async fn start(
+    mut config: Config,
+    readers: &ReaderThreads,
+) -> Result<(Parts, Option<HttpServer>), StartError> {
     let _starting = startup::mark(&config.dir);
     let opened = open::open(&config.dir, config.cache_bytes)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, &config.dir));
     let mut http = http.transpose()?;
-    let mut parts = Parts::start(&config, opened).await?;
+    let mut parts = Parts::start(&config, opened, readers).await?;
     match parts.become_ready(config, http.as_mut()).await {
         Ok(()) => Ok((parts, http)),
         Err(error) => {
@@ -127,7 +135,11 @@ struct Parts {
 
 impl Parts {
     /// Starts the network and the engine.
-    async fn start(config: &Config, opened: Opened) -> Result<Self, StartError> {
+    async fn start(
+        config: &Config,
+        opened: Opened,
+        readers: &ReaderThreads,
+    ) -> Result<Self, StartError> {
         let Opened { store, seed, clock, core } = opened;
         let signer = Signer::from_seed(&seed);
         let mut net_config = net::Config::new(*seed);
@@ -146,6 +158,7 @@ impl Parts {
             NodeServices::new(&store, &network, deliverer.clone(), audit, config.allow_faults)?;
         let services = Arc::new(services);
         let (handle, core_end) = Handle::with_services(services.for_api());
+        let handle = handle.with_reader_threads(readers);
         let runtime = tokio::runtime::Handle::current();
         let effects = EffectRunner {
             services: Arc::clone(&services),
@@ -162,7 +175,7 @@ impl Parts {
             store: Arc::clone(&store),
             services: Arc::clone(&services),
             runtime,
-            requests: core_end.requests,
+            requests: Requests::new(core_end.requests),
             reports,
             events,
             effects,
