@@ -23,7 +23,7 @@ use crate::tables::{self, FORMAT, FORMAT_WITH_JOURNAL};
 
 /// Bytes of pages that redb keeps in memory unless more are asked for, of which up to half is for writing: the upper pages
 /// of a million events, and what one of the core's steps changes.
-pub const CACHE_BYTES: usize = 32 * 1024 * 1024;
+pub const CACHE_BYTES: usize = 16 * 1024 * 1024;
 
 /// Opens the database anew each time it is called, with all pages checked or none.
 type Opener = Box<dyn Fn(Check) -> Result<Database, OpenError> + Send + Sync>;
