@@ -10,7 +10,9 @@ use serde_json::{Value, json};
 use crate::large::memory;
 use crate::network::percentiles;
 
-const BROWSERS: usize = 20;
+pub(crate) const BROWSERS: usize = 20;
+/// The longest list that a page loads.
+pub(crate) const APPROVED_POLICIES: &str = "/v1/policies?approved=true";
 /// Enough for a stable p99, which a checkpoint of the journal every few hundred writes would otherwise decide.
 const IDLE_WRITES: usize = 3_000;
 /// Longer than the five seconds between a node's checks for a due compaction.
@@ -50,29 +52,43 @@ fn is_compacting(node: &Node) -> bool {
     node.dir().join("fasti.renewed").exists()
 }
 
-fn write(api: &Api) -> anyhow::Result<Duration> {
+pub(crate) fn write(api: &Api) -> anyhow::Result<Duration> {
     let (began, event) = (Instant::now(), json!({ "start": "2040-01-01T09:00:00" }));
     api.send("POST", "/v1/events", &event).map(|_| began.elapsed())
 }
 
 fn under_load(node: &Node, path: &str) -> anyhow::Result<Value> {
     let api = node.api();
+    let mut times = writes_during(api, Duration::ZERO, || {
+        thread::scope(|scope| {
+            let load = || api.bytes(path).map(drop);
+            let readers: Vec<_> = (0..BROWSERS).map(|_| scope.spawn(load)).collect();
+            readers.into_iter().try_for_each(join)
+        })
+    })?;
+    Ok(json!({ "write_ms": percentiles(&mut times), "peak_rss_bytes": memory(node)?.1 }))
+}
+
+/// Times one write after another, with a pause between them, for as long as a load runs.
+pub(crate) fn writes_during(
+    api: &Api,
+    pause: Duration,
+    load: impl FnOnce() -> anyhow::Result<()>,
+) -> anyhow::Result<Vec<Duration>> {
     let is_done = AtomicBool::new(false);
-    let mut times = thread::scope(|scope| {
+    thread::scope(|scope| {
         let writer = scope.spawn(|| {
             let mut times = vec![write(api)?];
             while !is_done.load(Ordering::Relaxed) {
+                thread::sleep(pause);
                 times.push(write(api)?);
             }
-            anyhow::Ok(times)
+            Ok(times)
         });
-        let load = || api.bytes(path).map(drop);
-        let readers: Vec<_> = (0..BROWSERS).map(|_| scope.spawn(load)).collect();
-        let loaded = readers.into_iter().try_for_each(join);
+        let loaded = load();
         is_done.store(true, Ordering::Relaxed);
         loaded.and(join(writer))
-    })?;
-    Ok(json!({ "write_ms": percentiles(&mut times), "peak_rss_bytes": memory(node)?.1 }))
+    })
 }
 
 /// Waits for a thread, and passes on its panic.

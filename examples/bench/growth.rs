@@ -12,9 +12,10 @@ use jiff::ToSpan as _;
 use jiff::civil::date;
 use serde_json::{Map, Value, json};
 
-use crate::browsers::{self, join};
+use crate::browsers::{self, APPROVED_POLICIES, join};
 use crate::large::memory;
 use crate::network::{percentiles, round};
+use crate::pages;
 
 const ROOMS: u32 = 50;
 /// The smaller size. Each booking is a meeting with six attendees.
@@ -23,8 +24,6 @@ const BOOKINGS: u32 = 5_000;
 const POLICIES: u32 = 500;
 /// Concurrent writers, which share commits.
 const WRITERS: u32 = 48;
-/// The list that every open page loads.
-const APPROVED_POLICIES: &str = "/v1/policies?approved=true";
 
 /// Of each kind: concurrent titles, and two offices that book the same time.
 const CONFLICTS: u32 = 200;
@@ -103,13 +102,17 @@ pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
         let began = Instant::now();
         node.start()?;
         let status = node.api().get("/v1/status")?;
+        let (startup_seconds, rss_bytes) = (round(began.elapsed().as_secs_f64()), memory(node)?.0);
+        let pages = pages::measure(node)?;
+        node.start()?;
         // Peak memory never falls, so the order matters.
         sizes.push(json!({
             "bookings": to * BOOKINGS,
             "policies": to * POLICIES,
             "conflicts": status["conflicts"],
-            "startup_seconds": round(began.elapsed().as_secs_f64()),
-            "rss_bytes": memory(node)?.0,
+            "startup_seconds": startup_seconds,
+            "rss_bytes": rss_bytes,
+            "pages": pages,
             "browsers": browsers::measure(node, APPROVED_POLICIES)?,
             "browsers_on_conflicts": browsers::measure(node, "/v1/conflicts?to_decide=true")?,
             "browsers_on_report": browsers::measure(node, "/v1/report")?,
@@ -174,7 +177,10 @@ pub(crate) fn policies(fasti: &Fasti) -> anyhow::Result<Value> {
     in_parallel(0..10 * POLICIES, |number| approve(node.api(), number))?;
     node.stop()?;
     node.start()?;
+    let pages = pages::measure(node)?;
+    node.start()?;
     Ok(json!({
+        "pages": pages,
         "browsers": browsers::measure(node, APPROVED_POLICIES)?,
         "browsers_on_conflicts": browsers::measure(node, "/v1/conflicts?to_decide=true")?,
         "routes": time_routes(node.api(), &["/readyz", "/metrics", "/v1/status"])?,
@@ -270,7 +276,7 @@ fn book(api: &Api, number: u32) -> anyhow::Result<()> {
         let email = format!("user{}@example.org", (number + seat * 31) % 200);
         (
             seat.to_string(),
-            json!({ "@type": "Participant", "email": email, "roles": { "attendee": true } }),
+            json!({ "@type": "Participant", "email": email, "sendTo": { "imip": format!("mailto:{email}") }, "roles": { "attendee": true } }),
         )
     };
     let mut event = json!({

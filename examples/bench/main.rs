@@ -20,6 +20,7 @@ mod large;
 mod machine;
 mod nats;
 mod network;
+mod pages;
 mod proofs;
 mod traffic;
 
