@@ -12,6 +12,10 @@ use fasti_core::{Disk, DiskError, Table};
 
 const INTERVAL_MICROS: u64 = 200;
 
+/// On a saturated machine, each yield forfeits a time slice, so the next interval grows with the time that a yield took.
+/// It is divided by at least the number of readers per processor. Otherwise they would lengthen each other's intervals.
+const BACKOFF_DIVISOR: u64 = 8;
+
 /// A snapshot whose reader yields between rows.
 pub(crate) struct YieldingDisk {
     snapshot: Arc<dyn Disk>,
@@ -31,8 +35,8 @@ impl YieldingDisk {
         if before >= self.next_yield.load(Ordering::Relaxed) {
             std::thread::yield_now();
             let after = now();
-            // On a saturated machine, each yield forfeits a time slice. This caps the loss at half of the read's time.
-            self.next_yield.store(after + INTERVAL_MICROS.max(after - before), Ordering::Relaxed);
+            let interval = INTERVAL_MICROS.max((after - before) / BACKOFF_DIVISOR);
+            self.next_yield.store(after + interval, Ordering::Relaxed);
         }
     }
 }

@@ -153,7 +153,9 @@ impl Engine {
                 let limit = if going { inputs } else { usize::MAX };
                 result = self.turn(|engine| engine.take_queries(limit));
                 // Otherwise a stream of queries keeps the processor from the thread that receives the next write.
-                std::thread::yield_now();
+                if self.io.requests.has_queries() {
+                    std::thread::yield_now();
+                }
             }
             // This makes a starting node ready. Before its first step, the network would refuse every ticket.
             self.io.services.addresses.set_own(&self.addresses);
