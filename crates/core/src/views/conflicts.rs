@@ -24,6 +24,12 @@ use crate::state::conflicts::Mark;
 /// The limit on the values of one conflict. Only a Byzantine member can cause more.
 const VALUES_MAX: usize = 16;
 
+/// The cost of one slice, in the units of [`conflicts::slice`].
+const SLICE_BUDGET: usize = 400;
+
+/// The same for a count that reads no events, because no user's privacy applies. Monitoring requests those.
+const PLAIN_COUNT_BUDGET: usize = 10 * SLICE_BUDGET;
+
 /// The number of open conflicts, and of those that the actor can decide. Bookings must be refreshed.
 pub(crate) fn count(log: &Replica, calendars: &CalendarState, actor: &Actor, now: i64) -> [u64; 2] {
     tally(log, calendars, actor, conflicts::open(log, calendars, now))
@@ -37,7 +43,8 @@ pub(crate) fn count_slice(
     from: ConflictCursor,
     now: i64,
 ) -> ConflictCounts {
-    let (found, next) = conflicts::slice(log, calendars, from.0, now);
+    let budget = if actor.user_name().is_some() { SLICE_BUDGET } else { PLAIN_COUNT_BUDGET };
+    let (found, next) = conflicts::slice(log, calendars, from.0, budget, now);
     let [open, to_decide] = tally(log, calendars, actor, found.into_iter());
     ConflictCounts { open, to_decide, next: next.map(ConflictCursor) }
 }
@@ -95,7 +102,7 @@ pub(crate) fn scan(
     ScanConflicts { query, before, from }: ScanConflicts,
     now: i64,
 ) -> ConflictSlice {
-    let (found, next) = conflicts::slice(log, calendars, from.0, now);
+    let (found, next) = conflicts::slice(log, calendars, from.0, SLICE_BUDGET, now);
     let conflicts = (found.into_iter())
         .map(|conflict| ConflictRef { id: indexed_id(log, calendars, &conflict), conflict })
         .filter(|found| found.id > query.after && before.as_ref().is_none_or(|id| found.id < *id))

@@ -10,9 +10,6 @@ use crate::state::CalendarState;
 /// How long a displaced booking remains a conflict after its time: 30 days, in seconds.
 const DISPLACED_LISTED: i64 = 30 * 86_400;
 
-/// The total [`cost`] after which a slice ends.
-const SLICE_COST: usize = 400;
-
 /// Where a conflict is in the list. A slice never divides the conflicts of one position.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Position {
@@ -48,16 +45,17 @@ pub(crate) fn open<'a>(
     open_from(log, calendars, Position::default(), now)
 }
 
-/// Some of the open conflicts from a position on, and the position of the rest.
+/// The open conflicts from a position on, until their total [`cost`] reaches `budget`, and the position of the rest.
 pub(crate) fn slice(
     log: &Replica,
     calendars: &CalendarState,
     from: Position,
+    budget: usize,
     now: i64,
 ) -> (Vec<Conflict>, Option<Position>) {
     let (mut found, mut total) = (Vec::new(), 0);
     for conflict in open_from(log, calendars, from, now) {
-        if total >= SLICE_COST {
+        if total >= budget {
             let position = Some(Position::of(&conflict));
             if position != found.last().map(Position::of) {
                 return (found, position);
