@@ -56,6 +56,9 @@ struct Args {
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
     edits: u64,
+    /// The binary that runs the nodes [default: the one built into this benchmark]
+    #[arg(long, value_name = "FASTI")]
+    node: Option<PathBuf>,
     /// Another version's program, to be measured beside this one
     #[arg(long, value_name = "FASTI")]
     beside: Option<PathBuf>,
@@ -126,7 +129,11 @@ fn main() -> ExitCode {
 }
 
 fn compare(args: &Args) -> anyhow::Result<Value> {
-    let figures = measure(args, &Fasti::myself(AS_NODE)?)?;
+    let fasti = match &args.node {
+        Some(program) => Fasti::new(program),
+        None => Fasti::myself(AS_NODE)?,
+    };
+    let figures = measure(args, &fasti)?;
     let Some(beside) = &args.beside else { return Ok(figures) };
     eprintln!("{}:", beside.display());
     Ok(json!({ "this": figures, "beside": measure(args, &Fasti::new(beside))? }))

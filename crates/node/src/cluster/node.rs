@@ -280,6 +280,10 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
+        // An instrumented binary writes its profile only when it exits normally.
+        if std::env::var_os("LLVM_PROFILE_FILE").is_some() {
+            let _ = self.stop();
+        }
         let _ = self.kill();
     }
 }
