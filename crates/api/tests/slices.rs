@@ -4,7 +4,8 @@ use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
 use fasti_core::Command;
 use fasti_core::command::{
-    Approve, BookingsQuery, Condition, ConflictsQuery, Person, PersonRole, SelectConflicts, Status,
+    Approve, BookingsQuery, Condition, ConflictCursor, ConflictsQuery, CountConflicts, Person,
+    PersonRole, SelectConflicts, Status,
 };
 use serde_json::{Value, json};
 
@@ -136,6 +137,14 @@ fn no_command_of_a_users_request_checks_all_conflicts() {
         let rows = node.take_most_rows_read();
         assert!(4 * rows < of_all, "{path} read {rows} rows in one command, of {of_all}");
     }
+}
+
+#[test]
+fn monitoring_counts_hundreds_of_conflicts_in_one_command() {
+    let node = TestNode::start();
+    contest_events(&node);
+    let counts = node.ask(CountConflicts { from: ConflictCursor::default() }).unwrap();
+    assert_eq!((counts.open, counts.next), (2 * EVENTS as u64, None));
 }
 
 #[test]
