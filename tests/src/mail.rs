@@ -1,6 +1,7 @@
 //! Mail servers that are not ours: Postfix takes messages for people at `denver.example.org` and puts them into their
 //! mailboxes, where they, and others by Dovecot, read them.
 
+use std::ffi::OsString;
 use std::fs;
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt as _;
@@ -89,6 +90,22 @@ impl MailServers {
 
     /// Kills all of Postfix, as a power cut does.
     pub fn kill(&self) {
+        // A process forked after the scan keeps the port open, and takes connections from a restarted Postfix.
+        let stopped = wait_for("Postfix to exit", || {
+            let pids = self.postfix_pids();
+            if !pids.is_empty() {
+                // One may have ended by itself.
+                Command::new("kill").arg("-KILL").args(&pids).stderr(Stdio::null()).status()?;
+            }
+            Ok(pids.is_empty())
+        });
+        // No panic, because `drop` calls this.
+        if let Err(error) = stopped {
+            eprintln!("{error}");
+        }
+    }
+
+    fn postfix_pids(&self) -> Vec<OsString> {
         let spool = self.home.path().join("spool");
         let all = fs::read_dir("/proc").into_iter().flatten().flatten();
         // Each of its processes works in the folder of its queue.
@@ -96,11 +113,7 @@ impl MailServers {
             fs::read_link(process.join("cwd")).is_ok_and(|it| it.starts_with(&spool))
         };
         let pids = all.map(|it| it.path()).filter(is_its);
-        let pids: Vec<_> = pids.filter_map(|it| Some(it.file_name()?.to_owned())).collect();
-        if !pids.is_empty() {
-            // One may have ended by itself.
-            let _ = Command::new("kill").arg("-KILL").args(pids).stderr(Stdio::null()).status();
-        }
+        pids.filter_map(|it| Some(it.file_name()?.to_owned())).collect()
     }
 
     /// Where messages are sent to.
