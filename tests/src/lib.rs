@@ -31,8 +31,11 @@ pub fn tests_dir() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The binary under test, which cargo puts beside the folder of the tests that were built with it.
+/// The binary under test: `FASTI_INSTALLED`, or else the one that Cargo built with the tests.
 pub fn fasti() -> Fasti {
+    if let Some(installed) = std::env::var_os("FASTI_INSTALLED") {
+        return Fasti::new(std::path::PathBuf::from(installed));
+    }
     let test = std::env::current_exe().unwrap_or_default();
     let folder = test.ancestors().nth(2).unwrap_or(Path::new("."));
     Fasti::new(folder.join("fasti"))
