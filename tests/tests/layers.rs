@@ -80,7 +80,15 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("core/replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
     (
         "core/state",
-        &["approvals retention", "present", "calendars", "rules", "policy_versions", "derive"],
+        &[
+            "approvals retention settings",
+            "present",
+            "calendars",
+            "rules",
+            "sign_offs",
+            "policy_versions",
+            "derive",
+        ],
     ),
     ("core/write", &["interpret", "transaction", "handlers"]),
     (
@@ -122,7 +130,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "doctor",
             "handle",
             "client",
-            "listing",
+            "listing overdue",
             "access",
             "state",
             "guard",

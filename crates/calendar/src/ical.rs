@@ -254,6 +254,13 @@ pub fn changed<'a>(before: &'a Object, after: &'a Object) -> BTreeSet<&'a str> {
     before.keys().chain(after.keys()).map(String::as_str).filter(is_changed).collect()
 }
 
+/// Whether this is a policy's all-day event, which is written as transparent. That is not stored, so approvals keep their digests.
+pub fn is_always_free(event: &Object) -> bool {
+    event.contains_key("fasti:policy")
+        && event.get("showWithoutTime").is_some_and(|value| *value == true)
+        && crate::Kind::of(event) == crate::Kind::Event
+}
+
 /// Writes events and tasks as one file.
 pub fn write(events: &[Object]) -> String {
     let mut text = String::new();
@@ -291,6 +298,12 @@ impl Writer {
 
     /// Adds an event or a task.
     pub fn add(&mut self, event: &Object, out: &mut String) {
+        let free = is_always_free(event).then(|| {
+            let mut event = event.clone();
+            event.insert("freeBusyStatus".into(), "free".into());
+            event
+        });
+        let event = free.as_ref().unwrap_or(event);
         let own_zones = self.own_zones.of(event);
         let components = components(event, &own_zones);
         let definitions = definitions(event, &components, &own_zones, &mut self.zones);

@@ -129,6 +129,7 @@ impl Core {
         let mut log = Replica::new(network, signer, verifier, Arc::clone(&disk), seed, limits);
         let mut calendars = CalendarState::open(network, &disk);
         log.load(&mut calendars, now.wall).map_err(OpenError::Damaged)?;
+        calendars.set_time(log.graph(), now.wall);
         if log.graph().len() == 0 {
             // A joining node is new, like a founder's.
             calendars.people_mut().set_visibility(PrivateVisibility::User);
@@ -183,6 +184,7 @@ impl Core {
         self.gate.start(now.monotonic);
         let Self { log, calendars, gossip, .. } = self;
         gossip.turn(log, now);
+        calendars.set_time(log.graph(), now.wall);
         match input {
             Input::Command(request, command) if command.writes() => {
                 self.parked.push((request, command));
@@ -228,6 +230,7 @@ impl Core {
 
     /// The writes and effects of all inputs since the last step.
     pub fn step(&mut self, now: Now) -> Step {
+        self.calendars.set_time(self.log.graph(), now.wall);
         let finished = derive::finish_step(&mut self.log, &mut self.calendars);
         self.collect_alarms();
         self.notes.alarms.extend(finished.alarms);
@@ -428,7 +431,7 @@ impl Core {
             ack_keeper.note_version(log, at);
             receipts.push(log, calendars, pages, (Claim::Stored, &uid, at), now.monotonic);
         }
-        for (at, uid) in outbox.take_confirmed(log, calendars, now) {
+        for (at, uid) in outbox.take_confirmed(log, calendars) {
             receipts.push(log, calendars, pages, (Claim::Confirmed, &uid, at), now.monotonic);
         }
         ack_keeper.update(log.graph(), &self.gossip.latest, calendars.acknowledgments_mut(), pages);

@@ -26,6 +26,7 @@ mod schemas;
 mod single_import;
 mod status;
 pub(crate) mod systems;
+mod timeline;
 
 pub use bookings::*;
 pub use caldav::*;
@@ -42,3 +43,4 @@ pub use request::{Act, Right};
 pub use retention::*;
 pub use single_import::*;
 pub use status::*;
+pub(crate) use timeline::*;

@@ -224,7 +224,7 @@ impl Outbox {
         let finality = Finality::of_new(log, calendars, &uids);
         // An effective version can change without an entry of its own, which leaves the event as final as it was.
         let is_indirect = |uid: &&String| {
-            (parts::is_part(uid) || calendars.approvals().knows(uid))
+            (parts::is_part(uid) || calendars.needs_receipts(uid))
                 && finality::last(log, calendars, uid).is_some_and(|at| at < first_new)
         };
         let indirect: BTreeSet<String> = uids.iter().filter(is_indirect).cloned().collect();
@@ -287,7 +287,7 @@ impl Outbox {
         state: DeliveryState,
         affected: Affected,
     ) {
-        let current = Current::of(log, calendars, uid, state, now.wall);
+        let current = Current::of(log, calendars, uid, state);
         let selector = Selector::new(&current, affected != Affected::Unapproved);
         let version = self.next_version(now);
         let mut wanted = false;
@@ -342,7 +342,7 @@ impl Outbox {
         let Current { log, calendars, uid, .. } = policy;
         for part in calendars.projection().parts_of(uid) {
             let state = self.watched.get(&part).copied().unwrap_or(DeliveryState::Settled);
-            let current = LazyCell::new(|| Current::of(log, calendars, &part, state, now.wall));
+            let current = LazyCell::new(|| Current::of(log, calendars, &part, state));
             let lacks = |(id, line): &(&SubscriptionId, &Line)| {
                 line.slots.contains_key(uid)
                     && !line.slots.contains_key(&part)
@@ -362,9 +362,8 @@ impl Outbox {
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
-        now: Now,
     ) -> Vec<(Index, String)> {
-        self.confirmations.take(log, calendars, &self.pages, self.lines.values(), now.wall)
+        self.confirmations.take(log, calendars, &self.pages, self.lines.values())
     }
 
     /// Rises over all that were given before, whatever became of the disk that they were kept on, as it follows the
@@ -406,7 +405,7 @@ impl Outbox {
                 // As others were told, until all are told that it is more final now.
                 let watched = self.watched.get(uid).copied();
                 let state = watched.unwrap_or_else(|| finality.of(log, calendars, uid));
-                let current = Current::of(log, calendars, uid, state, now.wall);
+                let current = Current::of(log, calendars, uid, state);
                 let line = &self.lines[&id];
                 if current.changed_at(&line.subscription.filter) < backlog.since
                     || line.slots.contains_key(uid)
@@ -507,7 +506,7 @@ impl Outbox {
                 let state = self.watched.get(&uid).copied().unwrap_or(DeliveryState::Settled);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let current = Current::of(log, calendars, &uid, state, slot.owed.made);
+                let current = Current::of(log, calendars, &uid, state);
                 let (selected, resume) =
                     Selector::new(&current, true).next(&self.pages, &subscription);
                 let mut delivery = current.delivery(&subscription, &slot.owed, selected);

@@ -1,28 +1,43 @@
-//! Policy events: what a publisher says, and the edit of the calendar that it means. A policy is one
-//! event of the calendar, `policy-<ID>`, which every publication about it changes field by field, so
-//! that two offices that publish different things about it at once keep both.
+//! The rules for policies: publications, terms by day, standing and duties. None of them reads the log or a clock.
+//!
+//! A policy is the event `policy-<ID>`. Publications change it field by field, so concurrent changes to different
+//! fields merge.
 
+pub(crate) mod advice;
+pub(crate) mod amendments;
+pub(crate) mod dating;
 pub(crate) mod days;
-mod fields;
+pub(crate) mod display;
+pub(crate) mod duties;
+pub(crate) mod fields;
 mod id;
+pub(crate) mod marks;
 pub(crate) mod meeting;
 pub(crate) mod parts;
 mod payload;
 pub(crate) mod readable;
 mod succession;
 pub(crate) mod text;
+pub(crate) mod timeline;
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
-pub use self::fields::FIELDS;
+pub use self::display::differences;
+pub use self::duties::DutyState;
+#[doc(hidden)]
+pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
-pub(crate) use self::payload::{is_verbatim, name_in_payload, payload, published};
-pub(crate) use self::succession::end_by;
+#[doc(hidden)]
+pub use self::payload::published_amendments;
+pub(crate) use self::payload::{amended_fields, name_in_payload, payload, published};
+pub(crate) use self::succession::{end_by, fit_span};
+pub use self::timeline::Standing;
 use crate::base::error::{CommandError, Condition, Object, invalid};
+use crate::base::level::{Feature, Level};
 use crate::events::place::NAME;
 use crate::events::policy_terms::Policy;
 pub use crate::events::policy_terms::PolicyKind;
@@ -32,6 +47,10 @@ pub const POLICIES: &str = "policies";
 
 /// The payload field in which deliveries say why a policy does not simply apply. It is never stored.
 pub(crate) const STATUS: &str = "fasti:status";
+
+/// Release 0.2 would store these changes, but apply them on the wrong days.
+pub(crate) const TIMELINES: Feature =
+    Feature { name: "amendments, stays, drafts and policy settings", level: Level(3) };
 
 /// The end date that databases use for "no end".
 pub(crate) const NO_END: &str = "9999-12-31";
@@ -51,7 +70,7 @@ pub struct PolicyEvent {
     pub title: Option<String>,
     /// Whatever else the publisher says; kept as it is.
     pub data: Object,
-    /// A merge patch for the audience, meeting, deadlines and due date in `fasti:policy`.
+    /// The payload's `fasti:` fields, under their member names in `fasti:policy`.
     pub terms: Box<Object>,
     /// Whether the publisher said that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
@@ -111,6 +130,7 @@ impl PolicyEvent {
     /// [`CommandError::Invalid`] naming the field.
     pub fn new(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
         payload.shift_remove(STATUS);
+        payload.shift_remove(fields::REQUEST.name);
         let misses = fields::near_misses(&payload);
         let mut parsed = Self::parse(kind, payload);
         for (found, expected) in misses {

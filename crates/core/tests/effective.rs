@@ -34,7 +34,7 @@ fn a_proposal_is_tentative_until_its_proposer_withdraws_it() {
     for (office, role) in
         [(1, PersonRole::Editor), (0, PersonRole::Editor), (0, PersonRole::Approver)]
     {
-        let mut offices = Offices::new();
+        let mut offices = Offices::with_author(office, "bob");
         let office = offices.all[office];
         offices.by(office, "bob", role, offices::propose()).unwrap();
         let shown = offices.shown();
@@ -155,7 +155,7 @@ fn a_withdrawal_stays_one_beside_the_rejection_of_a_change() {
 
 #[test]
 fn labels_notes_and_links_never_become_content() {
-    let mut offices = Offices::new();
+    let mut offices = Offices::with_author(1, "bob");
     offices
         .publish("policy_update", json!({"description": "Old", "url": "https://a.example"}))
         .unwrap();
@@ -250,7 +250,7 @@ fn a_rejected_change_is_reverted_and_its_rejecter_can_approve_the_next() {
 
 #[test]
 fn a_rejected_first_proposal_is_canceled_until_it_is_proposed_again() {
-    let mut offices = Offices::new();
+    let mut offices = Offices::with_author(1, "bob");
     let (core, denver) = (offices.all[0], offices.all[1]);
     offices.by(denver, "bob", PersonRole::Editor, offices::propose()).unwrap();
     offices.by(core, "ann", PersonRole::Approver, offices::reject("No\nfunds")).unwrap();

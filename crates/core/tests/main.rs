@@ -48,6 +48,7 @@ mod stored_bookings;
 mod stories;
 mod subscriptions;
 mod takeover;
+mod timeline;
 mod told;
 mod undo;
 mod undo_approvals;

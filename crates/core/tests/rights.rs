@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use common::{World, signer};
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
-    ActivateLevel, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject,
-    Discard, EditCalendar, EditMember, EditResource, Erase, ErasePerson, FileImport, FileItem,
-    FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Propose, Put,
-    PutObject, RIGHTS, Reject, RequestPersonErasure, Resolve, ResourceEdit, Restore, Right, Save,
-    SchedulingContext, SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
+    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
+    DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
+    ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
+    Object, Patch, Propose, Put, PutObject, RIGHTS, Reject, RequestPersonErasure, Resolve,
+    ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext,
+    SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -125,6 +126,15 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Propose { policy: policy.clone(), condition: condition.clone() }.into(),
         Approve { policy, supersedes: Vec::new(), condition }.into(),
         Withdraw { policy: none() }.into(),
+        RetractProposal { policy: none() }.into(),
+        Revoke { policy: none() }.into(),
+        RetractSignOff { policy: none(), note: none() }.into(),
+        AnswerRequests {
+            sign_off: SignOff { policy: none(), version: None, note: none() },
+            requests: Vec::new(),
+        }
+        .into(),
+        EditPolicySettings { time_zone: None, require_approval: None }.into(),
         Reject { policy: none(), reason: none(), condition: Condition::Always }.into(),
         SignOff { policy: none(), version: None, note: none() }.into(),
         NewResource { description, owner: None }.into(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
-use fasti_core::policy::FIELDS;
+use fasti_core::policy::TERMS;
 use serde_json::{Value, json};
 
 use crate::item::Item;
@@ -26,9 +26,9 @@ const NO_END: &str = "ongoing|indefinite|indefinitely|permanent|open|open-ended|
 
 pub(crate) const LAYOUT: Layout = Layout {
     fields: &{
-        let (mut columns, mut index) = ([("", ""); FIELDS.len()], 0);
-        while index < FIELDS.len() {
-            columns[index] = (FIELDS[index].0, FIELDS[index].2);
+        let (mut columns, mut index) = ([("", ""); TERMS.len()], 0);
+        while index < TERMS.len() {
+            columns[index] = (TERMS[index].name, TERMS[index].columns);
             index += 1;
         }
         columns
@@ -108,7 +108,7 @@ impl Reader {
 /// The payload field of a column. A text column never takes the name of a field that Fasti interprets.
 fn name(column: &Column) -> String {
     match (column.meaning, field_name(&column.name)) {
-        (TEXT, name) if FIELDS.iter().any(|(field, ..)| *field == name) => name + "_text",
+        (TEXT, name) if TERMS.iter().any(|term| term.name == name) => name + "_text",
         (TEXT, name) => name,
         (field, _) => field.into(),
     }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::io::{self, Cursor, Write as _};
 
 use fasti_calendar::Object;
-use fasti_core::policy::FIELDS;
+use fasti_core::policy::TERMS;
 use jiff::civil::{Date, date};
 use quick_xml::escape::escape;
 use serde_json::Value;
@@ -128,7 +128,7 @@ fn columns(policies: &[Object]) -> Vec<(&str, String)> {
     let mut custom =
         BTreeSet::from_iter(policies.iter().flat_map(Object::keys).map(String::as_str));
     custom.retain(|name| {
-        *name != "description" && FIELDS.iter().all(|(field, ..)| field != name) && fits(name)
+        *name != "description" && TERMS.iter().all(|term| term.name != *name) && fits(name)
     });
     let custom = custom.into_iter().take(CUSTOM_COLUMNS_MAX).map(|name| {
         let is_plain = name.starts_with(char::is_alphabetic)

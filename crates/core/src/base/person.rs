@@ -92,6 +92,8 @@ pub struct Viewer {
     pub(crate) user: User,
     /// Whether other users' private events are hidden.
     pub(crate) hides_private: bool,
+    /// Whether draft policies are hidden, as they are from readers.
+    pub(crate) hides_drafts: bool,
     /// Whether only the user's own events and the office's policies are shown.
     pub(crate) only_mine: bool,
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
+use crate::base::person::PersonRole;
 use crate::model::command::{
     BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictSlice, POLICIES_AT_ONCE,
     Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _, ScanBookings,
@@ -26,7 +27,8 @@ impl Context<'_> {
         status: &dyn Fn() -> StatusView,
     ) -> Reply {
         let name = self.actor.name().filter(|_| meetings::is_limited(self.actor));
-        let snapshot = || Snapshot::of_user(disk, name.unwrap_or_default());
+        let is_editor = self.actor.has_role(PersonRole::Editor);
+        let snapshot = || Snapshot::of_user(disk, name.unwrap_or_default(), is_editor);
         match command {
             Command::Events(query) => query.reply(|query| {
                 let page = snapshot()?.reader().events(&query, Version::Working)?;

@@ -26,4 +26,4 @@ pub use crate::events::policy_terms::{Policy, PolicyKind};
 pub use crate::events::privacy::Privacy;
 pub use crate::events::schedule::Schedule;
 pub use crate::events::status::Status;
-pub use crate::policy::readable::describe_term;
+pub use crate::policy::display::describe_term;

@@ -249,12 +249,12 @@ impl Reader<'_> {
 }
 
 impl<'a> Reader<'a> {
-    /// The same state as a user of this office sees it. An empty name stands for the whole office.
+    /// The same state as a user of this office sees it. An empty name stands for the whole office. A user sees no drafts.
     ///
     /// # Errors
     /// [`DiskError`]
     pub fn for_user(self, name: &str) -> Result<Snapshot<'a>, DiskError> {
-        Snapshot::of_user(self.0, name)
+        Snapshot::of_user(self.0, name, false)
     }
 
     /// With `only_mine`, the user sees only the events that they created, organize or are invited to, and the calendar

@@ -32,6 +32,9 @@ const REPEATED_BYTES_MAX: usize = 16 << 20;
 /// How deep objects and arrays may be nested.
 const DEPTH_MAX: usize = 32;
 
+/// The prefix of the fields of a policy's amendments. Like overrides, they store nulls.
+pub(crate) const AMENDMENTS: &str = "fasti:policy/amendments/";
+
 /// The value of a field.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Leaf {
@@ -244,6 +247,7 @@ fn flatten_into(
 fn is_patch(path: &str) -> bool {
     let mut parts = path.split('/');
     matches!(parts.next(), Some("recurrenceOverrides" | "localizations")) && parts.count() >= 2
+        || path.strip_prefix(AMENDMENTS).is_some_and(|rest| rest.contains('/'))
 }
 
 fn checked_path(prefix: &str, key: &str, depth: usize) -> Result<String, CommandError> {

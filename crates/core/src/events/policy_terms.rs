@@ -63,9 +63,7 @@ impl Policy {
     /// The paths of the terms among an event's flattened fields.
     pub(crate) const ID_PATH: &str = "fasti:policy/id";
     pub(crate) const KIND_PATH: &str = "fasti:policy/type";
-    pub(crate) const OFFICES_PATH: &str = "fasti:policy/offices";
     pub(crate) const END_PATH: &str = "fasti:policy/end";
-    pub(crate) const IMPLEMENT_BY_PATH: &str = "fasti:policy/implementBy";
 
     /// Reads the terms of a JSCalendar object. `None` for an ordinary event.
     pub fn of(event: &Object) -> Option<Self> {
@@ -113,13 +111,8 @@ impl Policy {
     }
 }
 
-/// Whether an event applies to an office, given the first key that the office had. Ordinary events apply to all.
-pub(crate) fn applies_to(event: &Object, origin: &OfficeId) -> bool {
-    Policy::of(event).is_none_or(|terms| terms.applies_to(origin))
-}
-
 /// Reads `[{"office": KEY, "name": NAME}]`. Any other value leaves the policy applying to all offices.
-fn office_keys(list: &Value) -> Option<Vec<OfficeId>> {
+pub(crate) fn office_keys(list: &Value) -> Option<Vec<OfficeId>> {
     let list = list.as_array().filter(|list| !list.is_empty())?;
     list.iter().map(|office| office.get("office")?.as_str()?.parse().ok()).collect()
 }

@@ -1,6 +1,6 @@
 //! Whether an event takes place. Events use the field `status` for this, and tasks `progress`.
 
-use fasti_calendar::Kind;
+use fasti_calendar::{Kind, ical};
 use serde_json::json;
 
 use crate::base::error::Object;
@@ -41,6 +41,7 @@ impl Status {
     /// Whether the object makes its participants busy: it is neither canceled nor marked as free.
     pub fn blocks_time(event: &Object) -> bool {
         Self::of(event) != Self::Canceled
+            && !ical::is_always_free(event)
             && event.get("freeBusyStatus").is_none_or(|value| value != "free")
     }
 

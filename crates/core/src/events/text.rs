@@ -26,6 +26,7 @@ pub(crate) type Version<'a> = (Author, &'a str);
 pub(crate) fn is_mergeable(path: &str) -> bool {
     overrides::field_of(path).unwrap_or(path) == "description"
         || path.starts_with("fasti:policy/payload/")
+        || path.starts_with(super::event::AMENDMENTS)
 }
 
 /// Applies each side's changes to the base. `None` if they overlap or exceed a limit.

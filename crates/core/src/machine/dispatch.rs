@@ -11,7 +11,7 @@ use crate::base::time::{Now, Rng};
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Reply, Request};
 use crate::model::read_plan::ReadPlan;
-use crate::model::{CopyOwner, ImportEdit, PrivateVisibility, StatusView};
+use crate::model::{AnswerRequests, CopyOwner, ImportEdit, PrivateVisibility, StatusView};
 use crate::outbox::{self, Outbox};
 use crate::query::viewer::Context;
 use crate::query::{report, views};
@@ -22,7 +22,7 @@ use crate::state::CalendarState;
 use crate::state::rules::{self, history};
 use crate::write::handlers::{
     approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import, import,
-    levels, members, plan, resources, retention, sign_off, split, undo,
+    levels, members, plan, resources, retention, settings, sign_off, split, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -154,7 +154,24 @@ impl Dispatcher<'_> {
                 approvals::reject(tx, &request.policy, &request.reason, &request.condition)?;
                 policy(tx, &request.policy)
             }),
-            Command::SignOff(request) => self.write(actor, request, sign_off::sign_off),
+            Command::RetractProposal(request) => self.write(actor, request, |tx, request| {
+                approvals::retract(tx, &request.policy)?;
+                policy(tx, &request.policy)
+            }),
+            Command::Revoke(request) => self.write(actor, request, |tx, request| {
+                approvals::revoke(tx, &request.policy)?;
+                policy(tx, &request.policy)
+            }),
+            Command::SignOff(request) => self.write(actor, request, |tx, sign_off| {
+                Ok(sign_off::sign_off(tx, AnswerRequests { sign_off, requests: Vec::new() })?
+                    .sign_off)
+            }),
+            Command::AnswerRequests(request) => self.write(actor, request, sign_off::sign_off),
+            Command::RetractSignOff(request) => self.write(actor, request, sign_off::retract),
+            Command::EditPolicySettings(edit) => self.write(actor, edit, settings::edit),
+            Command::PolicySettings(query) => query.reply(|_| {
+                Ok(views::terms::settings(rules::adoption::Scope::now(log, calendars), now.wall))
+            }),
             Command::FourEyes(setting) => self.write(actor, setting, approvals::set_four_eyes),
 
             Command::AddResource(new) => self.write(actor, new, |tx, new| {
@@ -229,10 +246,13 @@ impl Dispatcher<'_> {
             Command::Report(query) => {
                 query.reply(|query| report::report(log, calendars, query, now.wall))
             }
-            Command::Evidence(query) => {
-                query.reply(|query| report::evidence(log, calendars, query, now.wall))
-            }
+            Command::Evidence(query) => query.reply(|query| {
+                cx.check_evidence(query.policy.as_deref())?;
+                report::evidence(log, calendars, query, now.wall)
+            }),
             Command::ReceiptProofQuery(query) => query.reply(|query| {
+                Context { log: self.log, calendars: self.calendars, actor, now: now.wall }
+                    .check_evidence(Some(&query.policy))?;
                 self.log.sign_pending();
                 report::receipt_proof(self.log, self.calendars, query, now.wall)
             }),

@@ -23,6 +23,7 @@ pub use crate::model::read_plan::{
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
 use crate::model::systems::{self, NewSubscription, Subscription};
+pub use crate::model::timeline::*;
 pub use crate::model::{
     Act, ActivateLevel, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView, Approve, AsOf,
     Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CONFLICTS_AT_ONCE, Cancel,
@@ -141,7 +142,7 @@ commands! {
     /// [`CONFLICTS_AT_ONCE`], those of one kind together; else there are no more.
     Conflicts(Vec<ConflictView>) for Conflicts(ConflictsQuery);
     /// The policy as it stands now.
-    Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy;
+    Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke;
     /// By uid: [`POLICIES_AT_ONCE`], unless there are no more.
     Policies(Vec<PolicyView>) for Policies;
     /// The report, or what it is to be made of.
@@ -194,7 +195,11 @@ commands! {
     /// Whether the caller now holds the key. False if an identical request claimed it earlier.
     Claimed(bool) for ClaimKey, ReleaseKey;
     /// This office's first sign-off of the version.
-    SignedOff(SignOffView) for SignOff;
+    SignedOff(SignOffView) for SignOff, RetractSignOff;
+    /// The sign-off, and the requests that remain.
+    AnsweredRequests(AnsweredRequests) for AnswerRequests;
+    /// The current settings.
+    PolicySettings(PolicySettingsView) for PolicySettings, EditPolicySettings;
     /// Sorted.
     Addresses(Vec<String>) for RemoteUsers;
     /// The signed entries.

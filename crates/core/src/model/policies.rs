@@ -90,7 +90,7 @@ pub struct PolicyView {
     pub version: String,
     /// The approval state.
     pub state: PolicyState,
-    /// Whether the policy was edited after its approval.
+    /// Whether a change to the adopted version awaits approval.
     pub changed: bool,
     /// Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it.
     pub disputed: bool,

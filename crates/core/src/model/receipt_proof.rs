@@ -268,7 +268,7 @@ impl ReceiptProof {
                 };
                 receipt.claims().map(claim).collect()
             }
-            Statement::SignOff(sign_off)
+            Statement::SignOff(sign_off) | Statement::SignOffRequests(sign_off, _)
                 if sign_off.is_well_formed() && sign_off.uid == self.uid =>
             {
                 let claim = |hash| (ClaimKind::SignedOff, hash, Some(&sign_off.note));

@@ -68,6 +68,7 @@ pub struct ReportView {
     /// The newest entries covered. Pass them as `as_of` to reproduce the report at any node.
     pub heads: Vec<EntryHash>,
     /// Sorted by event UID.
+    #[schemars(with = "Vec<super::timeline::ReportedPolicy>")]
     pub policies: Vec<PolicyReport>,
     /// The erasures up to that point.
     pub erased: Vec<ErasedView>,
@@ -113,11 +114,11 @@ pub struct VersionReport {
     pub title: String,
     /// False if it was published without an approval.
     pub approved: bool,
-    /// Whether it was in force as of the report.
+    /// Whether it is the adopted version, and neither canceled nor superseded at every office. `compliance` has the standing.
     pub current: bool,
     /// The approval, or the last edit.
     pub by: SignatureView,
-    /// The last day for signing off, which ends in UTC.
+    /// The last day for signing off, which ends in the network's time zone.
     pub implement_by: Option<String>,
     /// The sums over `offices`, without former members.
     pub totals: VersionTotals,
@@ -155,9 +156,9 @@ pub struct OfficeEvidence {
     pub received: Option<EvidenceView>,
     /// When every system that was sent the version had confirmed it. Null for an office without such systems.
     pub confirmed: Option<EvidenceView>,
-    /// Its first sign-off.
+    /// Its first sign-off of this wording, unless retracted.
     pub signed_off: Option<EvidenceView>,
-    /// Whether the version is in force and past its due date without a sign-off.
+    /// Whether the version is current, and the office has an overdue sign-off request.
     pub overdue: bool,
 }
 
@@ -183,7 +184,7 @@ pub struct EvidenceView {
 
 /// An office's record that it has implemented a policy version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "SignOff")]
+#[schemars(rename = "RecordedSignOff")]
 pub struct SignOffView {
     /// The publisher's policy ID, or the event's UID.
     pub policy: String,

@@ -3,9 +3,12 @@
 use std::borrow::Cow;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde_json::{Value, json};
 
 use super::EventText;
+use crate::base::error::Object;
 use crate::base::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId};
+use crate::policy::fields::{Kind, START, TERMS};
 use crate::policy::{PolicyEvent, PolicyKind};
 
 /// Implements `JsonSchema` for types that share a named schema.
@@ -55,7 +58,12 @@ fn id(_: &mut SchemaGenerator) -> Schema {
 
 fn event(generator: &mut SchemaGenerator) -> Schema {
     let object = json_schema!({ "type": "object", "additionalProperties": true });
-    let day = json_schema!({ "type": "string", "format": "date" });
+    let stored = TERMS.iter().filter(|term| term.is_delivered() || term.kind == Kind::Amendments);
+    let stored = stored.filter(|term| !term.member.is_empty());
+    let mut terms =
+        Object::from_iter(stored.map(|term| (term.member.to_owned(), value(generator, term.kind))));
+    terms.insert("type".into(), json!(generator.subschema_for::<PolicyKind>()));
+    terms.insert("payload".into(), json!(object));
     json_schema!({
         "description": "An event or task in JSCalendar (RFC 8984). Only common properties are listed. \
             Custom properties need a prefix, as in `example.org:budget`.",
@@ -89,17 +97,7 @@ fn event(generator: &mut SchemaGenerator) -> Schema {
                 "description": "The published fields of a policy.",
                 "type": "object",
                 "additionalProperties": true,
-                "properties": {
-                    "id": { "type": "string" },
-                    "type": generator.subschema_for::<PolicyKind>(),
-                    "start": day,
-                    "end": day,
-                    "payload": object,
-                    "offices": { "type": "array", "items": generator.subschema_for::<Office>() },
-                    "meetings": { "type": "array", "maxItems": 1, "items": generator.subschema_for::<Meeting>() },
-                    "deadlines": { "type": "object", "additionalProperties": day },
-                    "implementBy": day,
-                },
+                "properties": terms,
             },
         },
     })
@@ -109,43 +107,60 @@ fn policy_type(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "enum": PolicyKind::ALL.map(PolicyKind::as_str) })
 }
 
+/// The stored value of a term.
+fn value(generator: &mut SchemaGenerator, kind: Kind) -> Value {
+    let day = json!({ "type": "string", "format": "date" });
+    let map = |values: Value| json!({ "type": "object", "additionalProperties": values });
+    match kind {
+        Kind::Id | Kind::Text | Kind::Internal => json!({ "type": "string" }),
+        Kind::Day | Kind::LastDay => day,
+        Kind::Offices => json!({ "type": "array", "items": generator.subschema_for::<Office>() }),
+        Kind::Meeting => {
+            json!({ "type": "array", "maxItems": 1, "items": generator.subschema_for::<Meeting>() })
+        }
+        Kind::Stay => json!({ "anyOf": [{ "type": "boolean" }, value(generator, Kind::Offices)] }),
+        Kind::Deadlines => map(day),
+        Kind::Moves => map(json!({ "type": "string", "examples": ["2027-06-01T09:00"] })),
+        Kind::Amendments => map(map(json!(true))),
+        Kind::Review => json!({ "type": "string", "pattern": "^(draft|proposal)$" }),
+    }
+}
+
+/// Allows null in place of a value, or of a map's values.
+fn nullable(mut schema: Value) -> Value {
+    if let Some(values) = schema.get_mut("additionalProperties").filter(|values| values.is_object())
+    {
+        *values = nullable(values.take());
+    }
+    match schema.get_mut("type") {
+        Some(kind) => *kind = json!([kind, "null"]),
+        None => return json!({ "anyOf": [schema, { "type": "null" }] }),
+    }
+    schema
+}
+
 fn payload(generator: &mut SchemaGenerator) -> Schema {
+    let mut properties = json!({});
+    for term in TERMS {
+        properties[term.name] = match term.kind {
+            Kind::Internal => continue,
+            Kind::Id => {
+                json!({ "type": "string", "minLength": 1, "maxLength": 200, "examples": ["YSP-2024"] })
+            }
+            Kind::LastDay => {
+                nullable(json!({ "type": "string", "pattern": "^([0-9]{4}-[0-9]{2}-[0-9]{2})?$" }))
+            }
+            Kind::Meeting => nullable(json!(generator.subschema_for::<Meeting>())),
+            kind => nullable(value(generator, kind)),
+        };
+        properties[term.name]["description"] = json!(term.about);
+    }
+    properties[START.name]["examples"] = json!(["2024-04-01"]);
     json_schema!({
         "description": "A policy's fields. Additional fields are stored unchanged.",
         "type": "object",
         "required": ["policy_id"],
-        "properties": {
-            "policy_id": {
-                "description": "At most 200 bytes, without control characters or surrounding spaces.",
-                "type": "string", "minLength": 1, "maxLength": 200, "examples": ["YSP-2024"],
-            },
-            "start_date": {
-                "description": "The first day. Required for `policy_start`.",
-                "type": ["string", "null"], "format": "date", "examples": ["2024-04-01"],
-            },
-            "end_date": {
-                "description": "The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end.",
-                "type": ["string", "null"], "pattern": "^([0-9]{4}-[0-9]{2}-[0-9]{2})?$",
-            },
-            "title": { "type": ["string", "null"] },
-            "fasti:offices": {
-                "description": "The offices that the policy applies to. Null or empty means all.",
-                "type": ["array", "null"], "items": generator.subschema_for::<Office>(),
-            },
-            "fasti:meeting": {
-                "description": "A recurring meeting between the first and last day. Null removes it.",
-                "anyOf": [generator.subschema_for::<Meeting>(), { "type": "null" }],
-            },
-            "fasti:deadlines": {
-                "description": "Days by name. Names that are not listed stay, and null removes one or all.",
-                "type": ["object", "null"],
-                "additionalProperties": { "type": ["string", "null"], "format": "date" },
-            },
-            "fasti:implement_by": {
-                "description": "The day by which offices must sign off.",
-                "type": ["string", "null"], "format": "date",
-            },
-        },
+        "properties": properties,
     })
 }
 

@@ -194,7 +194,7 @@ impl Outbox {
         now: Now,
         said: &ImportEdit,
     ) -> Result<(), CommandError> {
-        let current = Current::of(log, calendars, &said.uid, DeliveryState::Tentative, now.wall);
+        let current = Current::of(log, calendars, &said.uid, DeliveryState::Tentative);
         let wants = |line: &Line| {
             !line.slots.contains_key(&said.uid)
                 && Selector::new(&current, true).select(&self.pages, &line.subscription).is_some()
@@ -235,7 +235,7 @@ impl Outbox {
                             self.look_at(log, calendars, gossip, &uids).of(log, calendars, &uid)
                         }
                     };
-                    let current = Current::of(log, calendars, &uid, state, now.wall);
+                    let current = Current::of(log, calendars, &uid, state);
                     let filter = &self.lines[&id].subscription.filter;
                     if filter.approved && !current.facts(filter, true).approved {
                         return Ok(0);
@@ -317,7 +317,7 @@ impl Outbox {
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
-        let current = Current::of(log, calendars, uid, state, owed.made);
+        let current = Current::of(log, calendars, uid, state);
         let (selected, _) = Selector::new(&current, true).next(&self.pages, &line.subscription);
         let delivery = current.delivery(&line.subscription, owed, selected);
         Ok((Arc::clone(&line.subscription), delivery))

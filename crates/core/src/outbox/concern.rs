@@ -42,7 +42,7 @@ impl<'a> Concern<'a> {
         wall: i64,
     ) -> Option<Self> {
         let entry = finality::last(log, calendars, uid)?;
-        let current = Current::of(log, calendars, uid, DeliveryState::Tentative, wall);
+        let current = Current::of(log, calendars, uid, DeliveryState::Tentative);
         let series = Series::new(Arc::new(current.adopted().object().clone()));
         let last_second = series.ok().and_then(|series| series.last_second());
         let mut uids = calendars.projection().parts_of(uid);

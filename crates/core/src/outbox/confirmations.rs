@@ -49,7 +49,6 @@ impl Confirmations {
         calendars: &CalendarState,
         pages: &Pages,
         lines: impl Iterator<Item = &'a Line> + Clone,
-        wall: i64,
     ) -> Vec<(Index, String)> {
         let mut confirmed = Vec::new();
         for family in std::mem::take(&mut self.stale) {
@@ -57,7 +56,7 @@ impl Confirmations {
             let holdings: Vec<Option<Holding>> = lines.clone().map(read).collect();
             let Some(Holding { uid, .. }) = holdings.iter().flatten().next() else { continue };
             let current =
-                LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled, wall));
+                LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
             let mut systems = Vec::new();
             for (line, holding) in lines.clone().zip(&holdings) {
                 let interest = line.subscription.as_ref().into();

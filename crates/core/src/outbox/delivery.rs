@@ -3,12 +3,10 @@
 
 use std::cell::OnceCell;
 
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use super::decisions::Decisions;
+use super::decisions::{Decisions, Version};
 use super::finality;
 use super::holding::{Holding, Ruling, Standing};
 use super::progress::Revision;
@@ -17,17 +15,18 @@ use crate::base::error::Object;
 use crate::base::ids::{OfficeId, ResourceId};
 use crate::events::event;
 use crate::events::parsed::Event;
-use crate::events::policy_terms::applies_to;
 use crate::events::privacy::Privacy;
 use crate::model::PolicyState;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::{Delivery, DeliveryState, Filter, Format, Owed, Subscription};
-use crate::policy::{self, PolicyKind, STATUS, parts, readable, text};
+use crate::policy::timeline::Timeline;
+use crate::policy::{self, PolicyKind, STATUS, amendments, parts, readable, text};
 use crate::query::views;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::{self, What};
+use crate::state::calendars::dated::Notable;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Audience, Presented, Versions, present, tombstone};
@@ -40,7 +39,7 @@ pub(super) struct Current<'a> {
     pub(super) uid: String,
     /// The UID whose entries it comes from: for a policy's meeting or deadline, the policy's.
     source: String,
-    /// The working copy.
+    /// The working copy, with today's terms.
     event: Event,
     /// `None` inside if the event is not in this office's calendars.
     effective: OnceCell<Option<Event>>,
@@ -62,8 +61,6 @@ pub(super) struct Current<'a> {
     changed: i64,
     /// For a part, its policy's.
     decisions: Option<Decisions>,
-    /// Whether a successor has started.
-    is_replaced: bool,
     /// Whether the last edit changed nothing but the publication type.
     is_retyped: OnceCell<bool>,
     approved: Approved,
@@ -130,27 +127,28 @@ impl<'a> Current<'a> {
         calendars: &'a CalendarState,
         uid: &str,
         finality: DeliveryState,
-        wall: i64,
     ) -> Self {
         let copy = calendars.event(log, uid);
         let source = effective::source(calendars, uid);
         let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
         let decisions =
             parent.as_ref().or(copy.as_ref()).and_then(|copy| Decisions::of(log, calendars, copy));
-        let is_replaced = decisions.as_ref().and_then(|all| all.cutoff).is_some_and(|last| {
-            Timestamp::from_millisecond(wall)
-                .is_ok_and(|now| last < TimeZone::UTC.to_datetime(now).date())
-        });
         let restricted = meetings::restricted(calendars, uid).map(|people| {
             let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
             let versions = copy.clone().map(|copy| copy.into_versions().with_access(access));
             let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
             (people, busy.map(|busy| Event::new(busy.into_object())))
         });
-        let event = version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
-        let mut approved = Approved::new(log, calendars, &source, decisions.as_ref());
+        let mut event =
+            version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
+        if !amendments::all(event.object()).is_empty() {
+            event = Event::new(amendments::on(event.object(), calendars.today()));
+        }
+        let mut approved = Approved::new(calendars, &source, decisions.as_ref());
         if source != uid {
-            // A part comes from the approved version whenever there is one.
+            // A part comes from the approved version whenever there is one, and outlasts its withdrawal.
+            approved.in_effect =
+                decisions.as_ref().is_some_and(|all| all.approved.is_some() && !all.is_proposal);
             approved.event =
                 if approved.in_effect { event.clone() } else { Event::new(tombstone(uid)) };
         }
@@ -158,7 +156,8 @@ impl<'a> Current<'a> {
         let (office, changed) = last
             .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
         // A pending cancellation is not final: calendars still need to hear when the event settles.
-        let is_over = is_canceled(&event) && !approved.in_effect;
+        let is_over =
+            is_canceled(&event) && decisions.as_ref().is_none_or(|all| all.in_force.is_empty());
         let state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
@@ -186,7 +185,6 @@ impl<'a> Current<'a> {
             office,
             changed,
             decisions,
-            is_replaced,
             is_retyped: OnceCell::new(),
             approved,
         }
@@ -267,34 +265,71 @@ impl<'a> Current<'a> {
         self.is_absent(interest) || self.standing(interest).is_some_and(Standing::is_ended)
     }
 
+    /// The version of the policy that a system follows. `None` for the working copy, and for a part, which has its own days.
+    fn followed(&self, interest: Interest<'_>) -> Option<&Version> {
+        let all = self
+            .decisions
+            .as_ref()
+            .filter(|_| self.source == self.uid && !interest.gets_working_copy())?;
+        if interest.filter.approved { all.approved.as_ref() } else { Some(&all.effective) }
+    }
+
     fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
         let decisions = self.decisions.as_ref();
         if interest.gets_working_copy() {
-            let is_revoked = decisions.is_some_and(|all| all.is_revoked) && interest.is_plain();
-            return is_revoked.then_some(Standing::Cancelled);
+            let is_revoked = decisions.is_some_and(|all| all.is_revoked) && self.source == self.uid;
+            return (is_revoked && interest.is_plain()).then_some(Standing::Cancelled);
         }
         let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
         let is_canceled =
             is_canceled(event) || interest.filter.approved && !self.approved.in_effect;
-        let is_replaced = self.is_replaced && self.source == self.uid && !interest.is_calendar();
-        match decisions.map(|all| all.state) {
-            Some(PolicyState::Superseded) if is_canceled || is_replaced => {
-                Some(Standing::Superseded)
-            }
+        // A calendar keeps the days on which the policy did bind.
+        let follows_days = is_canceled || interest.is_local && !interest.is_calendar();
+        match self.followed(interest).filter(|_| follows_days).map(|version| version.standing) {
+            Some(policy::Standing::Superseded) => Some(Standing::Superseded),
+            Some(policy::Standing::Suspended) => Some(Standing::Suspended),
             _ if is_canceled => Some(Standing::Cancelled),
-            Some(PolicyState::Proposed) => Some(Standing::Proposed),
-            _ => None,
+            _ => decisions.filter(|all| all.is_proposal).map(|_| Standing::Proposed),
         }
     }
 
     pub(super) fn ruling(&self, interest: Interest<'_>) -> Ruling {
         let decision = self.decisions.as_ref().and_then(|all| match all.state {
-            _ if !interest.gets_working_copy() => all.cutoff.map(|last| last.to_string()),
+            _ if !interest.gets_working_copy() => {
+                self.followed(interest)?.cutoff.map(|last| last.to_string())
+            }
             PolicyState::Superseded => Some("superseded".into()),
             _ if all.is_revoked => Some("revoked".into()),
             _ => all.rejected.map(|time| time.to_string()),
         });
-        Ruling { status: self.standing(interest), decision: decision.unwrap_or_default() }
+        let (status, mut decision) = (self.standing(interest), decision.unwrap_or_default());
+        let timeline = self.timeline(interest).filter(|_| !status.is_some_and(Standing::is_ended));
+        if let Some(day) = timeline.and_then(|timeline| timeline.amended_on(self.calendars.today()))
+        {
+            decision += &format!(" amended {day}");
+        }
+        Ruling { status, decision }
+    }
+
+    /// Whether the policy first reaches this office later than its publication: as a former draft, or by an amendment.
+    pub(super) fn arrives_late(&self, interest: Interest<'_>) -> bool {
+        self.timeline(interest)
+            .is_some_and(|timeline| !timeline.covers(&self.log.origin(), timeline.first))
+            || self
+                .calendars
+                .dated()
+                .notable(&self.uid)
+                .values()
+                .any(|edit| *edit == Notable::Draft)
+    }
+
+    fn timeline(&self, interest: Interest<'_>) -> Option<&Timeline> {
+        let working = self
+            .decisions
+            .as_ref()
+            .filter(|_| interest.gets_working_copy())
+            .map(|all| &all.working_timeline);
+        working.or_else(|| Some(&self.followed(interest)?.timeline))
     }
 
     /// What a system holds after it accepts this version under a type. `None` for events without versions.
@@ -332,10 +367,8 @@ impl<'a> Current<'a> {
             Some(all) if interest.gets_working_copy() || all.is_approved_as_is() => {
                 [edits, all.of_working_copy.clone()].concat()
             }
-            Some(all) if matches!(all.state, PolicyState::Approved | PolicyState::Superseded) => {
-                all.in_force.clone()
-            }
-            _ if interest.filter.approved => Vec::new(),
+            _ if interest.filter.approved && !self.approved.in_effect => Vec::new(),
+            Some(all) if !all.in_force.is_empty() => all.in_force.clone(),
             _ => edits,
         }
     }
@@ -352,10 +385,13 @@ impl<'a> Current<'a> {
             let sees_approval =
                 !interest.is_plain() || interest.filter.accepts(PolicyKind::Update.as_str());
             let approval =
-                self.decisions.as_ref().filter(|_| sees_approval).map(|all| match sees_pending {
-                    true => all.summary.clone(),
-                    false => json!([all.state, all.is_disputed]),
-                });
+                self.decisions.as_ref().filter(|_| sees_approval).and_then(
+                    |all| match sees_pending {
+                        true => all.summary.clone(),
+                        // A proposal to change a published policy changes nothing yet.
+                        false => all.approved.as_ref().map(|_| json!([all.state, all.is_disputed])),
+                    },
+                );
             json!([self.content(interest), self.ruling(interest), approval, has_conflict, state])
         } else {
             let heads = history::heads(self.log, self.calendars, &self.uid);
@@ -413,7 +449,7 @@ impl<'a> Current<'a> {
             made: owed.made,
             attempt: owed.attempts + 1,
             policy,
-            approval: self.decisions.as_ref().map(|all| all.summary.clone()),
+            approval: self.decisions.as_ref().and_then(|all| all.summary.clone()),
             payload,
             event,
             conflict: self.has_conflict(),
@@ -435,7 +471,7 @@ impl<'a> Current<'a> {
     }
 
     pub(super) fn adopted(&self) -> &Event {
-        self.decisions.as_ref().map_or(&self.event, |all| &all.adopted)
+        self.decisions.as_ref().map_or(&self.event, |all| &all.effective.event)
     }
 
     /// Whether the event is for other offices, or is a part that its policy no longer has. Only
@@ -446,7 +482,10 @@ impl<'a> Current<'a> {
 
     /// Whether both the working copy and the effective version apply to an office, given the first key that the office had.
     pub(super) fn applies_to(&self, origin: &OfficeId) -> bool {
-        applies_to(self.event.object(), origin) && applies_to(self.adopted().object(), origin)
+        let mut timelines =
+            self.decisions.iter().flat_map(|all| [&all.working_timeline, &all.effective.timeline]);
+        timelines
+            .all(|timeline| !timeline.is_draft && timeline.covers(origin, self.calendars.today()))
     }
 
     /// Whether the subscription may not read a user's private event.
@@ -460,6 +499,9 @@ impl<'a> Current<'a> {
 
     fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
         let Interest { filter, shows_effective, .. } = interest;
+        if self.is_withheld(interest) {
+            return None;
+        }
         if self.is_masked(interest) {
             return self.restricted.as_ref()?.1.as_ref();
         }
@@ -474,17 +516,24 @@ impl<'a> Current<'a> {
                 None => (!parts::is_part(uid)).then(|| self.event.clone()),
             }
         };
-        let may_differ = || self.event.policy().is_some() || calendars.approvals().knows(uid);
         if parts::is_part(uid) {
             self.effective.get_or_init(effective).as_ref()?;
-        } else if shows_effective && !filter.approved && may_differ() {
+        } else if shows_effective && !filter.approved && self.decisions.is_some() {
             return self.effective.get_or_init(effective).as_ref();
         }
-        let event = if filter.approved { &self.approved.event } else { &self.event };
-        (!interest.is_local
-            || event.policy().is_none()
-            || applies_to(event.object(), &log.origin()))
-        .then_some(event)
+        Some(if filter.approved { &self.approved.event } else { &self.event })
+    }
+
+    /// Whether the policy is a draft, or this office is outside its audience today.
+    fn is_withheld(&self, interest: Interest<'_>) -> bool {
+        let is_outside = |timeline: &Timeline| match interest.is_calendar() {
+            true => !timeline.ever_covers(&self.log.origin()),
+            false => !timeline.covers(&self.log.origin(), self.calendars.today()),
+        };
+        self.decisions.as_ref().is_some_and(|all| all.effective.timeline.is_draft)
+            || interest.is_local
+                && self.source == self.uid
+                && self.timeline(interest).is_some_and(is_outside)
     }
 
     /// A room's calendar sees an event as canceled when the event releases the room.
@@ -511,22 +560,15 @@ impl<'a> Current<'a> {
 }
 
 impl Approved {
-    fn new(
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-        decisions: Option<&Decisions>,
-    ) -> Self {
+    fn new(calendars: &CalendarState, uid: &str, decisions: Option<&Decisions>) -> Self {
         let policy = calendars.approvals().policy(uid);
         let mut statements = policy.into_iter().flat_map(|policy| policy.all.values());
         let was_granted = statements.any(|statement| matches!(statement.what, What::Approved(_)));
-        let mut content = policy.and_then(|policy| effective::last_approved(log, policy));
-        let mut in_effect = decisions.is_some_and(|all| all.state == PolicyState::Approved);
-        if let Some((content, last)) = content.as_mut().zip(decisions.and_then(|all| all.cutoff)) {
-            policy::end_by(content, last);
-            in_effect = true;
-        }
-        let versions = content.map(|content| Versions::approved_only(uid, content));
+        let version = decisions.and_then(|all| all.approved.as_ref());
+        let in_effect =
+            version.is_some() && decisions.is_some_and(|all| !all.is_revoked && !all.is_proposal);
+        let versions =
+            version.map(|version| Versions::approved_only(uid, version.event.object().clone()));
         let event = version_for(uid, versions, Audience::ApprovedSubscriber);
         Self { event, in_effect, was_granted }
     }

@@ -26,7 +26,7 @@ pub(super) struct Holding {
 pub(super) struct Ruling {
     /// The payload's `fasti:status`.
     pub(super) status: Option<Standing>,
-    /// Describes a withdrawal, rejection or supersession. Empty without one.
+    /// Describes a withdrawal, a rejection, a supersession, or the amendment that applies. Empty without one.
     pub(super) decision: String,
 }
 
@@ -38,6 +38,7 @@ pub(super) enum Standing {
     Cancelled,
     Superseded,
     NotApplicable,
+    Suspended,
 }
 
 impl Standing {

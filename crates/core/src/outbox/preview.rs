@@ -42,7 +42,7 @@ impl Outbox {
         };
         let uids = calendars.projection().events_after(after, BACKLOG_STEP);
         let deliveries = uids.iter().filter_map(|uid| {
-            let current = Current::of(log, calendars, uid, DeliveryState::Settled, wall);
+            let current = Current::of(log, calendars, uid, DeliveryState::Settled);
             if current.changed_at(&subscription.filter) < since {
                 return None;
             }

@@ -66,6 +66,11 @@ impl<'a> Selector<'a> {
         }
         let known = self.known_ruling(pages, subscription);
         let [start, update] = [PolicyKind::Start, PolicyKind::Update].map(PolicyKind::as_str);
+        let is_first =
+            known.is_none() && newest == update && filter.matches(&Facts { kind: start, ..facts });
+        if is_first && current.arrives_late(interest) {
+            return Some(start);
+        }
         let kind = filtered.or_else(|| {
             known.as_ref().filter(|known| **known != current.ruling(interest))?;
             let wanted = [newest, update, start].into_iter().find(|kind| filter.accepts(kind));

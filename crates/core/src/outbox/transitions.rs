@@ -16,6 +16,7 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::{What, object};
 use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history::{self, only_sets_type};
 
 /// One change of a policy.
@@ -116,12 +117,8 @@ pub(super) fn of_decisions(
                 // Until it starts, a successor only sets the policy's last day.
                 let is_withdrawn = matches!(statement.what, What::Withdrawn);
                 let kind = if is_withdrawn { PolicyKind::Cancel } else { PolicyKind::Update };
-                transitions.extend(previous.take().map(|_| Transition {
-                    at,
-                    kind,
-                    office,
-                    end: None,
-                }));
+                transitions.extend(previous.map(|_| Transition { at, kind, office, end: None }));
+                previous = previous.filter(|_| !is_withdrawn);
             }
             What::Proposed(_) | What::TakenBack | What::Rejected { .. } => {}
         }
@@ -146,8 +143,22 @@ pub(super) fn of_effective(
                 && log.graph().is_ancestor(*at, &[found.at])
         })
     };
-    let decisions = of_decisions(log, calendars, uid, edits).into_iter().filter(follows_approval);
-    edits.iter().copied().filter(|edit| !follows_approval(edit)).chain(decisions).collect()
+    let decisions = of_decisions(log, calendars, uid, edits).into_iter();
+    let adoption = Scope::now(log, calendars).adoption(uid);
+    let is_pending = |edit: &Transition| {
+        follows_approval(edit)
+            || adoption.basis == Basis::Published && adoption.awaiting.contains(&edit.at)
+    };
+    // The first approval adopts the edits that awaited it.
+    let is_news = |found: &Transition| {
+        follows_approval(found) || !adoption.awaiting.is_empty() && found.kind != PolicyKind::Start
+    };
+    edits
+        .iter()
+        .copied()
+        .filter(|edit| !is_pending(edit))
+        .chain(decisions.filter(is_news))
+        .collect()
 }
 
 fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {

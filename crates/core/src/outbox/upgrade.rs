@@ -46,7 +46,7 @@ impl Outbox {
         let mut versions = Vec::new();
         for uid in uids {
             let state = self.watched.get(&uid).copied().unwrap_or(DeliveryState::Settled);
-            let current = Current::of(log, calendars, &uid, state, now.wall);
+            let current = Current::of(log, calendars, &uid, state);
             for id in Vec::from_iter(self.lines.keys().copied()) {
                 self.review_delivery(id, &current, now);
             }

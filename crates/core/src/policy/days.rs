@@ -16,7 +16,7 @@ use crate::events::schedule::Schedule;
 use crate::events::time_fields::{DURATION, RULES, START};
 
 /// How many occurrences of a rule are searched for a day: over 250 years of daily meetings.
-const OCCURRENCES_MAX: usize = 100_000;
+pub(super) const OCCURRENCES_MAX: usize = 100_000;
 
 /// How a policy's event shows its days.
 #[derive(Clone, Copy, PartialEq, Eq)]

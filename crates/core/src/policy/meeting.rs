@@ -3,6 +3,7 @@
 //! The meeting is the only item of a list. Lists merge as a whole, so concurrent edits never combine
 //! one office's time with another's zone.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use fasti_calendar::{Frequency, Rule, Zone, ical};
@@ -11,11 +12,12 @@ use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::days::schedule_patch;
+use super::amendments;
+use super::days::{OCCURRENCES_MAX, schedule_patch};
+use super::fields::MEETING;
 use crate::base::error::{CommandError, Object, invalid};
 use crate::base::ids::ResourceId;
 use crate::events::overrides::OVERRIDES;
-use crate::events::policy_terms::Policy;
 
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(24);
 const SKIPPED_DAYS_MAX: usize = 500;
@@ -46,12 +48,20 @@ pub(crate) struct Room {
 }
 
 impl Meeting {
-    pub(crate) const PATH: &str = "fasti:policy/meetings";
     const MEMBERS: [&str; 7] = ["title", "time", "timeZone", "duration", "rule", "except", "room"];
 
-    /// A policy's meeting, if it has a readable one.
-    pub(crate) fn of(event: &Object) -> Option<Self> {
-        Self::deserialize(event.get(Policy::FIELD)?.get("meetings")?.get(0)?).ok()
+    /// Each period's meeting, with the day from which its rule counts. A change that keeps the rule keeps its rhythm.
+    pub(crate) fn by_period(event: &Object, first: Date) -> BTreeMap<Date, Option<(Self, Date)>> {
+        let mut all: BTreeMap<Date, Option<(Self, Date)>> = BTreeMap::new();
+        for (from, list) in amendments::values(event, &MEETING) {
+            let (from, previous) = (from.max(first), all.values().next_back().cloned().flatten());
+            let anchored = Self::deserialize(&list[0]).ok().map(|meeting| {
+                let anchor = previous.filter(|(other, _)| other.rule == meeting.rule);
+                (meeting, anchor.map_or(from, |(_, anchor)| anchor))
+            });
+            all.insert(from, anchored);
+        }
+        all
     }
 
     /// Validates a new meeting whose room is already resolved. `path` names it in errors.
@@ -93,14 +103,24 @@ impl Meeting {
         Ok(meeting)
     }
 
-    /// The JSCalendar members that schedule it between a policy's days. `None` if it never occurs.
-    pub(crate) fn schedule(&self, first: Date, last: Option<Date>) -> Option<Object> {
+    /// The JSCalendar members that schedule it between two days. `None` if it never occurs. Its rule counts from `anchor`.
+    pub(crate) fn schedule(
+        &self,
+        anchor: Date,
+        (first, mut last): (Date, Option<Date>),
+        moves: &BTreeMap<Date, DateTime>,
+    ) -> Option<Object> {
         Zone::iana(&self.time_zone).filter(|_| self.has_valid_length())?;
         let time = self.start_time()?;
-        let (rule, json) = self.recurrence(first.to_datetime(time))?;
+        let (rule, json) = self.recurrence(anchor.to_datetime(time))?;
+        let starts = || rule.exclusions(anchor.to_datetime(time)).take(OCCURRENCES_MAX);
         // A series always includes its start, so the start must match the rule.
-        let start = rule.exclusions(first.to_datetime(time)).next()?;
-        if last.is_some_and(|last| start.date() > last) {
+        let start = starts().find(|start| start.date() >= first)?;
+        if anchor < first && rule.count().is_some() {
+            last = starts().last().map(DateTime::date).into_iter().chain(last).min();
+        }
+        let is_inside = |day: &Date| *day >= first && last.is_none_or(|last| *day <= last);
+        if !is_inside(&start.date()) {
             return None;
         }
         let mut schedule = Object::from_iter([
@@ -110,13 +130,20 @@ impl Meeting {
             ("recurrenceRules".to_owned(), json!([json])),
         ]);
         schedule.extend(schedule_patch(&schedule, None, last, None));
-        let skipped = self.except.iter().take(SKIPPED_DAYS_MAX);
-        let skipped: Object = skipped
-            .filter_map(|day| super::parse_day(day))
-            .map(|day| (day.to_datetime(time).to_string(), json!({ "excluded": true })))
-            .collect();
-        if !skipped.is_empty() {
-            schedule.insert(OVERRIDES.into(), Value::Object(skipped));
+        let last_move = moves.keys().copied().rfind(is_inside);
+        let days = starts()
+            .map(DateTime::date)
+            .take_while(|day| Some(*day) <= last_move)
+            .filter(is_inside);
+        let moved =
+            days.filter_map(|day| Some((day, json!({ "start": moves.get(&day)?.to_string() }))));
+        let skipped =
+            self.except.iter().take(SKIPPED_DAYS_MAX).filter_map(|day| super::parse_day(day));
+        let overrides = moved.chain(skipped.map(|day| (day, json!({ "excluded": true }))));
+        let overrides: Object =
+            overrides.map(|(day, patch)| (day.to_datetime(time).to_string(), patch)).collect();
+        if !overrides.is_empty() {
+            schedule.insert(OVERRIDES.into(), Value::Object(overrides));
         }
         Some(schedule)
     }

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::fields::{FIELDS, terms};
-use super::{STATUS, text};
+use super::fields::{TERMS, Term, optional};
+use super::{STATUS, amendments, text};
 use crate::base::error::Object;
 use crate::events::policy_terms::Policy;
 
@@ -30,13 +30,10 @@ pub(crate) fn payload(event: &Object) -> Option<Object> {
 pub(crate) fn published(event: &Object) -> Option<Object> {
     let policy = event.get(Policy::FIELD)?.as_object()?;
     let mut fields = Object::new();
-    for &(name, member, _) in FIELDS {
-        let value = match member {
-            "" => event.get(name),
-            "meetings" => policy.get(member).and_then(|list| list.get(0)),
-            _ => policy.get(member),
-        };
-        fields.extend(value.map(|value| (name.to_owned(), value.clone())));
+    for term in TERMS.iter().filter(|term| term.is_delivered()) {
+        let value =
+            term.value(event).map(|value| term.in_payload(value)).filter(|value| !value.is_null());
+        fields.extend(value.map(|value| (term.name.to_owned(), value.clone())));
     }
     for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
         fields.entry(name).or_insert_with(|| value.clone());
@@ -51,23 +48,33 @@ pub(crate) fn published(event: &Object) -> Option<Object> {
 
 /// Moves the optional terms out of a payload, into a merge patch for `fasti:policy`.
 pub(super) fn take_terms(payload: &mut Object) -> Object {
-    let take = |(name, member): (&str, &str)| match payload.shift_remove(name)? {
-        value if member == "meetings" && !value.is_null() => {
-            Some((member.to_owned(), Value::Array(vec![value])))
-        }
-        value => Some((member.to_owned(), value)),
+    let take =
+        |term: &Term| Some((term.member.to_owned(), term.stored(payload.shift_remove(term.name)?)));
+    optional().filter_map(take).collect()
+}
+
+/// The fields of each amendment by day, as `fasti:amendments` takes them.
+pub fn published_amendments(event: &Object) -> Object {
+    let all = amendments::all(event).into_iter();
+    all.map(|(day, fields)| (day.to_string(), amended_fields(fields).into())).collect()
+}
+
+/// An amendment's fields as they were published.
+pub(crate) fn amended_fields(amendment: &Object) -> Object {
+    let field = |(name, value): (&String, &Value)| match Term::named(name) {
+        Some(term) => term.is_delivered().then(|| (name.clone(), term.in_payload(value).clone())),
+        None => Some((name.clone(), value.clone())),
     };
-    terms().filter_map(take).collect()
+    amendment.iter().filter_map(field).collect()
 }
 
 /// The publisher's name for a field path in the optional terms.
 pub(crate) fn name_in_payload(path: &str) -> Option<String> {
-    let path = path.strip_prefix(Policy::FIELD)?.strip_prefix('/')?;
-    terms().find_map(|(name, member)| Some(format!("{name}{}", path.strip_prefix(member)?)))
+    optional().find_map(|term| Some(format!("{}{}", term.name, term.rest_of(path)?)))
 }
 
 /// Whether a field path of an event is inside [`VERBATIM`].
-pub(crate) fn is_verbatim(path: &str) -> bool {
+pub(super) fn is_verbatim(path: &str) -> bool {
     path.starts_with("fasti:policy/verbatim/")
 }
 

@@ -4,7 +4,6 @@
 
 use serde_json::{Value, json};
 
-use super::meeting::Meeting;
 use super::text;
 use crate::base::error::Object;
 use crate::events::policy_terms::Policy;
@@ -85,17 +84,4 @@ fn links(event: &Object) -> Vec<&str> {
 fn is_link(text: &str) -> bool {
     (text.starts_with("https://") || text.starts_with("http://"))
         && !text.contains(|letter: char| letter.is_whitespace() || letter.is_control())
-}
-
-/// One line of text for a policy's meeting or audience, given its field path. `None` for other fields.
-pub fn describe_term(event: &Object, path: &str) -> Option<String> {
-    match path {
-        Meeting::PATH => Meeting::of(event).map(|meeting| meeting.to_string()),
-        Policy::OFFICES_PATH => {
-            let offices = event.get(Policy::FIELD)?.get("offices")?.as_array()?.iter();
-            let names: Option<Vec<&str>> = offices.map(|office| office["name"].as_str()).collect();
-            Some(names?.join(", "))
-        }
-        _ => None,
-    }
 }

@@ -1,14 +1,36 @@
-//! Ends a superseded policy.
+//! Limits a policy's event to the days on which it binds.
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::days::schedule_patch;
+use super::timeline::{Period, Standing};
 use crate::base::error::Object;
 use crate::events::overrides::OVERRIDES;
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
 use crate::events::status::Status;
+
+/// Makes an event span the first to the last day on which it is in force. It is canceled if there is none.
+pub(crate) fn fit_span(event: &mut Object, periods: &[Period]) {
+    let is_in_force = |period: &&Period| period.standing == Standing::InForce;
+    let Some((first, last)) =
+        periods.iter().find(is_in_force).zip(periods.iter().rfind(is_in_force))
+    else {
+        // A policy that ends before it starts is a conflict, and stays visible.
+        if periods[0].standing != Standing::Ended {
+            Status::cancel(event);
+        }
+        return;
+    };
+    let end = Policy::of(event).and_then(|terms| terms.end());
+    if let Some(last) = last.until.filter(|last| Some(*last) != end) {
+        end_by(event, last);
+    }
+    if first.from > periods[0].from && !Schedule::of(event).has_rules() {
+        event.extend(schedule_patch(event, Some(first.from), last.until, None));
+    }
+}
 
 /// Ends an event by this day. It is canceled if it would start later.
 pub(crate) fn end_by(event: &mut Object, last: Date) {

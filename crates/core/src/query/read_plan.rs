@@ -3,8 +3,7 @@
 use super::viewer::Context;
 use crate::model::read_plan::{PLANNED_POLICIES_MAX, PolicyRange, ReadPlan, ReadScope};
 use crate::policy;
-use crate::replication::log::graph::Index;
-use crate::state::approvals::{Policy, What};
+use crate::state::approvals::Policy;
 
 impl PolicyRange {
     pub(crate) fn is_filtered(&self) -> bool {
@@ -30,21 +29,12 @@ impl ReadPlan {
                 matching.map(|(uid, _)| uid.clone()).take(range.limit + 1).collect()
             }
         };
-        let mut statements: Vec<Index> = (log.membership().statements().iter().map(|(at, _)| *at))
+        let statements = (log.membership().statements().iter().map(|(at, _)| *at))
             .chain(log.levels().activations())
             .chain(approvals.four_eyes_settings())
+            .chain(calendars.settings().entries())
+            .chain(approvals.entries_for(uids.iter()))
             .collect();
-        for (at, statement) in
-            uids.iter().filter_map(|uid| approvals.policy(uid)).flat_map(|policy| &policy.all)
-        {
-            statements.push(*at);
-            // A successor's name can depend on its other approvals.
-            if let What::Superseded(successor) = &statement.what {
-                statements.extend(
-                    approvals.policy(successor).into_iter().flat_map(|policy| policy.all.keys()),
-                );
-            }
-        }
         Self {
             scope,
             actor: actor.clone(),
@@ -53,7 +43,7 @@ impl ReadPlan {
             limits: log.limits(),
             time,
             hashes: log.graph().recent_hashes(),
-            statements: statements.into_iter().collect(),
+            statements,
             erasures: log.erasures().all().iter().copied().collect(),
             uids,
         }

@@ -2,6 +2,7 @@
 //! it, as of now, of a moment, or of what some office held. All of it follows from entries, and from offices' own
 //! signed words of what they hold, so that whoever has the same can find the same.
 
+mod compliance;
 mod confirmed;
 mod dates;
 mod excerpt;
@@ -14,6 +15,7 @@ pub mod proof;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::compliance::Audit;
 pub(crate) use self::excerpt::receipt_proof;
 use self::gather::gather;
 use self::offices::Offices;
@@ -24,9 +26,10 @@ use crate::events::parsed::Event;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
 use crate::model::{
-    AsOf, ErasedView, EventView, PolicyReport, PolicyView, ReportView, SignatureView, WrittenView,
+    AsOf, DatedReport, ErasedView, EventView, PolicyReport, PolicyState, PolicyView, ReportDetail,
+    ReportView, SignatureView, WrittenView,
 };
-use crate::policy;
+use crate::policy::{self, Standing};
 use crate::query::report::dates::{Bounds, Writers};
 use crate::replication::gossip::latest::LatestNotices;
 use crate::replication::log::graph::{Clock, Graph, Index};
@@ -34,10 +37,12 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::approvals::Ignoring;
-use crate::state::policy_versions::PolicyVersions;
+use crate::state::policy_versions::{Listing, PolicyVersions};
 use crate::state::present::{Audience, Content, Versions, present};
+use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history;
 use crate::state::rules::policies::{self, Subject};
+use crate::state::rules::timelines::Adopted;
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
 /// gives us to check must not fill our memory.
@@ -122,7 +127,8 @@ pub(crate) fn report(
     });
     if stands_alone(log, &cut) {
         let some = Some((after.unwrap_or_default(), POLICIES_AT_ONCE));
-        view(log, calendars, &cut, &question, some, None).map(Reported::Report)
+        view(log, calendars, &cut, &question, some, None)
+            .map(|dated| Reported::Report(dated.report))
     } else {
         Ok(Reported::Evidence(Box::new(gather(log, calendars, cut, question))))
     }
@@ -151,7 +157,7 @@ pub(crate) fn report_of_all(
     calendars: &CalendarState,
     legacy: Option<&LatestNotices>,
     question: &Question,
-) -> Result<ReportView, CommandError> {
+) -> Result<DatedReport, CommandError> {
     let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
     view(log, calendars, &cut, question, None, legacy)
 }
@@ -206,7 +212,7 @@ fn view(
     question: &Question,
     some: Option<(String, usize)>,
     legacy: Option<&LatestNotices>,
-) -> Result<ReportView, CommandError> {
+) -> Result<DatedReport, CommandError> {
     let uids = uids(log, calendars, cut, question.policy.as_deref());
     let offices = offices(log, cut);
     if uids.len().saturating_mul(offices.len()) > HOLDERS_MAX {
@@ -219,7 +225,7 @@ fn view(
     }
     let (after, limit) = some.unwrap_or((String::new(), usize::MAX));
     let uids: Vec<String> = uids.into_iter().filter(|uid| *uid > after).collect();
-    describe(log, calendars, cut, question, (&uids, limit), legacy)
+    describe(log, calendars, cut, question, (&uids, limit, ReportDetail::Full), legacy)
 }
 
 /// The report on the first `limit` of these policies that existed.
@@ -228,9 +234,9 @@ fn describe(
     calendars: &CalendarState,
     cut: &Cut,
     question: &Question,
-    (uids, limit): (&[String], usize),
+    (uids, limit, detail): (&[String], usize, ReportDetail),
     legacy: Option<&LatestNotices>,
-) -> Result<ReportView, CommandError> {
+) -> Result<DatedReport, CommandError> {
     let offices = offices(log, cut);
     let has = |at| cut.has(log.graph(), at);
     let writers = Writers::of(log);
@@ -239,30 +245,48 @@ fn describe(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let audience = Offices::new(log, calendars, cut, cut.time(log.graph(), question));
-    let (mut policies, mut rows) = (Vec::new(), 0);
+    let scope = Scope { log, calendars, includes: &has };
+    let day = scope.day_at(cut.time(log.graph(), question));
+    let audience = Offices::new(log, calendars, cut, day);
+    let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
+    let is_full = detail == ReportDetail::Full;
     let ignoring = match legacy {
         Some(_) => Ignoring::Nothing,
         None if question.has_rules_of_0_2() => Ignoring::Responses,
         None => Ignoring::ResponsesAndForm,
     };
-    let state = |uid: &String| policy_at(log, calendars, cut, uid, ignoring);
-    for mut policy in uids.iter().filter_map(state).take(limit) {
+    for uid in uids {
+        if policies.len() == limit {
+            break;
+        }
+        let Some((etag, event)) = event_at(scope, uid) else { continue };
+        let adopted = Adopted::of(scope, uid, event.object(), day);
+        if adopted.adoption.basis == Basis::Draft {
+            continue;
+        }
+        let subject = Subject { uid, event: &event, etag: &etag, ignoring };
+        let mut policy = policies::describe(scope, subject, &adopted.adoption);
         // In a dispute, `written` and `holders` describe the first approved version.
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
         let under = approval.map_or(cut.heads.clone(), |at| log.graph().node(at).parents.to_vec());
-        let mut written = written(log, calendars, &policy.uid, &under);
+        let mut written = if is_full { written(log, calendars, uid, &under) } else { Vec::new() };
         let content = approved.map_or(&policy.content, |version| &version.content);
-        let entry = approval.or_else(|| last_edit(log, calendars, cut, &policy.uid));
+        let entry =
+            is_full.then(|| approval.or_else(|| last_edit(log, calendars, cut, uid))).flatten();
         let holders = entry.map_or_else(Vec::new, |at| match legacy {
             Some(latest) => legacy::holders(log, latest, cut, &offices, at),
             None => audience.holders(content, at),
         });
-        let (mut versions, mut omitted_versions) = (Vec::new(), 0);
+        let (mut versions, mut omitted_versions, mut audit) = (Vec::new(), 0, None);
         if legacy.is_none() {
-            let (uid, is_0_2) = (policy.uid.as_str(), question.has_rules_of_0_2());
-            let all = PolicyVersions::with_rules(log, calendars, uid, &has, is_0_2);
+            let is_0_2 = question.has_rules_of_0_2();
+            let listing = match is_full {
+                _ if is_0_2 => Listing::Release02,
+                true => Listing::All,
+                false => Listing::Newest(event.object()),
+            };
+            let all = PolicyVersions::of(scope, uid, &adopted.adoption, listing);
             let edits = if is_0_2 { Vec::new() } else { history::edits(log, calendars, uid) };
             rows += all.listed.len() * offices.len();
             if rows > HOLDERS_MAX {
@@ -271,10 +295,17 @@ fn describe(
                 );
                 return Err(CommandError::Invalid { path: "policy".into(), problem });
             }
-            let current = all.current(log.graph(), &policy);
+            audit = (!is_0_2).then(|| {
+                Audit { scope, uid, adopted: &adopted, versions: &all, day }
+                    .compliance(&audience, detail)
+            });
+            let current = all.adopted.filter(|_| match &audit {
+                Some(audit) => audit.standing != Standing::Superseded,
+                None => policy.state != PolicyState::Superseded,
+            });
             let numbered = all.listed.iter().enumerate();
             versions.extend(numbered.map(|(nth, version)| {
-                audience.report((uid, &edits), version, current == Some(nth))
+                audience.report((uid, &edits), version, current == Some(nth), audit.as_ref())
             }));
             omitted_versions = all.omitted;
         }
@@ -282,11 +313,12 @@ fn describe(
         (approved.iter_mut().chain(proposed).flat_map(|version| &mut version.by))
             .chain(written.iter_mut().map(|edit| &mut edit.by))
             .for_each(dated);
+        compliance.push(audit);
         policies.push(PolicyReport { policy, written, holders, versions, omitted_versions });
     }
     let mut erased = erased(log, cut);
     erased.iter_mut().for_each(|it| dated(&mut it.by));
-    Ok(ReportView {
+    let report = ReportView {
         network: question.network,
         office: question.office,
         name: question.name.clone(),
@@ -296,7 +328,8 @@ fn describe(
         policies,
         erased,
         next: None,
-    })
+    };
+    Ok(DatedReport { report, compliance })
 }
 
 /// Who erased something by then.
@@ -347,20 +380,13 @@ fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
     was_member.map(|(office, _)| *office).collect()
 }
 
-/// A policy's approval state as of the cut, if it existed.
-fn policy_at(
-    log: &Replica,
-    calendars: &CalendarState,
-    cut: &Cut,
-    uid: &str,
-    ignoring: Ignoring,
-) -> Option<PolicyView> {
-    let has = |at| cut.has(log.graph(), at);
-    let event = event::unflatten(&history::fields_at(log, calendars, uid, has)?);
+/// An event's ETag and content by the entries in a scope, if it existed.
+fn event_at(scope: Scope<'_>, uid: &str) -> Option<(String, Event)> {
+    let event =
+        event::unflatten(&history::fields_at(scope.log, scope.calendars, uid, scope.includes)?);
     let versions = Versions::new(uid, event::etag(&event), None, Content::Parsed(event));
     let EventView { etag, event, .. } = present(versions, Audience::Report)?.into_view();
-    let subject = Subject { uid, event: &Event::new(event), etag: &etag, ignoring };
-    Some(policies::state_at(log, calendars, subject, &has))
+    Some((etag, Event::new(event)))
 }
 
 /// The edit with the latest date.

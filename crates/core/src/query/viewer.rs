@@ -1,12 +1,13 @@
 //! The party for whom a read is made. There is no default.
 
 use crate::base::actor::Actor;
+use crate::base::error::CommandError;
 use crate::base::person::{PUBLIC, Person, PersonRole};
 use crate::model::PrivateVisibility;
 use crate::model::command::Command;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::rules::meetings;
+use crate::state::rules::{meetings, policies};
 
 /// Determines which private events a read shows, and which actions it offers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,11 +60,32 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// Refuses a report or bundle that would disclose a draft. `None` stands for a bundle of the whole log.
+    pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
+        let Self { log, calendars, actor, .. } = self;
+        match policy {
+            _ if actor.has_role(PersonRole::Editor) => Ok(()),
+            Some(id)
+                if calendars.projection().is_draft(&policies::find(log, calendars, id)?.uid) =>
+            {
+                Err(CommandError::UnknownPolicy(id.to_owned()))
+            }
+            None if calendars.projection().has_drafts() => actor.require(
+                PersonRole::Editor,
+                "export a bundle of all policies while there are drafts",
+            ),
+            _ => Ok(()),
+        }
+    }
+
     /// Tests whether a list may name an event, by UID.
     pub(crate) fn listable(self) -> impl Fn(&str) -> bool {
         let people = self.calendars.people();
         let is_per_user = people.visibility() == PrivateVisibility::User;
         let user = meetings::viewer(self.log, self.actor).filter(|_| is_per_user);
-        move |uid| user.as_ref().is_none_or(|user| !people.of(uid).is_hidden_from(user))
+        move |uid| {
+            !meetings::hides_draft(self.calendars, self.actor, uid)
+                && user.as_ref().is_none_or(|user| !people.of(uid).is_hidden_from(user))
+        }
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod erasures;
 pub(crate) mod levels;
 pub(crate) mod policies;
 pub(crate) mod systems;
+pub(crate) mod terms;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,3 +4,4 @@ pub(crate) mod approval;
 pub mod receipts;
 pub mod resource;
 pub mod retention;
+pub(crate) mod setting;

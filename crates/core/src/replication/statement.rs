@@ -13,11 +13,13 @@ use crate::base::codec;
 use crate::base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::base::level::{Activate, Feature};
 use crate::events::event::{self, Leaf};
+use crate::policy::TIMELINES;
 use crate::replication::bodies::approval::{Approval, FourEyes, REJECTIONS};
 use crate::replication::bodies::receipts::{RECEIPTS, Receipt, SIGN_OFFS, SignOff};
 use crate::replication::bodies::resource::Reservation;
 use crate::replication::bodies::retention::Keep;
 use crate::replication::bodies::retention::cleanup::{Cleanup, PERSON_ERASURE, PRIVATE_EXPIRY};
+pub use crate::replication::bodies::setting::Setting;
 use crate::replication::log::entry::{About, Capacity, Link, Signature, Signer, Verifier};
 use crate::replication::log::graph::{Graph, Index};
 
@@ -241,8 +243,12 @@ pub const SIGN_OFF: u16 = 25;
 /// The kind of [`Amend`].
 pub(crate) const AMEND: u16 = 26;
 
+const SIGN_OFF_REQUESTS: u16 = 27;
+const RETRACT_SIGN_OFF: u16 = 28;
+const SETTING: u16 = 29;
+
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = AMEND;
+pub(crate) const NEWEST: u16 = SETTING;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
@@ -255,7 +261,15 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
     (RECEIPT, RECEIPTS),
     (SIGN_OFF, SIGN_OFFS),
     (AMEND, MEMBER_EDITS),
+    (SIGN_OFF_REQUESTS, TIMELINES),
+    (RETRACT_SIGN_OFF, Feature { name: "retracting sign-offs", ..TIMELINES }),
+    (SETTING, TIMELINES),
 ];
+
+/// Whether this is the kind of a sign-off or of its retraction.
+pub(crate) fn is_sign_off(kind: u16) -> bool {
+    matches!(kind, SIGN_OFF | SIGN_OFF_REQUESTS | RETRACT_SIGN_OFF)
+}
 
 /// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
 pub(crate) fn is_erasable(kind: u16) -> bool {
@@ -271,7 +285,7 @@ pub(crate) fn may_be_large(kind: u16) -> bool {
 /// Whether a node applies entries of this kind again at startup. The results of the other kinds are stored, because their
 /// number grows with everyday use.
 pub(crate) fn is_replayed(kind: u16) -> bool {
-    !matches!(kind, EDIT | RECEIPT | SIGN_OFF)
+    !matches!(kind, EDIT | RECEIPT) && !is_sign_off(kind)
 }
 
 /// Whether this is the kind of a [`Reservation`]. They are replayed only to rebuild their stored results.
@@ -316,12 +330,18 @@ pub enum Statement {
     SignOff(SignOff),
     /// Kind 26.
     Amend(Amend),
+    /// Kind 27: a sign-off, and the IDs of the requests that it answers.
+    SignOffRequests(SignOff, Vec<String>),
+    /// Kind 28. Its entries are the sign-offs that it retracts.
+    RetractSignOff(SignOff),
+    /// Kind 29.
+    Setting(Setting),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
 /// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
 pub(crate) fn is_for_all(kind: u16) -> bool {
-    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND)
+    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND | SETTING)
 }
 
 /// Why a body could not be read.
@@ -352,8 +372,11 @@ impl Statement {
             | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Setting(_)
             | Self::Receipt(_)
             | Self::SignOff(_)
+            | Self::SignOffRequests(..)
+            | Self::RetractSignOff(_)
             | Self::Amend(_)
             | Self::Reservation(_) => None,
         }
@@ -373,7 +396,9 @@ impl Statement {
         match self {
             Self::Edit(it) => Some(&it.uid),
             Self::Approval(it) => Some(it.uid()),
-            Self::SignOff(sign_off) => Some(&sign_off.uid),
+            Self::SignOff(sign_off)
+            | Self::SignOffRequests(sign_off, _)
+            | Self::RetractSignOff(sign_off) => Some(&sign_off.uid),
             Self::Reservation(Reservation::Book(it)) => Some(&it.uid),
             _ => None,
         }
@@ -396,7 +421,14 @@ impl Statement {
 
     /// Whether an erasure of its subject rejects it.
     pub(crate) fn is_void_after_erasure(&self) -> bool {
-        matches!(self, Self::Edit(_) | Self::Approval(_) | Self::SignOff(_))
+        matches!(
+            self,
+            Self::Edit(_)
+                | Self::Approval(_)
+                | Self::SignOff(_)
+                | Self::SignOffRequests(..)
+                | Self::RetractSignOff(_)
+        )
     }
 
     /// Whether its content is canonical and within the limits. The roster checks statements about
@@ -410,7 +442,10 @@ impl Statement {
             Self::Keep(keep) => keep.is_sound(),
             Self::Cleanup(cleanup) => cleanup.is_sound(),
             Self::Receipt(receipt) => receipt.is_well_formed(),
-            Self::SignOff(sign_off) => sign_off.is_well_formed(),
+            Self::SignOff(sign_off)
+            | Self::SignOffRequests(sign_off, _)
+            | Self::RetractSignOff(sign_off) => sign_off.is_well_formed(),
+            Self::Setting(setting) => setting.is_well_formed(),
             Self::Amend(amend) => amend.is_well_formed(),
             Self::Found(_)
             | Self::Invite(_)
@@ -434,6 +469,7 @@ impl Statement {
             | Self::Keep(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Setting(_)
             | Self::Amend(_)
             | Self::Cleanup(Cleanup::ErasePerson(_)) => &[Role::Admin],
             Self::Admit(_)
@@ -443,6 +479,8 @@ impl Statement {
             | Self::Approval(_)
             | Self::Reservation(_)
             | Self::SignOff(_)
+            | Self::SignOffRequests(..)
+            | Self::RetractSignOff(_)
             | Self::Cleanup(_) => &[Role::Admin, Role::Approver, Role::Office],
             Self::Receipt(_) => &[Role::Admin, Role::Approver, Role::Office, Role::Auditor],
         }
@@ -459,8 +497,11 @@ impl Statement {
             | Self::Cleanup(_)
             | Self::FourEyes(_)
             | Self::Activate(_)
+            | Self::Setting(_)
             | Self::Receipt(_)
             | Self::SignOff(_)
+            | Self::SignOffRequests(..)
+            | Self::RetractSignOff(_)
             | Self::Reservation(_) => false,
             Self::Found(_)
             | Self::Invite(_)
@@ -503,6 +544,11 @@ impl Statement {
             Self::Receipt(receipt) => (RECEIPT, postcard::to_stdvec(receipt)),
             Self::SignOff(sign_off) => (SIGN_OFF, postcard::to_stdvec(sign_off)),
             Self::Amend(amend) => (AMEND, postcard::to_stdvec(amend)),
+            Self::SignOffRequests(sign_off, requests) => {
+                (SIGN_OFF_REQUESTS, postcard::to_stdvec(&(sign_off, requests)))
+            }
+            Self::RetractSignOff(retraction) => (RETRACT_SIGN_OFF, postcard::to_stdvec(retraction)),
+            Self::Setting(setting) => (SETTING, postcard::to_stdvec(setting)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -546,6 +592,11 @@ impl Statement {
             RECEIPT => exactly(body).map(Self::Receipt),
             SIGN_OFF => exactly(body).map(Self::SignOff),
             AMEND => exactly(body).map(Self::Amend),
+            SIGN_OFF_REQUESTS => {
+                exactly(body).map(|(sign_off, requests)| Self::SignOffRequests(sign_off, requests))
+            }
+            RETRACT_SIGN_OFF => exactly(body).map(Self::RetractSignOff),
+            SETTING => exactly(body).map(Self::Setting),
             _ => Err(Unreadable::Unknown),
         }
     }

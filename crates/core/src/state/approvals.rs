@@ -112,6 +112,39 @@ impl Approvals {
         self.predecessors.get(uid).into_iter().flatten()
     }
 
+    /// The predecessors of these policies, their predecessors, and so on.
+    pub(crate) fn all_predecessors(&self, uids: &BTreeSet<String>) -> BTreeSet<String> {
+        let (mut found, mut pending) = (BTreeSet::new(), Vec::from_iter(uids));
+        while let Some(uid) = pending.pop() {
+            pending.extend(self.predecessors(uid).filter(|old| found.insert((*old).clone())));
+        }
+        found
+    }
+
+    /// The statements about these policies, and the decisions about all their successors, with any verdict.
+    pub(crate) fn entries_for<'a>(
+        &'a self,
+        uids: impl Iterator<Item = &'a String>,
+    ) -> BTreeSet<Index> {
+        let wanted = BTreeSet::from_iter(uids);
+        let (mut entries, mut seen, mut pending) =
+            (BTreeSet::new(), wanted.clone(), Vec::from_iter(wanted.clone()));
+        while let Some(uid) = pending.pop() {
+            for (at, statement) in self.policy(uid).into_iter().flat_map(|policy| &policy.all) {
+                match &statement.what {
+                    What::Superseded(successor) => {
+                        pending.extend(seen.insert(successor).then_some(successor));
+                    }
+                    What::Approved(_) | What::Withdrawn => {}
+                    _ if wanted.contains(uid) => {}
+                    _ => continue,
+                }
+                entries.insert(*at);
+            }
+        }
+        entries
+    }
+
     pub(crate) fn set_four_eyes(&mut self, at: Index, setting: FourEyes) {
         self.four_eyes.insert(at, setting);
     }

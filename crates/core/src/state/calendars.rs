@@ -7,6 +7,7 @@ pub(crate) mod acknowledgments;
 pub(crate) mod changes;
 pub(crate) mod cleanup;
 pub(crate) mod conflicts;
+pub(crate) mod dated;
 pub(crate) mod directory;
 pub(crate) mod documents;
 pub(crate) mod imports;
@@ -22,12 +23,14 @@ pub(crate) mod working_copy;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use jiff::civil::Date;
 use serde_json::json;
 
 use self::acknowledgments::Acknowledgments;
 use self::changes::Changes;
 use self::cleanup::Cleanup;
 use self::conflicts::Conflicts;
+use self::dated::DatedIndex;
 use self::directory::Directory;
 use self::documents::{Documents, Taken};
 use self::imports::ImportIndex;
@@ -44,7 +47,7 @@ use crate::booking::{Bookings, People};
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{remove_orphans, without_orphans};
 use crate::events::responses;
-use crate::policy;
+use crate::policy::{self, marks};
 use crate::replication::bodies::resource::Reservation;
 use crate::replication::log::entry::About;
 use crate::replication::log::graph::{Graph, Index};
@@ -54,6 +57,7 @@ use crate::replication::replica::{Replica, StateMachine, Update};
 use crate::replication::statement::{EDIT, Role, Statement};
 use crate::state::approvals::{Approval, Approvals};
 use crate::state::retention::Retention;
+use crate::state::settings::{Settings, day_in};
 
 /// The field that explains why this release cannot merge an event.
 const PROBLEM: &str = "fasti:problem";
@@ -76,6 +80,8 @@ pub(crate) struct CalendarState {
     imports: ImportIndex,
     directory: Directory,
     recent: RecentUploads,
+    settings: Settings,
+    dated: DatedIndex,
 }
 
 /// Defines the shared and the mutable accessor of each component.
@@ -119,6 +125,8 @@ impl CalendarState {
             imports: ImportIndex::open(pages()),
             directory: Directory::default(),
             recent: RecentUploads::default(),
+            settings: Settings::default(),
+            dated: DatedIndex::open(pages()),
         }
     }
 
@@ -139,10 +147,25 @@ impl CalendarState {
         imports, imports_mut: ImportIndex;
         directory, directory_mut: Directory;
         recent, recent_mut: RecentUploads;
+        dated, dated_mut: DatedIndex;
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// The current day in the network's time zone.
+    pub(crate) fn today(&self) -> Date {
+        self.dated.today()
+    }
+
+    /// `now` is a Unix time in milliseconds.
+    pub(crate) fn set_time(&mut self, graph: &Graph, now: i64) {
+        self.dated.set_today(day_in(&self.settings.zone(graph, &|_| true), now));
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 12] {
+    pub(crate) fn pages(&self) -> [&Pages; 13] {
         [
             self.documents.pages(),
             self.private.pages(),
@@ -156,6 +179,7 @@ impl CalendarState {
             self.acknowledgments.pages(),
             self.people.pages(),
             self.imports.pages(),
+            self.dated.pages(),
         ]
     }
 
@@ -174,6 +198,7 @@ impl CalendarState {
             self.acknowledgments.pages_mut(),
             self.people.pages_mut(),
             self.imports.pages_mut(),
+            self.dated.pages_mut(),
         ];
         let mut writes = Vec::new();
         for pages in buffers {
@@ -222,7 +247,7 @@ impl CalendarState {
             updated = updated.max(overlay.updated());
             fields = overlay.apply(fields);
         }
-        let mut event = event::unflatten(&responses::settle(fields));
+        let mut event = event::unflatten(&responses::settle(marks::visible(fields)));
         remove_orphans(&mut event);
         add_derived(&mut event, uid, Some(utc(created)), updated);
         Some(WorkingCopy::new(uid, creator, event))
@@ -250,7 +275,7 @@ impl CalendarState {
 
     /// The local fields without orphaned overrides and outdated responses.
     pub(crate) fn visible_fields(&self, graph: &Graph, uid: &str) -> Flat {
-        let visible = |fields| without_orphans(responses::settle(fields));
+        let visible = |fields| without_orphans(responses::settle(marks::visible(fields)));
         match self.private.get(uid) {
             Some(overlay) if overlay.is_secret() => responses::settle(overlay.apply(Flat::new())),
             Some(overlay) => visible(overlay.apply(self.shared_fields(graph, uid))),
@@ -295,7 +320,9 @@ impl CalendarState {
             Statement::Reservation(Reservation::Grant(grant)) => {
                 self.bookings.events_of(graph, grant).into_iter().collect()
             }
-            Statement::SignOff(_) => Vec::new(),
+            Statement::SignOff(_)
+            | Statement::SignOffRequests(..)
+            | Statement::RetractSignOff(_) => Vec::new(),
             other => other.event().map(str::to_owned).into_iter().collect(),
         }
     }
@@ -322,6 +349,7 @@ impl CalendarState {
             Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
             Statement::Receipt(receipt) => self.receipts.insert(graph, at, &receipt),
             Statement::FourEyes(setting) => self.approvals.set_four_eyes(at, setting),
+            Statement::Setting(setting) => self.settings.insert(at, &setting),
             Statement::Reservation(reservation) => {
                 self.bookings.take(graph, at, &reservation, members);
                 if let Reservation::Book(book) = &reservation {
@@ -337,6 +365,7 @@ impl CalendarState {
         match &statement {
             Statement::Edit(edit) => self.merge_queue.rebuild(&edit.uid, cause),
             Statement::Approval(approval) => self.rebuild_policies(members.graph, approval, cause),
+            Statement::Setting(_) => self.recheck_all_policies(),
             Statement::Review(_) => self.apply_statement(members, at, statement),
             Statement::Keep(_) | Statement::Cleanup(_) => {
                 self.retention.note_rules_changed();
@@ -351,6 +380,10 @@ impl CalendarState {
             }
             _ => {}
         }
+    }
+
+    fn recheck_all_policies(&mut self) {
+        self.conflicts.recheck_policies(self.projection.policy_uids());
     }
 
     fn add_approval(
@@ -453,6 +486,12 @@ impl StateMachine for CalendarState {
         {
             self.note_version(at, statement);
         }
+        if let Update::Validated { at, statement: Statement::Edit(edit), .. }
+        | Update::BodyArrived { at, statement: Statement::Edit(edit) }
+        | Update::VerdictChanged { at, statement: Statement::Edit(edit), .. } = &update
+        {
+            self.dated.note_edit(*at, edit);
+        }
         match update {
             Update::Appended { at, statement: Some(Statement::Edit(edit)), has_body: true } => {
                 self.changes.add_edit(at, &edit.uid);
@@ -484,6 +523,10 @@ impl StateMachine for CalendarState {
                 Statement::Edit(edit) => self.merge_queue.rebuild(&edit.uid, at),
                 Statement::Cleanup(cleanup) => self.retention.take_cleanup(at, cleanup),
                 Statement::Receipt(receipt) => self.receipts.insert(graph, at, &receipt),
+                Statement::Setting(setting) => {
+                    self.settings.insert(at, &setting);
+                    self.recheck_all_policies();
+                }
                 Statement::Approval(approval) => {
                     self.add_approval(members, at, &approval);
                     // Its descendants were applied before it.

@@ -182,9 +182,11 @@ fn changed_unedited(
     responded: BTreeMap<String, WorkingCopy>,
     edited: &[(String, Changed, Projected)],
 ) -> BTreeMap<String, Projected> {
-    let predecessors =
-        stale_policies.iter().flat_map(|uid| calendars.approvals().predecessors(uid));
-    let mut decided: BTreeSet<&String> = stale_policies.iter().chain(predecessors).collect();
+    let zone = calendars.settings().zone(log.graph(), &|_| true);
+    let due = calendars.dated_mut().take_due(zone.name());
+    let predecessors = calendars.approvals().all_predecessors(stale_policies);
+    let mut decided: BTreeSet<&String> =
+        stale_policies.iter().chain(&predecessors).chain(&due).collect();
     for (uid, ..) in edited {
         decided.remove(uid);
     }
@@ -243,6 +245,10 @@ fn store(
 ) {
     if versions.is_none() {
         people::purge_if_final(log, calendars, uid);
+    }
+    if calendars.needs_receipts(uid) {
+        let validity = versions.as_ref().and_then(|(_, effective)| effective.validity.as_ref());
+        calendars.dated_mut().set_validity(uid, validity);
     }
     let rsvps =
         versions.as_ref().map(|(copy, _)| invitations::responses(calendars, uid, &copy.event));

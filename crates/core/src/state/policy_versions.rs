@@ -1,22 +1,23 @@
 //! The versions of a policy that offices can receive and sign off.
 //!
-//! Each approval is a version. Until the first approval, so is the result of each edit. Consecutive ones with equal content
+//! Each approval is a version. Until the first approval, so is the result of each edit that does not await one. Consecutive ones with equal content
 //! count as one, whatever their publication types, unless the policy was withdrawn or superseded in between.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use crate::base::error::Object;
 use crate::events::event;
 use crate::events::status::Status;
-use crate::model::{PolicyState, PolicyView};
 use crate::policy::comparable;
+use crate::policy::duties::{Request, renews_request};
+use crate::policy::marks;
 use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::{Rejection, Verdict};
-use crate::replication::replica::Replica;
-use crate::replication::statement::{SIGN_OFF, Statement};
-use crate::state::CalendarState;
 use crate::state::approvals::{self, What};
-use crate::state::rules::{effective, history};
+use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::{Adoption, Basis, Scope, approvals_in, last_approval};
+use crate::state::rules::history;
+use crate::state::sign_offs::{self, Signed};
 
 /// The number of recent unapproved versions that are listed, and of older ones with a sign-off.
 const UNAPPROVED_MAX: usize = 20;
@@ -33,23 +34,23 @@ type Candidate = (Source, Content, bool);
 /// Canonical JSON. Two are equal if they are the same version.
 struct Content {
     stored: Vec<u8>,
-    comparable: Vec<u8>,
+    comparable: OnceCell<Vec<u8>>,
 }
 
 impl Content {
     fn new(stored: Vec<u8>, is_0_2: bool) -> Self {
-        let comparable = if is_0_2 {
-            stored.clone()
-        } else {
-            approvals::content(&comparable(&approvals::object(&stored)))
-        };
-        Self { stored, comparable }
+        Self { comparable: if is_0_2 { stored.clone().into() } else { OnceCell::new() }, stored }
+    }
+
+    fn comparable(&self) -> &[u8] {
+        self.comparable
+            .get_or_init(|| approvals::content(&comparable(&approvals::object(&self.stored))))
     }
 }
 
 impl PartialEq for Content {
     fn eq(&self, other: &Self) -> bool {
-        self.comparable == other.comparable
+        self.stored == other.stored || self.comparable() == other.comparable()
     }
 }
 
@@ -64,6 +65,8 @@ pub(crate) struct PolicyVersion {
     pub(crate) sources: Vec<Source>,
     /// Includes those that a removal cut off.
     pub(crate) sign_offs: Vec<Index>,
+    /// Includes the retracted ones too.
+    all_sign_offs: Vec<Index>,
     /// The entries that the sign-offs name.
     pub(crate) signed_entries: BTreeSet<Index>,
 }
@@ -73,57 +76,73 @@ pub(crate) struct PolicyVersions {
     pub(crate) listed: Vec<PolicyVersion>,
     /// The number of edits whose results are not listed.
     pub(crate) omitted: u64,
-    /// The last edits. Empty once an approver has approved or withdrawn the policy.
-    published: Source,
+    /// The position of the adopted version, unless it is canceled or withdrawn.
+    pub(crate) adopted: Option<usize>,
+    pub(crate) sign_offs: Vec<Signed>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Listing<'a> {
+    All,
+    /// All, as release 0.2 counted them, for its bundles.
+    Release02,
+    /// Only the newest version if that can be told cheaply. It has the working copy's content unless a change is pending.
+    Newest(&'a Object),
 }
 
 impl PolicyVersions {
-    /// The versions among the included entries.
     pub(crate) fn of(
-        log: &Replica,
-        calendars: &CalendarState,
+        scope: Scope<'_>,
         uid: &str,
-        includes: &dyn Fn(Index) -> bool,
+        adoption: &Adoption,
+        listing: Listing<'_>,
     ) -> Self {
-        Self::with_rules(log, calendars, uid, includes, false)
-    }
-
-    /// With `is_0_2`, the versions as release 0.2 counted them, for its bundles.
-    pub(crate) fn with_rules(
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-        includes: &dyn Fn(Index) -> bool,
-        is_0_2: bool,
-    ) -> Self {
-        let graph = log.graph();
-        let statements = calendars.approvals().policy(uid);
-        let is_revoked = statements.is_some_and(|all| effective::is_revoked(log, all, includes));
-        let mut candidates: Vec<Candidate> = Vec::new();
-        for (at, statement) in statements.into_iter().flat_map(|all| &all.said) {
-            if let What::Approved(content) = &statement.what
-                && includes(*at)
-            {
-                candidates.push((vec![*at], Content::new(content.clone(), is_0_2), true));
-            }
+        let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
+        let (statements, sign_offs) = (&*scope.statements(uid), sign_offs::all(scope, uid));
+        let is_0_2 = matches!(listing, Listing::Release02);
+        let mut edits = match adoption.basis {
+            Basis::Approved | Basis::Published => scope.published_edits(uid, adoption),
+            Basis::Proposal | Basis::Draft => scope.edits(uid),
+        };
+        edits.sort_unstable();
+        let approval = last_approval(log, statements).map(|(at, _)| vec![at]);
+        let heads = if approval.is_none() { heads(graph, &edits) } else { Vec::new() };
+        let mut sources = Vec::from_iter(unapproved_sources(graph, &edits, &heads, &sign_offs));
+        sources.extend(approvals_in(statements).map(|at| vec![at]));
+        sources.sort_by_cached_key(|source| causal_rank(graph, source));
+        let newest = approval.unwrap_or(heads);
+        let mut known = None;
+        // Older sign-offs store no requests, so they need the versions in between.
+        if let Listing::Newest(working_copy) = listing
+            && sign_offs.iter().all(|signed| signed.requests.is_some())
+            && let [.., previous, last] = &sources[..]
+            && *last == newest
+            && is_new_version(scope, statements, previous, last)
+        {
+            known = Some(adoption.content.as_ref().unwrap_or(working_copy));
+            sources = vec![newest.clone()];
         }
-        let approved: Vec<Index> = candidates.iter().map(|(source, ..)| source[0]).collect();
-        let mut edits = history::edits(log, calendars, uid);
-        edits.retain(|at| {
-            includes(*at) && !approved.iter().any(|approval| graph.is_ancestor(*approval, &[*at]))
-        });
-        let heads = if approved.is_empty() { heads(graph, &edits) } else { Vec::new() };
-        let sign_offs = sign_offs(log, calendars, uid, includes);
-
-        let sources = unapproved_sources(graph, &edits, &heads, &sign_offs);
-        let omitted = edits.len() - sources.iter().filter(|source| source.len() == 1).count();
-        for source in sources {
-            let fields =
-                history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &source));
-            let content = approvals::content(&event::unflatten(&fields.unwrap_or_default()));
-            candidates.push((source, Content::new(content, is_0_2), false));
-        }
-        candidates.sort_by_cached_key(|(source, ..)| causal_rank(graph, source));
+        let candidate =
+            |source: Source| match statements.said.get(&source[0]).map(|said| &said.what) {
+                Some(What::Approved(content)) => {
+                    (source, Content::new(content.clone(), is_0_2), true)
+                }
+                _ => {
+                    let content = known.map(approvals::content).unwrap_or_else(|| {
+                        let includes =
+                            |at| edits.binary_search(&at).is_ok() && graph.is_ancestor(at, &source);
+                        let fields = history::fields_at(log, calendars, uid, includes);
+                        approvals::content(&event::unflatten(&fields.unwrap_or_default()))
+                    });
+                    (source, Content::new(content, is_0_2), false)
+                }
+            };
+        let candidates: Vec<Candidate> = sources.into_iter().map(candidate).collect();
+        let omitted = edits.len()
+            - candidates
+                .iter()
+                .filter(|(source, _, is_approval)| source.len() == 1 && !is_approval)
+                .count();
 
         let version = |equal: &[Candidate]| {
             let approval = equal.iter().rfind(|(.., is_approval)| *is_approval);
@@ -135,7 +154,8 @@ impl PolicyVersions {
             let is_for_it = |signed: &Source| {
                 equal.iter().any(|(source, ..)| source == signed) || repeats.contains(&signed)
             };
-            let sign_offs = sign_offs.iter().filter(|(_, signed)| is_for_it(signed));
+            let all = sign_offs.iter().filter(|signed| is_for_it(&signed.source));
+            let sign_offs = all.clone().filter(|signed| signed.retraction.is_none());
             PolicyVersion {
                 digest: approvals::version(content),
                 digests: equal
@@ -145,60 +165,79 @@ impl PolicyVersions {
                 content: approvals::object(content),
                 is_approved,
                 sources: sources.map(|(source, ..)| source.clone()).collect(),
-                signed_entries: sign_offs.clone().flat_map(|(_, signed)| signed).copied().collect(),
-                sign_offs: sign_offs.map(|(at, _)| *at).collect(),
+                signed_entries: sign_offs
+                    .clone()
+                    .flat_map(|signed| &signed.source)
+                    .copied()
+                    .collect(),
+                sign_offs: sign_offs.map(|signed| signed.at).collect(),
+                all_sign_offs: all.map(|signed| signed.at).collect(),
             }
         };
         // Systems drop a policy that ends, so its next approval needs new evidence.
         let endings = |source: &Source| {
-            let all = statements.into_iter().flat_map(|all| &all.said);
-            all.filter(|(at, statement)| {
-                matches!(statement.what, What::Withdrawn | What::Superseded(_))
-                    && graph.is_ancestor(**at, source)
-            })
-            .count()
+            statements
+                .said
+                .iter()
+                .filter(|(at, statement)| {
+                    matches!(statement.what, What::Withdrawn | What::Superseded(_))
+                        && graph.is_ancestor(**at, source)
+                })
+                .count()
         };
         let is_continuous =
             |a: &Candidate, b: &Candidate| is_0_2 || !a.2 || endings(&a.0) == endings(&b.0);
-        Self {
-            listed: candidates
-                .chunk_by(|a, b| a.1 == b.1 && is_continuous(a, b))
-                .map(version)
-                .collect(),
-            omitted: omitted as u64,
-            published: if is_revoked { Vec::new() } else { heads },
-        }
+        let listed: Vec<_> =
+            candidates.chunk_by(|a, b| a.1 == b.1 && is_continuous(a, b)).map(version).collect();
+        let is_adopted =
+            matches!(adoption.basis, Basis::Approved | Basis::Published) && !adoption.is_revoked;
+        let adopted = listed.iter().position(|version| {
+            is_adopted
+                && version.sources.contains(&newest)
+                && !Status::has_cancellation(&version.content)
+        });
+        Self { listed, omitted: omitted as u64, adopted, sign_offs }
     }
 
-    /// The position of the version in force, given the approval state from the same entries.
-    pub(crate) fn current(&self, graph: &Graph, policy: &PolicyView) -> Option<usize> {
-        let source = match policy.state {
-            PolicyState::Approved => {
-                vec![graph.index(&policy.approved.first()?.by.first()?.entry)?]
-            }
-            // A proposer's withdrawal leaves the published version in force.
-            PolicyState::Draft | PolicyState::Withdrawn => self.published.clone(),
-            _ => return None,
-        };
-        let position = self.listed.iter().position(|version| version.sources.contains(&source))?;
-        (!Status::has_cancellation(&self.listed[position].content)).then_some(position)
+    /// The position of the version that a sign-off is for.
+    pub(crate) fn signed(&self, signed: &Signed) -> Option<usize> {
+        self.listed.iter().rposition(|version| version.all_sign_offs.contains(&signed.at))
+    }
+
+    /// Whether a sign-off answers a request. One that stores no requests answers that of its version, until a later
+    /// version renews it.
+    pub(crate) fn answers(&self, signed: &Signed, request: &Request) -> bool {
+        if let Some(ids) = &signed.requests {
+            return ids.contains(&request.id);
+        }
+        self.signed(signed).map(|position| &self.listed[position..]).is_some_and(|since| {
+            Request::all(&since[0].content).iter().any(|old| old.id == request.id)
+                && !since.windows(2).any(|pair| renews_request(&pair[0].content, &pair[1].content))
+        })
     }
 }
 
-/// The content in force now, without reading the policy's history.
-pub(crate) fn content_in_force<'a>(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &'a PolicyView,
-) -> Option<&'a Object> {
-    let statements = calendars.approvals().policy(&policy.uid);
-    let is_revoked = || statements.is_some_and(|all| effective::is_revoked(log, all, &|_| true));
-    let content = match policy.state {
-        PolicyState::Approved => policy.approved.first().map(|approval| &approval.content),
-        PolicyState::Draft | PolicyState::Withdrawn if !is_revoked() => Some(&policy.content),
-        _ => None,
-    };
-    content.filter(|content| !Status::has_cancellation(content))
+/// Whether a source is known to differ from the previous one, without merging either.
+fn is_new_version(
+    scope: Scope<'_>,
+    statements: &approvals::Policy,
+    previous: &Source,
+    last: &Source,
+) -> bool {
+    let ([previous], [last]) = (&previous[..], &last[..]) else { return false };
+    let what = |at| statements.said.get(at).map(|said| &said.what);
+    scope.precedes(*previous, *last)
+        && match (what(previous), what(last)) {
+            (Some(What::Approved(old)), Some(What::Approved(new))) => {
+                Content::new(old.clone(), false) != Content::new(new.clone(), false)
+            }
+            (None, None) => edit_of(scope.log.graph(), *last).is_some_and(|edit| {
+                edit.fields
+                    .iter()
+                    .any(|(path, _)| path.starts_with(event::AMENDMENTS) && !marks::is_mark(path))
+            }),
+            _ => false,
+        }
 }
 
 /// The sources with an approved version's content, unless another version was approved in between.
@@ -230,7 +269,7 @@ fn unapproved_sources(
     graph: &Graph,
     edits: &[Index],
     heads: &Source,
-    sign_offs: &[(Index, Source)],
+    sign_offs: &[Signed],
 ) -> BTreeSet<Source> {
     let newest = |sources: BTreeSet<Source>, count: usize| {
         let mut sources = Vec::from_iter(sources);
@@ -238,7 +277,7 @@ fn unapproved_sources(
         sources.into_iter().rev().take(count)
     };
     let recent = (EDIT_READS_MAX / edits.len().max(1)).clamp(1, UNAPPROVED_MAX);
-    let signed = sign_offs.iter().map(|(_, source)| source.clone());
+    let signed = sign_offs.iter().map(|signed| signed.source.clone());
     let signed = signed.filter(|source| source.iter().all(|at| edits.binary_search(at).is_ok()));
     newest(edits.iter().map(|at| vec![*at]).collect(), recent)
         .chain(newest(signed.collect(), UNAPPROVED_MAX))
@@ -247,7 +286,7 @@ fn unapproved_sources(
 }
 
 /// The edits that no other one descends from.
-fn heads(graph: &Graph, edits: &[Index]) -> Source {
+pub(crate) fn heads(graph: &Graph, edits: &[Index]) -> Source {
     let mut heads = Vec::new();
     for at in edits.iter().rev() {
         if !graph.is_ancestor(*at, &heads) {
@@ -263,27 +302,4 @@ fn causal_rank(graph: &Graph, source: &Source) -> impl Ord + use<> {
     let depth = source.iter().map(|at| graph.node(*at).depth).max();
     let hashes: BTreeSet<_> = source.iter().map(|at| graph.node(*at).hash).collect();
     (depth, source.len(), hashes)
-}
-
-fn sign_offs(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    includes: &dyn Fn(Index) -> bool,
-) -> Vec<(Index, Source)> {
-    let graph = log.graph();
-    let read = |at: Index| {
-        let node = graph.node(at);
-        let counts =
-            matches!(node.verdict, Verdict::Accepted | Verdict::Rejected(Rejection::Removed));
-        if node.kind != SIGN_OFF || !counts || !includes(at) {
-            return None;
-        }
-        let Statement::SignOff(sign_off) = log.statement(at)? else { return None };
-        let named = sign_off.entries.iter().map(|hash| graph.index(hash));
-        let mut source = named.collect::<Option<Source>>()?;
-        source.sort_unstable();
-        source.iter().all(|entry| graph.is_ancestor(*entry, &[at])).then_some((at, source))
-    };
-    history::entries(calendars, uid).into_iter().filter_map(read).collect()
 }

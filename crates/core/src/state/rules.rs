@@ -1,5 +1,7 @@
 //! Rules that read the log and the calendar state, and change neither.
 
+pub(crate) mod adoption;
+pub(crate) mod audience;
 pub(crate) mod bookings;
 pub(crate) mod conflicts;
 pub(crate) mod effective;
@@ -13,3 +15,4 @@ pub mod names;
 pub(crate) mod permissions;
 pub(crate) mod policies;
 pub(crate) mod privacy;
+pub(crate) mod timelines;

@@ -18,6 +18,7 @@ pub(crate) mod members;
 pub(crate) mod plan;
 pub(crate) mod resources;
 pub(crate) mod retention;
+pub(crate) mod settings;
 pub(crate) mod sign_off;
 pub(crate) mod split;
 pub(crate) mod sweep;

@@ -11,6 +11,7 @@ mod layers;
 mod ownership;
 mod personal;
 mod privacy;
+mod publication;
 mod seen;
 mod target;
 mod terms;
@@ -28,17 +29,18 @@ use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::person::{PersonRole, User};
-use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::origin::INVITE;
 use crate::events::overrides::{self, remove_orphans};
 use crate::events::parsed::Event;
 use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::Personal;
 use crate::events::place::{REMOVED, is_calendar};
+use crate::events::policy_terms::Policy;
 use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
-use crate::policy::parts;
+use crate::policy::{advice, marks, parts};
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
@@ -118,7 +120,7 @@ pub(crate) fn interpret(
         return Ok(Interpretation::Outdated(Vec::new()));
     }
     let target = match predicted {
-        Some(event) => Target::predicted(log, uid, event)?,
+        Some(event) => Target::predicted(log, calendars, uid, event)?,
         None => Target::load(log, calendars, uid),
     };
     let user = meetings::user(log, actor);
@@ -238,6 +240,13 @@ fn edit_shared_layer(
         Resolved::Concurrent { mut edits, branch, after } => {
             let stamps = complete_responses(log, calendars, &target, writer, &mut edits);
             edits.extend(stamps.unwrap_or_default());
+            mark_amendments(log, calendars, &target, &mut edits)?;
+            // Its base may precede the requirement.
+            if after.contains_key(Policy::FIELD)
+                && calendars.settings().requires_approval(log.graph(), &|_| true)
+            {
+                edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+            }
             Ok(Edit::with_unknown_result(target, edits, None, Some(branch), after))
         }
         Resolved::Reclassify => {
@@ -287,6 +296,15 @@ fn edit_current_version(
         }
         replace_orphans(log, calendars, &target, &mut edits);
         warnings.extend(schedule_input::warnings(&after, &edits));
+        if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
+            warnings.extend(advice::on_edit(
+                copy.event.object(),
+                &after,
+                &edits,
+                calendars.today(),
+            ));
+        }
+        mark_amendments(log, calendars, &target, &mut edits)?;
     }
     if target.current().is_some() && edits.is_empty() {
         return Ok(Interpretation::Unchanged(target.into_current().map(Box::new)));
@@ -341,6 +359,20 @@ fn complete_responses(
     let stored = calendars.local_fields(log.graph(), target.uid());
     let after = event::edited(before.clone(), edits);
     Some(responses::stamps(&stored, &after, edits, log.levels().active()))
+}
+
+/// Checks the right to change a stay, and gives edits of amendments their stored form.
+fn mark_amendments(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    edits: &mut FieldEdits,
+) -> Result<(), CommandError> {
+    if edits.keys().any(|path| path.starts_with(event::AMENDMENTS)) {
+        terms::check_stay(log, calendars, target, edits)?;
+        marks::store(&calendars.local_fields(log.graph(), target.uid()), edits);
+    }
+    Ok(())
 }
 
 /// A quick test that may also be true for other events.

@@ -19,7 +19,7 @@ use crate::replication::bodies::resource::Reservation;
 use crate::replication::log::entry::BODY_BYTES_MAX;
 use crate::replication::replica::{Branch, Draft, Replica};
 use crate::replication::statement::{
-    Admit, Amend, Erase, EventEdit, Invite, Remove, Review, Statement, Succeed,
+    Admit, Amend, Erase, EventEdit, Invite, Remove, Review, Setting, Statement, Succeed,
 };
 use crate::state::CalendarState;
 use crate::state::approvals::{Approval, FourEyes};
@@ -81,9 +81,20 @@ records!(
     Remove,
     Reservation,
     Review,
+    Setting,
     SignOff,
     Succeed
 );
+
+impl Record {
+    pub(crate) fn answer(sign_off: SignOff, requests: Vec<String>) -> Self {
+        Self(Statement::SignOffRequests(sign_off, requests))
+    }
+
+    pub(crate) fn retraction(of_sign_offs: SignOff) -> Self {
+        Self(Statement::RetractSignOff(of_sign_offs))
+    }
+}
 
 impl<'a> Transaction<'a> {
     /// `time` is a Unix time in milliseconds.

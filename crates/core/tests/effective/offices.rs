@@ -25,6 +25,10 @@ pub(crate) struct Offices {
 impl Offices {
     /// The network is at level 1.
     pub(crate) fn before_activation() -> Self {
+        Self::published_by(1, "")
+    }
+
+    fn published_by(office: usize, author: &str) -> Self {
         let (mut world, core) = World::new();
         let denver = world.join_as(core, 2, &[Role::Office]);
         let boston = world.join_as(core, 3, &[Role::Approver, Role::Office]);
@@ -33,14 +37,19 @@ impl Offices {
         }
         world.settle();
         let mut offices = Self { world, all: [core, denver, boston] };
-        let payload =
-            json!({"title": "Youth sports", "start_date": "2030-04-01", "end_date": "2030-06-30"});
-        offices.publish("policy_start", payload).unwrap();
+        let payload = json!({"policy_id": "YSP", "title": "Youth sports", "start_date": "2030-04-01", "end_date": "2030-06-30"});
+        let event =
+            PolicyEvent::from_json(json!({"type": "policy_start", "payload": payload})).unwrap();
+        offices.by(offices.all[office], author, PersonRole::Editor, event.into()).unwrap();
         offices
     }
 
     pub(crate) fn new() -> Self {
-        let mut offices = Self::before_activation();
+        Self::with_author(1, "")
+    }
+
+    pub(crate) fn with_author(office: usize, author: &str) -> Self {
+        let mut offices = Self::published_by(office, author);
         let activate = ActivateLevel { level: Level::NEWEST, force: true };
         offices.world.ask(offices.all[0], activate).unwrap();
         offices.world.settle();

@@ -397,7 +397,12 @@ impl Oracles {
 fn may_open(row: &Kept, uid: &str) -> bool {
     match &*row.said {
         Some(Statement::Edit(_) | Statement::Approval(_)) => is_about(row, uid),
-        Some(Statement::Reservation(_) | Statement::Receipt(_) | Statement::SignOff(_)) => false,
+        Some(
+            Statement::Reservation(_)
+            | Statement::Receipt(_)
+            | Statement::SignOff(_)
+            | Statement::SignOffRequests(..),
+        ) => false,
         _ => true,
     }
 }

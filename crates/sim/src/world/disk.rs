@@ -31,7 +31,7 @@ pub(crate) struct Kept {
 impl Kept {
     /// Whether it is an edit or an approval: what can be erased.
     pub(crate) fn is_of_event(&self) -> bool {
-        matches!(self.row.entry.link.kind, EDIT | 11..=13 | 22 | 23 | SIGN_OFF)
+        matches!(self.row.entry.link.kind, EDIT | 11..=13 | 22 | 23 | SIGN_OFF | 27 | 28)
     }
 }
 

@@ -200,7 +200,10 @@ fn words(statement: &Statement) -> Value {
                 json!({ "event": reject.uid, "rejected": content, "reason": reject.reason })
             }
         },
-        Statement::SignOff(sign_off) => {
+        Statement::RetractSignOff(retraction) => {
+            json!({ "event": retraction.uid, "signed_off": false, "note": retraction.note })
+        }
+        Statement::SignOff(sign_off) | Statement::SignOffRequests(sign_off, _) => {
             json!({ "event": sign_off.uid, "signed_off": true, "note": sign_off.note })
         }
         Statement::Receipt(_) => json!({ "about": "receipts" }),
@@ -215,7 +218,7 @@ fn words(statement: &Statement) -> Value {
         }
         Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
         Statement::Cleanup(_) | Statement::Erase(_) => json!({ "about": "retention" }),
-        Statement::FourEyes(_) => json!({ "about": "approval" }),
+        Statement::FourEyes(_) | Statement::Setting(_) => json!({ "about": "approval" }),
         Statement::Activate(activate) => json!({ "about": "members", "level": activate.level }),
         _ => json!({ "about": "members" }),
     }

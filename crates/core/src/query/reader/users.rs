@@ -7,10 +7,11 @@ use jiff::Timestamp;
 use super::Reader;
 use crate::base::disk::{Disk, DiskError, Viewer};
 use crate::base::error::Object;
-use crate::base::person::{PUBLIC, Tag, User};
+use crate::base::person::{PUBLIC, PersonRole, Tag, User};
 use crate::events::address;
 use crate::events::place::CALENDAR_UIDS;
 use crate::policy::POLICIES;
+use crate::state::calendars::dated::is_draft;
 use crate::state::calendars::people::{
     EventPeople, is_private_per_user, read_people, read_personal,
 };
@@ -31,7 +32,7 @@ impl<'a> Snapshot<'a> {
         disk: &'a dyn Disk,
         viewer: &crate::query::viewer::Viewer,
     ) -> Result<Self, DiskError> {
-        Self::of_user(disk, viewer.name())
+        Self::of_user(disk, viewer.name(), viewer.role() >= PersonRole::Editor)
     }
 
     /// A reader for the snapshot's viewer.
@@ -39,14 +40,26 @@ impl<'a> Snapshot<'a> {
         Reader::new(self.disk, self.viewer.as_ref())
     }
 
-    pub(crate) fn of_user(disk: &'a dyn Disk, name: &str) -> Result<Self, DiskError> {
+    pub(crate) fn of_user(
+        disk: &'a dyn Disk,
+        name: &str,
+        is_editor: bool,
+    ) -> Result<Self, DiskError> {
         let user = match name {
             "" => return Ok(Self { disk, viewer: None }),
             PUBLIC => User::public(),
             _ => User::new(name, address::of_person(name, &Reader::office(disk).office_name()?)),
         };
         let hides_private = is_private_per_user(disk)?;
-        Ok(Self { disk, viewer: Some(Viewer { user, hides_private, only_mine: false }) })
+        Ok(Self {
+            disk,
+            viewer: Some(Viewer {
+                user,
+                hides_private,
+                hides_drafts: !is_editor,
+                only_mine: false,
+            }),
+        })
     }
 }
 
@@ -127,7 +140,7 @@ impl<'a> Reader<'a> {
         Ok::<_, DiskError>(is_own)
     }
 
-    /// Whether an event is another user's secret, so that even its UID must not be shown.
+    /// Whether an event is another user's secret or a hidden draft, so that even its UID must not be shown.
     ///
     /// # Errors
     /// [`DiskError`]
@@ -136,6 +149,9 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn hides_tag(&self, event: Tag) -> Result<bool, DiskError> {
+        if self.hides_draft(event)? {
+            return Ok(true);
+        }
         let Some(viewer) = self.viewer.filter(|viewer| viewer.hides_private) else {
             return Ok(false);
         };
@@ -149,8 +165,10 @@ impl<'a> Reader<'a> {
         calendar: Option<&str>,
     ) -> Result<Option<UserInput>, DiskError> {
         let Some(Viewer { user, .. }) = self.viewer else { return Ok(None) };
-        let people = read_people(self.disk, Tag::of(uid))?;
-        let is_left_out = self.only_mine && calendar != Some(POLICIES) && !people.concerns(user);
+        let tag = Tag::of(uid);
+        let people = read_people(self.disk, tag)?;
+        let is_left_out = self.only_mine && calendar != Some(POLICIES) && !people.concerns(user)
+            || self.hides_draft(tag)?;
         let access = if is_left_out { Access::None } else { self.access(&people) };
         let row = if access == Access::Full { read_personal(self.disk, uid, user)? } else { None };
         let personal = row.map(|(_, personal)| personal).unwrap_or_default();
@@ -200,6 +218,10 @@ impl<'a> Reader<'a> {
     pub(super) fn selection(&self) -> u64 {
         let only_mine = u64::from(self.only_mine) << 1;
         self.viewer.map_or(0, |viewer| u64::from(viewer.hides_private) | only_mine)
+    }
+
+    fn hides_draft(&self, event: Tag) -> Result<bool, DiskError> {
+        Ok(self.viewer.is_some_and(|viewer| viewer.hides_drafts) && is_draft(self.disk, event)?)
     }
 
     fn access(&self, people: &EventPeople) -> Access {

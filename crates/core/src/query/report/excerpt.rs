@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::{look, policy_at, uids};
+use super::{look, uids};
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::NetworkId;
-use crate::events::policy_terms::applies_to;
 use crate::model::command::{EvidenceQuery, ReceiptProofQuery};
 use crate::model::receipt_proof::{RECEIPT_PROOF_BYTES_MAX, ReceiptProof};
+use crate::policy::timeline::Timeline;
 use crate::replication::bodies::receipts::{Claim, RECEIPTS};
 use crate::replication::log::entry::{Erased, Link, Run, first_prev};
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
-use crate::state::approvals::Ignoring;
-use crate::state::policy_versions::PolicyVersions;
+use crate::state::policy_versions::{Listing, PolicyVersions};
+use crate::state::rules::adoption::{Basis, Scope};
 
 /// An upper bound on the encoded size of a link's fixed fields.
 const HEADER_BYTES: usize = 256;
@@ -33,20 +33,23 @@ pub(crate) fn receipt_proof(
     let has = |at| cut.has(graph, at);
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
     let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
-    let policy = policy_at(log, calendars, &cut, &uid, Ignoring::ResponsesAndForm)
+    let scope = Scope { log, calendars, includes: &has };
+    let adoption = Some(scope.adoption(&uid))
+        .filter(|adoption| adoption.basis != Basis::Draft)
         .ok_or_else(unpublished)?;
-    let versions = PolicyVersions::of(log, calendars, &uid, &has);
-    let current = versions.current(graph, &policy).map(|position| &versions.listed[position]);
+    let versions = PolicyVersions::of(scope, &uid, &adoption, Listing::All);
+    let current = versions.adopted.map(|position| &versions.listed[position]);
     let version = current.or(versions.listed.last()).ok_or_else(unpublished)?;
 
     let mut wanted: BTreeSet<Index> = version.sources.iter().flatten().copied().collect();
     let receipts = wanted.iter().flat_map(|at| {
         [Claim::Stored, Claim::Confirmed].map(|claim| calendars.receipts().naming(*at, claim))
     });
+    let timeline = Timeline::of(&version.content);
     let is_in_audience = |at: &Index| {
         let author = log.roster().known(&graph.author(*at));
         author.is_some_and(|member| member.admissions().next().is_some())
-            && applies_to(&version.content, &log.origin_of(*at))
+            && timeline.ever_covers(&log.origin_of(*at))
     };
     let claims: Vec<Index> = (receipts.flatten().chain(version.sign_offs.iter().copied()))
         .filter(|at| has(*at) && is_in_audience(at))

@@ -11,7 +11,8 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
-use crate::state::policy_versions::PolicyVersions;
+use crate::state::policy_versions::{Listing, PolicyVersions};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 
 pub(super) fn gather(
@@ -25,10 +26,9 @@ pub(super) fn gather(
         // A later removal may have cut off every edit that the policy had.
         if found.is_empty() { super::uid_candidates(id).to_vec() } else { Vec::from_iter(found) }
     });
-    let policies = calendars.approvals().policies();
-    let policies = policies.filter(|(uid, _)| uids.as_ref().is_none_or(|uids| uids.contains(uid)));
-    let decisions: BTreeSet<Index> =
-        policies.flat_map(|(_, all)| all.all.keys().copied()).collect();
+    let policies = calendars.approvals().policies().map(|(uid, _)| uid);
+    let policies = policies.filter(|uid| uids.as_ref().is_none_or(|uids| uids.contains(uid)));
+    let decisions = calendars.approvals().entries_for(policies);
     // A bundle for one policy must not disclose other events.
     let bodies = uids.as_ref().map(|uids| {
         let past = uids.iter().flat_map(|uid| history::entries(calendars, uid));
@@ -37,6 +37,7 @@ pub(super) fn gather(
     let statements = (log.membership().statements().iter().map(|(at, _)| *at))
         .chain(log.levels().activations())
         .chain(log.erasures().all().iter().copied())
+        .chain(calendars.settings().entries())
         .chain(decisions)
         .collect();
     let notices = acknowledgments(log, calendars, &cut, &question, uids.as_deref());
@@ -94,7 +95,9 @@ fn acknowledgments(
         Some(uids) => {
             let (has, mut entries) = (|at| cut.has(graph, at), BTreeSet::new());
             for uid in uids {
-                let versions = PolicyVersions::of(log, calendars, uid, &has).listed;
+                let scope = Scope { log, calendars, includes: &has };
+                let versions =
+                    PolicyVersions::of(scope, uid, &scope.adoption(uid), Listing::All).listed;
                 entries.extend(versions.into_iter().flat_map(|version| version.sources).flatten());
                 entries.extend(super::last_edit(log, calendars, cut, uid));
             }

@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
+use jiff::civil::Date;
 
 use super::Cut;
 use super::confirmed::Rivals;
 use crate::base::error::Object;
 use crate::base::ids::OfficeId;
-use crate::events::parsed::Event;
-use crate::events::policy_terms::{Policy, applies_to};
-use crate::model::{EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals};
+use crate::model::{
+    Compliance, EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals,
+};
+use crate::policy::DutyState;
+use crate::policy::duties::Request;
+use crate::policy::timeline::Timeline;
 use crate::replication::bodies::receipts::{Claim, RECEIPTS};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -26,19 +28,20 @@ pub(super) struct Offices<'a> {
     log: &'a Replica,
     calendars: &'a CalendarState,
     cut: &'a Cut,
-    /// The time against which due dates are compared, in Unix milliseconds.
-    time: i64,
+    /// The report's day.
+    day: Date,
     /// Sorted by name.
     all: Vec<Office>,
 }
 
 /// One office across key rotations.
-struct Office {
-    origin: OfficeId,
+pub(super) struct Office {
+    pub(super) origin: OfficeId,
     keys: Vec<OfficeId>,
     /// The keys that were members. Empty for a removed office.
     member_keys: Vec<OfficeId>,
-    newest_key: OfficeId,
+    pub(super) newest_key: OfficeId,
+    pub(super) is_auditor: bool,
 }
 
 impl<'a> Offices<'a> {
@@ -46,7 +49,7 @@ impl<'a> Offices<'a> {
         log: &'a Replica,
         calendars: &'a CalendarState,
         cut: &'a Cut,
-        time: i64,
+        day: Date,
     ) -> Self {
         let (graph, roster) = (log.graph(), log.roster());
         let mut by_origin: BTreeMap<OfficeId, Vec<OfficeId>> = BTreeMap::new();
@@ -64,12 +67,19 @@ impl<'a> Offices<'a> {
                 origin,
                 member_keys: keys.iter().copied().filter(|key| members.contains(key)).collect(),
                 newest_key: newest.copied().unwrap_or(origin),
+                is_auditor: newest
+                    .and_then(|key| roster.known(key))
+                    .is_some_and(|member| member.roles == [Role::Auditor]),
                 keys,
             }
         };
         let mut all: Vec<Office> = by_origin.into_iter().map(office).collect();
         all.sort_by_cached_key(|office| (log.name_of(&office.newest_key), office.origin));
-        Self { log, calendars, cut, time, all }
+        Self { log, calendars, cut, day, all }
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = &Office> {
+        self.all.iter().filter(|office| !office.member_keys.is_empty())
     }
 
     /// The member keys in the audience of some content, and since when each has had an entry.
@@ -95,15 +105,21 @@ impl<'a> Offices<'a> {
         edits: (&str, &[Index]),
         version: &PolicyVersion,
         is_current: bool,
+        compliance: Option<&Compliance>,
     ) -> VersionReport {
         let (log, graph) = (self.log, self.log.graph());
-        let event = Event::new(version.content.clone());
-        let implement_by = event.policy().and_then(Policy::implement_by);
-        let today =
-            Timestamp::from_millisecond(self.time).map(|now| TimeZone::UTC.to_datetime(now));
-        let is_due = is_current
-            && !event.is_canceled()
-            && implement_by.zip(today.ok()).is_some_and(|(due, today)| due < today.date());
+        let requests = Request::all(&version.content);
+        let implement_by = requests
+            .iter()
+            .rfind(|request| request.period <= self.day)
+            .or(requests.first())
+            .map(|request| request.due);
+        let rows = compliance.into_iter().flat_map(|compliance| &compliance.offices);
+        let overdue =
+            rows.filter(|row| row.duties.iter().any(|duty| duty.state == DutyState::Overdue));
+        let overdue: BTreeSet<OfficeId> = overdue.map(|row| row.office).collect();
+        // In a bundle of release 0.2, each version needs its own sign-off.
+        let is_due = compliance.is_none() && implement_by.is_some_and(|due| due < self.day);
         let confirming = |at: &Index| self.calendars.receipts().naming(*at, Claim::Confirmed);
         let entries = version.sources.iter().flatten();
         let confirmations: BTreeMap<Index, _> =
@@ -119,8 +135,7 @@ impl<'a> Offices<'a> {
         let mut offices = Vec::new();
         for office in self.audience(&version.content) {
             let (key, removed) = (office.newest_key, office.member_keys.is_empty());
-            let auditor =
-                log.roster().known(&key).is_some_and(|member| member.roles == [Role::Auditor]);
+            let auditor = office.is_auditor;
             let received = version
                 .sources
                 .iter()
@@ -141,10 +156,12 @@ impl<'a> Offices<'a> {
                 removed,
                 received,
                 confirmed: confirmed.min_by_key(rank),
-                overdue: is_due
-                    && !auditor
-                    && !removed
-                    && signed_off.as_ref().is_none_or(|evidence| evidence.cut_off),
+                overdue: is_current
+                    && (overdue.contains(&key)
+                        || is_due
+                            && !auditor
+                            && !removed
+                            && signed_off.as_ref().is_none_or(|evidence| evidence.cut_off)),
                 signed_off,
             });
         }
@@ -152,7 +169,12 @@ impl<'a> Offices<'a> {
         let last_entry = first_source.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash));
         VersionReport {
             version: version.digest.clone(),
-            title: event.title().to_owned(),
+            title: version
+                .content
+                .get("title")
+                .and_then(|title| title.as_str())
+                .unwrap_or_default()
+                .to_owned(),
             approved: version.is_approved,
             current: is_current,
             by: history::signature(log, last_entry.unwrap_or_default()),
@@ -163,7 +185,8 @@ impl<'a> Offices<'a> {
     }
 
     fn audience(&self, content: &Object) -> impl Iterator<Item = &Office> {
-        self.all.iter().filter(|office| applies_to(content, &office.origin))
+        let timeline = Timeline::of(content);
+        self.all.iter().filter(move |office| timeline.ever_covers(&office.origin))
     }
 
     /// Any descendant proves that its author had an entry. A receipt ensures that there is one.
@@ -213,7 +236,11 @@ impl<'a> Offices<'a> {
             return evidence;
         };
         let note = match self.log.statement(at) {
-            Some(Statement::SignOff(sign_off)) if !sign_off.note.is_empty() => Some(sign_off.note),
+            Some(Statement::SignOff(sign_off) | Statement::SignOffRequests(sign_off, _))
+                if !sign_off.note.is_empty() =>
+            {
+                Some(sign_off.note)
+            }
             _ => None,
         };
         EvidenceView { person: self.log.person_of(at), note, ..evidence }

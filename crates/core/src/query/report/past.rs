@@ -7,8 +7,8 @@ use super::proof::ProofError;
 use super::{Cut, uid_candidates, view};
 use crate::base::disk::Disk;
 use crate::events::event;
-use crate::model::ReportView;
 use crate::model::evidence::Evidence;
+use crate::model::{DatedReport, ReportView};
 use crate::policy;
 use crate::replication::log::entry::{Ed25519, Signer};
 use crate::replication::replica::{Limits, Replica};
@@ -22,6 +22,14 @@ impl Evidence {
     /// # Errors
     /// If the disk cannot be read, or the report is too large.
     pub fn report(&self, disk: Arc<dyn Disk>) -> Result<ReportView, ProofError> {
+        self.dated_report(disk).map(|dated| dated.report)
+    }
+
+    /// Like [`Self::report`], with standings and duties.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, or the report is too large.
+    pub fn dated_report(&self, disk: Arc<dyn Disk>) -> Result<DatedReport, ProofError> {
         let (question, selection) = (&self.question, &self.selection);
         let mut calendars = CalendarState::open(question.network, &disk);
         // The replica writes nothing, so its key is irrelevant.

@@ -7,21 +7,27 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use jiff::civil::Date;
+
 use super::past::cut_off_policies;
-use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
+use super::{Cut, describe, event_at, look, stands_alone, uid_candidates, uids};
 use crate::base::disk::Disk;
-use crate::base::error::CommandError;
+use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
 use crate::model::command::EvidenceQuery;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope};
-use crate::model::{AsOf, PolicyView, ReportView, WrittenView};
+use crate::model::{
+    AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, WrittenView,
+};
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::replication::log::graph::{Clock, Index};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
-use crate::state::rules::{history, policies};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::timelines::Adopted;
+use crate::state::rules::{history, names, policies};
 
 /// The state that a plan needs, as of one snapshot.
 struct Opened {
@@ -38,12 +44,82 @@ impl ReadPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<(Vec<PolicyView>, Option<String>), CommandError> {
-        self.open(disk, false, None)?.finish(|log, calendars| match &self.scope {
+        self.open(disk, false, None)?
+            .finish(|log, calendars| self.policies_in_scope(log, calendars))
+    }
+
+    /// Like [`Self::policies`], with the terms for this office today.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, or a single policy does not exist.
+    pub fn dated_policies(
+        &self,
+        disk: &Arc<dyn Disk>,
+    ) -> Result<(Vec<DatedPolicy>, Option<String>), CommandError> {
+        self.open(disk, false, None)?.finish(|log, calendars| {
+            let (policies, next) = self.policies_in_scope(log, calendars)?;
+            let dated = |policy| views::terms::dated(Scope::now(log, calendars), policy);
+            Ok((policies.into_iter().map(dated).collect(), next))
+        })
+    }
+
+    /// The terms of the policy in scope, as known at a point in history. The defaults are that point's day and this office.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, or the policy, the office or an entry in `as_of` is unknown.
+    pub fn terms(
+        &self,
+        disk: &Arc<dyn Disk>,
+        on: Option<Date>,
+        office: Option<&str>,
+        as_of: AsOf,
+    ) -> Result<TermsView, CommandError> {
+        let ReadScope::One(id) = &self.scope else {
+            return Err(CommandError::UnknownPolicy(String::new()));
+        };
+        let mut opened = self.open(disk, false, None)?;
+        let Opened { log, calendars } = &opened;
+        let found = views::policies::one(log, calendars, &self.actor, id).and_then(|policy| {
+            let office =
+                office.map_or(Ok(log.origin()), |name| names::origin(log, "office", name))?;
+            Ok((
+                policy,
+                office,
+                look(log, calendars, EvidenceQuery { policy: None, as_of }, self.time)?,
+            ))
+        });
+        opened.check()?;
+        let (policy, office, (cut, question)) = found?;
+        if !stands_alone(&opened.log, &cut) {
+            opened = self.open(disk, true, Some(&cut.inside))?;
+            opened.refresh_verdicts(&cut, std::slice::from_ref(&policy.uid));
+        }
+        opened.finish(|log, calendars| {
+            let scope = Scope { log, calendars, includes: &|at| cut.has(log.graph(), at) };
+            let content = match question.as_of {
+                AsOf::Now => Some(policy.content),
+                _ => event_at(scope, &policy.uid).map(|(_, event)| event.into_object()),
+            };
+            let content = content.ok_or_else(|| {
+                invalid("as_of", format!("policy {id:?} did not exist at that point"))
+            })?;
+            let today = scope.day_at(cut.time(log.graph(), &question));
+            let adopted = Adopted::of(scope, &policy.uid, &content, today);
+            Ok(views::terms::view(scope, &policy.policy, &adopted, &office, on.unwrap_or(today)))
+        })
+    }
+
+    fn policies_in_scope(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+    ) -> Result<(Vec<PolicyView>, Option<String>), CommandError> {
+        match &self.scope {
             ReadScope::One(id) => {
                 Ok((vec![views::policies::one(log, calendars, &self.actor, id)?], None))
             }
             ReadScope::Range(range) => Ok(self.policies_in(log, calendars, range)),
-        })
+        }
     }
 
     pub(crate) fn policies_in(
@@ -69,11 +145,31 @@ impl ReadPlan {
         as_of: AsOf,
         heads: Option<&[EntryHash]>,
     ) -> Result<ReportView, CommandError> {
+        self.dated_report(disk, as_of, heads, ReportDetail::Full).map(|dated| dated.report)
+    }
+
+    /// Like [`Self::report`], with standings and duties.
+    ///
+    /// # Errors
+    /// As for [`Self::report`].
+    pub fn dated_report(
+        &self,
+        disk: &Arc<dyn Disk>,
+        as_of: AsOf,
+        heads: Option<&[EntryHash]>,
+        detail: ReportDetail,
+    ) -> Result<DatedReport, CommandError> {
         let policy = match &self.scope {
             ReadScope::One(id) => Some(id.clone()),
             ReadScope::Range(_) => None,
         };
         let mut opened = self.open(disk, heads.is_none(), None)?;
+        if policy.is_some() {
+            let Opened { log, calendars } = &opened;
+            let allowed = Context { log, calendars, actor: &self.actor, now: self.time }
+                .check_evidence(policy.as_deref());
+            opened.check().and(allowed)?;
+        }
         let looked =
             look(&opened.log, &opened.calendars, EvidenceQuery { policy, as_of }, self.time);
         opened.check()?;
@@ -105,11 +201,13 @@ impl ReadPlan {
             }
         };
         opened.finish(|log, calendars| {
-            let mut report = describe(log, calendars, &cut, &question, (&uids, usize::MAX), None)?;
+            let mut dated =
+                describe(log, calendars, &cut, &question, (&uids, usize::MAX, detail), None)?;
             if heads.is_some() {
-                report.erased.clear();
+                dated.report.erased.clear();
             }
-            Ok(ReportView { next, ..report })
+            dated.report.next = next;
+            Ok(dated)
         })
     }
 
@@ -150,7 +248,12 @@ impl ReadPlan {
         statements.extend(self.erasures.iter().filter(|_| with_erasures));
         // The snapshot can be newer than the plan.
         let is_needed = |at: &Index| match log.statement(*at) {
-            Some(Statement::Approval(_) | Statement::Activate(_) | Statement::FourEyes(_)) => true,
+            Some(
+                Statement::Approval(_)
+                | Statement::Activate(_)
+                | Statement::FourEyes(_)
+                | Statement::Setting(_),
+            ) => true,
             Some(Statement::Erase(_)) => with_erasures,
             other => other.is_some_and(|statement| statement.is_of_roster()),
         };
@@ -159,6 +262,7 @@ impl ReadPlan {
             Some(inside) => log.apply_as_of(&mut calendars, inside, &statements),
             None => log.apply_stored(&mut calendars, &statements),
         }
+        calendars.set_time(log.graph(), self.time);
         Ok(Opened { log, calendars })
     }
 

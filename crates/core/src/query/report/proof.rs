@@ -14,13 +14,13 @@ use crate::base::error::CommandError;
 use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 use crate::base::level::Level;
 use crate::events::event::canonical;
-use crate::model::ReportView;
 pub use crate::model::evidence::{Evidence, Question};
 use crate::model::evidence::{Selection, digest};
 pub use crate::model::receipt_proof::{
     ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, RECEIPT_PROOF_BYTES_MAX, ReceiptProof,
     ReceiptProofError,
 };
+use crate::model::{Compliance, DatedReport, ReportView};
 use crate::policy;
 use crate::query::report::{legacy, report_of_all};
 use crate::replication::gossip::latest::LatestNotices;
@@ -288,6 +288,7 @@ pub struct Verified {
     /// Of these this version of the program doesn't understand: a later one may find another report.
     pub deferred: u64,
     compared: usize,
+    compliance: Vec<Option<Compliance>>,
 }
 
 impl Default for Check {
@@ -503,18 +504,19 @@ impl Gathering {
             latest.reload(notice);
         }
         let legacy = question.has_legacy_report().then_some(&latest);
-        let report =
+        let dated =
             report_of_all(&log, &calendars, legacy, &question).map_err(ProofError::NoReport)?;
         // A failed read looks like missing data until the write buffers are taken.
         log.take_writes()?;
         calendars.take_writes()?;
         let json = canonical(&match legacy {
-            Some(_) => legacy::json(&report),
-            None => serde_json::to_value(&report).unwrap_or_default(),
+            Some(_) => legacy::json(&dated.report),
+            None => dated.to_json(),
         });
         Ok(Verified {
             question,
-            report,
+            report: dated.report,
+            compliance: dated.compliance,
             json,
             entries: u64::from(log.graph().len()),
             left_out,
@@ -526,6 +528,11 @@ impl Gathering {
 }
 
 impl Verified {
+    /// The report with standings and duties.
+    pub fn dated_report(&self) -> DatedReport {
+        DatedReport { report: self.report.clone(), compliance: self.compliance.clone() }
+    }
+
     /// The report in pieces, as a bundle has it.
     pub fn pieces(&self) -> impl Iterator<Item = Record> {
         self.json.chunks(PIECE_BYTES).map(|piece| Record::Report(piece.to_vec()))

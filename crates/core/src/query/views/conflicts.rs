@@ -137,7 +137,8 @@ fn policy_id(uid: &str, version: &str) -> String {
 pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
     let Context { log, calendars, actor, .. } = cx;
     let mut view = match conflict {
-        Conflict::Field { uid, path } => of_events::field(log, calendars, uid, path),
+        Conflict::Field { uid, path } => of_policies::removal(log, calendars, uid, path)
+            .unwrap_or_else(|| of_events::field(log, calendars, uid, path)),
         Conflict::Time { uid, id } => of_schedules::time(log, calendars, uid, id),
         Conflict::Dropped { uid, id } => of_schedules::dropped(log, calendars, uid, id)?,
         Conflict::Split { uid } => of_schedules::split(log, calendars, uid),

@@ -4,15 +4,17 @@ use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::person::PersonRole;
 use crate::events::parsed::Event;
-use crate::events::policy_terms::{Policy, applies_to};
+use crate::events::policy_terms::Policy;
 use crate::model::{Act, EventView, PolicyState, PolicyView};
+use crate::policy::duties::may_sign;
 use crate::replication::bodies::receipts::SIGN_OFFS;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::REJECTIONS;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::policy_versions::content_in_force;
 use crate::state::present::{Access, Audience, present};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::timelines::Adopted;
 use crate::state::rules::{meetings, permissions, policies};
 
 pub(crate) fn one(
@@ -55,8 +57,11 @@ pub(crate) fn view(
         && log.levels().active() >= SIGN_OFFS.level
         && permissions::check_public(calendars, &uid).is_ok()
         && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &uid))
-        && content_in_force(log, calendars, &view)
-            .is_some_and(|content| applies_to(content, &log.origin()));
+        && {
+            let adopted =
+                Adopted::of(Scope::now(log, calendars), &uid, &view.content, calendars.today());
+            may_sign(&adopted.timeline, &log.origin(), calendars.today())
+        };
     let actions = [
         (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
         (Act::Approve, may_approve),

@@ -264,6 +264,16 @@ impl Documents {
         uid: &str,
         read: impl Fn(Index) -> Option<EventEdit>,
     ) -> Option<BTreeMap<String, Written>> {
+        self.merge_of(graph, uid, read).map(|(fields, _)| fields)
+    }
+
+    /// Like [`Self::fields_of`], with the paths whose concurrent values differ and do not merge.
+    pub(crate) fn merge_of(
+        &self,
+        graph: &Graph,
+        uid: &str,
+        read: impl Fn(Index) -> Option<EventEdit>,
+    ) -> Option<(BTreeMap<String, Written>, BTreeSet<String>)> {
         let mut verdict: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
         let mut is_there = false;
         let about = self.about(uid);
@@ -296,7 +306,10 @@ impl Documents {
         let activations = &self.activations;
         Source { graph, activations, entries, read: &read, values: &values }
             .reconcile(&mut merged, &mut Texts::new());
-        is_there.then_some(merged.fields)
+        merged
+            .contested
+            .retain(|path| values(path).windows(2).any(|pair| pair[0].leaf != pair[1].leaf));
+        is_there.then_some((merged.fields, merged.contested))
     }
 
     /// An event's current fields under all merge rules.

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::dated::{self, draft_key};
 use super::rows::{
     self, EVENT_COUNT, Effective, EffectiveRow, HAS_EFFECTIVE_ROWS, Placed, Stored, place_key,
     uid_key,
@@ -10,12 +11,14 @@ use super::rows::{
 use super::working_copy::WorkingCopy;
 use crate::base::disk::{Pages, Table};
 use crate::base::ids::OfficeId;
+use crate::base::person::Tag;
 use crate::events::place::{CALENDAR_UIDS, Place, is_calendar};
 use crate::model::Rsvp;
+use crate::policy;
 use crate::replication::log::row::Release;
 
 /// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
-const EFFECTIVE_CHECKED: &[u8] = b"effective versions checked";
+const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
 
 pub(crate) struct Projection {
     pages: Pages,
@@ -93,6 +96,28 @@ impl Projection {
     /// Whether an event belongs to a policy for other offices, as of the last step.
     pub(crate) fn is_hidden(&self, uid: &str) -> bool {
         EffectiveRow::read(&self.pages, uid).is_hidden
+    }
+
+    /// Whether an event is a draft, as of the last step.
+    pub(crate) fn is_draft(&self, uid: &str) -> bool {
+        policy::candidate_id(uid).is_some()
+            && self.pages.read(Table::Meta, &draft_key(Tag::of(uid))).is_some()
+    }
+
+    pub(crate) fn has_drafts(&self) -> bool {
+        let mut found = false;
+        self.pages.each(Table::Meta, super::dated::DRAFT, |key, _| {
+            found = key.starts_with(super::dated::DRAFT);
+            false
+        });
+        found
+    }
+
+    /// The UIDs that have the prefix of policies.
+    pub(crate) fn policy_uids(&self) -> BTreeSet<String> {
+        let (prefix, mut uids) = (policy::uid(""), BTreeSet::new());
+        self.each_uid(&prefix, |uid| uid.starts_with(&prefix) && uids.insert(uid));
+        uids
     }
 
     /// The UIDs of a policy's meeting and deadlines, as of the last step.
@@ -234,6 +259,10 @@ impl Projection {
         rsvps: Vec<Rsvp>,
     ) -> bool {
         let exists = versions.is_some();
+        if policy::candidate_id(uid).is_some() {
+            let is_draft = versions.as_ref().is_some_and(|(_, effective)| effective.is_draft);
+            dated::update(&mut self.pages, &draft_key(Tag::of(uid)), is_draft.then(Vec::new));
+        }
         let existed = rows::show(&mut self.pages, uid, number, versions, rsvps);
         if is_calendar(uid) || exists == existed {
             return false;

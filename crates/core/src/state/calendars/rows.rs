@@ -52,11 +52,14 @@ pub(crate) struct Stored {
 pub(crate) struct Effective {
     /// `None` if it equals the working copy.
     pub(crate) event: Option<WorkingCopy>,
-    /// Whether the policy applies to other offices only.
+    /// Whether the policy is a draft, or applies to other offices only.
     pub(crate) is_hidden: bool,
     pub(crate) approval: Option<ApprovalStatus>,
     /// The events for its meeting and deadlines.
     pub(crate) parts: Vec<WorkingCopy>,
+    pub(crate) is_draft: bool,
+    /// The days with today's terms and standing. `None` if neither the day nor the time zone matters.
+    pub(crate) validity: Option<std::ops::Range<jiff::civil::Date>>,
 }
 
 /// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.
@@ -98,7 +101,7 @@ impl EffectiveRow {
     }
 
     pub(super) fn of(effective: &Effective) -> Self {
-        let Effective { event, is_hidden, approval, parts } = effective;
+        let Effective { event, is_hidden, approval, parts, .. } = effective;
         let text =
             |copy: &WorkingCopy| serde_json::to_string(copy.event.object()).unwrap_or_default();
         Self {

@@ -27,15 +27,19 @@ pub(super) fn versions(
 /// Those of these unedited policies whose stored effective version is outdated.
 pub(super) fn outdated<'a>(
     log: &Replica,
-    calendars: &CalendarState,
+    calendars: &mut CalendarState,
     uids: impl Iterator<Item = &'a String>,
 ) -> BTreeMap<String, Projected> {
     let changed = |uid: &String| {
         let copy = calendars.projection().working_copy(uid);
         let copy = copy.filter(|_| !calendars.awaits_merge(log, uid));
         let (copy, effective) = versions(log, calendars, copy)?;
-        let is_current = calendars.projection().has_effective(uid, &effective);
-        (!is_current).then(|| (uid.clone(), Some((copy, effective))))
+        let is_current = calendars.projection().has_effective(uid, &effective)
+            && !calendars.dated().has_expired(uid);
+        calendars.dated_mut().set_validity(uid, effective.validity.as_ref());
+        let versions = Some((copy, effective));
+        (!is_current || !changed_parts(calendars, uid, &versions).is_empty())
+            .then(|| (uid.clone(), versions))
     };
     uids.filter_map(changed).collect()
 }
@@ -97,8 +101,7 @@ pub(super) fn add_missing(log: &Replica, calendars: &mut CalendarState) {
     if !calendars.projection_mut().begin_effective_versions() {
         return;
     }
-    let (prefix, mut uids) = (policy::uid(""), BTreeSet::new());
-    calendars.projection().each_uid(&prefix, |uid| uid.starts_with(&prefix) && uids.insert(uid));
+    let mut uids = calendars.projection().policy_uids();
     uids.extend(calendars.approvals().policies().map(|(uid, _)| uid.clone()));
     let mut missing = outdated(log, calendars, uids.iter().filter(|uid| !parts::is_part(uid)));
     missing.retain(|_, versions| {

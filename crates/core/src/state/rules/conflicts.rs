@@ -110,6 +110,21 @@ pub(crate) fn detect(
         marks.push((Mark::Split, splits::is_open(log, calendars, uid)));
     }
 
+    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
+    if paths.iter().any(is_amended) {
+        // Removing an amendment also ends the conflicts within it.
+        let stored = calendars.shared_fields(graph, uid);
+        let (removals, visible) =
+            (policy::marks::contested(&stored), policy::marks::visible(stored));
+        let is_hidden = |path: &String| is_amended(path) && !visible.contains_key(path);
+        paths.retain(|path| !is_hidden(path));
+        let old = known.iter().filter(|mark| matches!(mark, Mark::Field(path) if is_hidden(path)));
+        let new = removals
+            .into_iter()
+            .map(|day| Mark::Field(policy::amendments::path_in(day, policy::marks::REMOVED)));
+        marks.extend(moved::replace(old.cloned().collect(), new.collect()));
+    }
+
     // Preserved iCalendar lines are formatting, which users should not be asked about.
     for path in paths.into_iter().filter(|path| !event::is_kept(path)) {
         let differs = || {
@@ -251,6 +266,7 @@ fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) ->
         Mark::Guest(path) => Some(Conflict::Guest { uid, path }),
         // The type only describes the last publication, whose effects are in other fields.
         Mark::Field(path) if path == Policy::KIND_PATH => None,
+        Mark::Field(path) if policy::marks::is_bookkeeping(&path) => None,
         // An attendee replaces a response by responding again.
         Mark::Field(path) if responses::is_response(&path) => None,
         Mark::Field(path) => Some(Conflict::Field { uid, path }),

@@ -1,34 +1,151 @@
 //! The effective version of a policy: the one that calendars show.
 //!
-//! | Approval | Version |
+//! | Policy | Version |
 //! |---|---|
-//! | None | The working copy |
-//! | Proposed | The working copy, tentative and labeled |
-//! | Approved | The approved content, with a note if a change is pending |
-//! | Disputed | The first approved content, labeled |
-//! | Rejected or withdrawn by an approver | The working copy, canceled |
-//! | Superseded | The last approved content, ended when its successor starts |
+//! | Draft | None |
+//! | First proposal | The working copy, tentative and labeled |
+//! | Published or approved | The adopted content, with a note if a change is pending, and a label in a dispute |
+//! | First proposal rejected, or withdrawn by an approver | The working copy, canceled |
+//!
+//! It has today's terms, and spans the days on which it binds this office.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::ops::Range;
 
 use fasti_calendar::Kind;
 use jiff::civil::Date;
 use serde_json::json;
 
-use super::policies;
+use super::adoption::{Basis, Scope};
+use super::policies::{self, Subject};
+use super::timelines::Adopted;
 use crate::base::error::Object;
+use crate::base::ids::OfficeId;
 use crate::events::event;
 use crate::events::parsed::Event;
-use crate::events::policy_terms::{Policy, applies_to};
-use crate::events::schedule::Schedule;
 use crate::events::status::Status;
 use crate::model::{ApprovalStatus, PolicyState, PolicyView, SignatureView};
-use crate::policy::{self, parts, readable};
-use crate::replication::log::graph::Index;
+use crate::policy::timeline::Timeline;
+use crate::policy::{self, Standing, amendments, parts, readable};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::approvals::{self, What, object};
+use crate::state::approvals::Ignoring;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
 use crate::state::present::{Content, Shown, Versions};
+
+/// One row of the table above, before dates, labels and notes are applied.
+pub(crate) struct Choice<'a> {
+    pub(crate) event: Cow<'a, Object>,
+    pub(crate) adopted: Adopted<'a>,
+    /// That of `event`. A proposal has the timeline that it would have if approved.
+    pub(crate) timeline: Timeline,
+    pub(crate) is_proposal: bool,
+    /// `None` if it was simply published.
+    pub(crate) view: Option<PolicyView>,
+}
+
+impl<'a> Choice<'a> {
+    /// `None` for an ordinary event without approvals.
+    pub(crate) fn of(
+        log: &Replica,
+        calendars: &CalendarState,
+        copy: &'a WorkingCopy,
+    ) -> Option<Self> {
+        let (WorkingCopy { uid, etag, event, .. }, working_copy) = (copy, copy.event.object());
+        let has_approvals = policies::has_approvals(calendars, uid);
+        if !has_approvals && event.policy().is_none() && policy::id_of(uid).is_none() {
+            return None;
+        }
+        let scope = Scope::now(log, calendars);
+        let adopted = Adopted::of(scope, uid, working_copy, calendars.today());
+        let (adoption, mut timeline) = (&adopted.adoption, adopted.timeline.clone());
+        let subject = Subject { uid, event, etag, ignoring: Ignoring::ResponsesAndForm };
+        let view = (has_approvals || !adoption.awaiting.is_empty())
+            .then(|| policies::describe(scope, subject, adoption));
+        let is_proposal = match adoption.is_revoked {
+            _ if adoption.basis == Basis::Draft => false,
+            true => view.as_ref().is_some_and(|view| view.state == PolicyState::Proposed),
+            false => adoption.basis == Basis::Proposal,
+        };
+        let mut chosen = Cow::Borrowed(working_copy);
+        if is_proposal {
+            timeline = Timeline::of(working_copy);
+            if event.is_canceled() {
+                timeline.cancellations.insert(Date::MIN, true);
+            } else if event.kind() == Kind::Event {
+                chosen.to_mut().insert("status".into(), json!("tentative"));
+            }
+        } else if adoption.is_revoked {
+            Status::cancel(chosen.to_mut());
+        } else if view.as_ref().is_some_and(|view| {
+            view.changed || view.approved.first().is_some_and(|first| first.version != view.version)
+        }) {
+            chosen = Cow::Owned(with_derived(adopted.content().clone(), copy));
+        }
+        Some(Self { event: chosen, adopted, timeline, is_proposal, view })
+    }
+
+    fn notes(&self, copy: &WorkingCopy, office: &OfficeId, today: Date) -> Vec<String> {
+        let (mut notes, timeline) = (Vec::new(), &self.timeline);
+        match &self.view {
+            _ if self.is_proposal => notes.push("This proposal has not been approved.".into()),
+            Some(view) if self.adopted.adoption.is_revoked => {
+                notes.push(
+                    match view.rejected.last().filter(|_| view.state == PolicyState::Rejected) {
+                        Some(last) => format!("Rejected by {}: {}", user(&last.by), last.reason),
+                        None => "Withdrawn by an approver.".into(),
+                    },
+                );
+            }
+            Some(view) => {
+                notes.extend(
+                    view.disputed
+                        .then(|| "Approvers made conflicting decisions about this policy.".into()),
+                );
+                let cancels =
+                    copy.event.is_canceled() && Status::of(&self.event) != Status::Canceled;
+                notes.extend(
+                    view.changed.then(|| {
+                        pending_note(cancels, &view.changed_by, self.adopted.adoption.basis)
+                    }),
+                );
+            }
+            None => {}
+        }
+        if let Some(from) = timeline.superseded_from(office, today)
+            && let Some(next) = timeline.successor(office, from)
+        {
+            let from = if from == timeline.first { next.timeline.first } else { from };
+            notes.push(match next.title.is_empty() || next.title == next.id {
+                true => format!("Superseded by {} from {from}.", next.id),
+                false => format!("Superseded by {} ({}) from {from}.", next.title, next.id),
+            });
+        }
+        if timeline.nearest_standing(office, today) == Standing::Suspended {
+            notes.push("Suspended for this office.".into());
+        }
+        notes
+    }
+
+    /// See [`Effective::validity`]. Subscribers to the working copy also follow its amendments.
+    fn validity(&self, copy: &WorkingCopy, office: &OfficeId, today: Date) -> Option<Range<Date>> {
+        let (timeline, pending) = (&self.timeline, Timeline::of(copy.event.object()));
+        let periods = timeline.periods(office).into_iter().skip(1);
+        let changes =
+            periods.filter(|period| period.standing != Standing::Ended).map(|period| period.from);
+        let mut days: BTreeSet<Date> =
+            changes.filter(|day| !timeline.cancellations.contains_key(day)).collect();
+        for own in [timeline, &pending] {
+            days.extend(own.amendments.iter().filter(|day| **day > own.first));
+        }
+        let start = days.range(..=today).next_back().copied().unwrap_or(Date::MIN);
+        let end = days.iter().copied().find(|day| *day > today).unwrap_or(Date::MAX);
+        (!days.is_empty() || !timeline.cancellations.is_empty() || !timeline.successors.is_empty())
+            .then_some(start..end)
+    }
+}
 
 /// An event's effective version at this office, and the parts that follow from it.
 pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -> Effective {
@@ -38,41 +155,52 @@ pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -
             ..Effective::default()
         };
     }
-    let statements = calendars.approvals().policy(&copy.uid).filter(|all| !all.said.is_empty());
-    if statements.is_none() && copy.event.policy().is_none() {
-        return Effective::default();
+    let Some(choice) = Choice::of(log, calendars, copy) else { return Effective::default() };
+    let approval = choice.view.as_ref().map(|&PolicyView { state, changed, disputed, .. }| {
+        ApprovalStatus { state, changed, disputed }
+    });
+    let (timeline, today) = (&choice.timeline, calendars.today());
+    if timeline.is_draft {
+        return Effective { is_hidden: true, is_draft: true, approval, ..Effective::default() };
     }
-    let working_copy = copy.event.object();
-    let (choice, approval) = match statements {
-        None => (Choice::default(), None),
-        Some(statements) => {
-            let view = policies::state(log, calendars, &copy.uid, &copy.event, &copy.etag);
-            let PolicyView { state, changed, disputed, .. } = view;
-            let choice = choose(log, calendars, statements, copy, view);
-            (choice, Some(ApprovalStatus { state, changed, disputed }))
-        }
-    };
-    let Choice { mut event, label, notes, cutoff, .. } = choice;
-
-    let chosen = event.as_ref().unwrap_or(working_copy);
-    let is_hidden = !applies_to(chosen, &log.origin());
-    let mut parts = match policy::id_in(&copy.uid, chosen) {
-        Some(_) => parts::of(&copy.uid, chosen, cutoff),
+    let is_hidden = !timeline.ever_covers(&log.origin());
+    // A room's owner books the meeting even from outside the audience.
+    let office = &timeline.some_office().filter(|_| is_hidden).unwrap_or_else(|| log.origin());
+    let mut event = choice.event.clone();
+    let mut parts = match policy::id_in(&copy.uid, &event) {
         None => Vec::new(),
+        // Past meetings keep the terms that were adopted.
+        Some(_) if choice.adopted.adoption.is_revoked && !choice.is_proposal => parts::of(
+            &copy.uid,
+            &with_derived(choice.adopted.content().clone(), copy),
+            timeline,
+            office,
+        ),
+        Some(_) => parts::of(&copy.uid, &event, timeline, office),
     };
-    if let Some(description) = readable::description(chosen, &notes) {
-        let event = event.get_or_insert_with(|| working_copy.clone());
-        event.insert("description".into(), json!(description));
+    if !timeline.amendments.is_empty() || !timeline.successors.is_empty() {
+        event = Cow::Owned(amendments::on(&event, today));
+        if !timeline.is_canceled(today) {
+            policy::fit_span(event.to_mut(), &timeline.periods(office));
+        }
     }
-    if let Some(label) = label {
-        readable::add_label(event.get_or_insert_with(|| working_copy.clone()), label);
+    if let Some(description) = readable::description(&event, &choice.notes(copy, office, today)) {
+        event.to_mut().insert("description".into(), json!(description));
+    }
+    let disputed = approval.filter(|status| status.disputed).map(|_| readable::DISPUTED);
+    if let Some(label) = choice.is_proposal.then_some(readable::PROPOSED).or(disputed) {
+        readable::add_label(event.to_mut(), label);
         parts.iter_mut().for_each(|(_, part)| readable::add_label(part, label));
     }
-    if let Some(statements) = statements {
+    let mut event = matches!(event, Cow::Owned(_)).then(|| event.into_owned());
+    if let Some(statements) =
+        calendars.approvals().policy(&copy.uid).filter(|all| !all.said.is_empty())
+    {
         // A pending edit changes the policy's note, but not its parts.
-        let decided = statements.said.keys().map(|at| log.graph().node(*at).time).max();
+        let time = |at| log.graph().node(at).time;
+        let decided = statements.said.keys().copied().map(time).max();
         let is_approved = approval.is_some_and(|status| status.state == PolicyState::Approved);
-        let approved = statements.approvals().map(|at| log.graph().node(at).time).max();
+        let approved = statements.approvals().map(time).max();
         if let Some(event) = &mut event {
             stamp(event, decided, true);
         }
@@ -87,8 +215,10 @@ pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -
         creator: copy.creator,
         event: Event::new(event),
     };
-    let parts = parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, copy.creator, part));
-    Effective { event: event.map(copy_of), is_hidden, approval, parts: parts.collect() }
+    let parts =
+        parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, copy.creator, part)).collect();
+    let validity = choice.validity(copy, office, today);
+    Effective { event: event.map(copy_of), is_hidden, approval, parts, is_draft: false, validity }
 }
 
 /// The event as it takes place, whether or not this office is in its audience.
@@ -116,182 +246,21 @@ pub(crate) fn source(calendars: &CalendarState, uid: &str) -> String {
     part.as_ref().and_then(|part| parts::parent(part.event.object())).unwrap_or(uid).to_owned()
 }
 
-/// An effective version without the labels and notes that calendars get.
-pub(crate) struct Adopted {
-    pub(crate) event: Object,
-    /// The last day before a successor starts.
-    pub(crate) cutoff: Option<Date>,
-    /// Approvers withdrew it or rejected its first proposal.
-    pub(crate) is_revoked: bool,
-}
-
-pub(crate) fn adopted(
-    log: &Replica,
-    calendars: &CalendarState,
-    statements: &approvals::Policy,
-    copy: &WorkingCopy,
-    view: PolicyView,
-) -> Adopted {
-    let Choice { event, cutoff, is_revoked, .. } = choose(log, calendars, statements, copy, view);
-    Adopted { event: event.unwrap_or_else(|| copy.event.object().clone()), cutoff, is_revoked }
-}
-
-/// One row of the table above.
-#[derive(Default)]
-struct Choice {
-    /// `None` for the working copy.
-    event: Option<Object>,
-    label: Option<&'static str>,
-    notes: Vec<String>,
-    /// The last day before a successor starts.
-    cutoff: Option<Date>,
-    is_revoked: bool,
-}
-
-fn choose(
-    log: &Replica,
-    calendars: &CalendarState,
-    statements: &approvals::Policy,
-    copy: &WorkingCopy,
-    mut view: PolicyView,
-) -> Choice {
-    let mut choice = Choice::default();
-    let working_copy = || copy.event.object().clone();
-    match view.state {
-        PolicyState::Approved => {
-            let approved = view.approved.swap_remove(0);
-            let content = Event::new(approved.content);
-            if view.disputed {
-                choice.label = Some(readable::DISPUTED);
-                choice.notes.push("Approvers made conflicting decisions about this policy.".into());
-            }
-            if view.changed {
-                let cancels = copy.event.is_canceled() && !content.is_canceled();
-                choice.notes.push(pending_note(cancels, &view.changed_by));
-            }
-            if approved.version != view.version {
-                choice.event = Some(with_derived(content.into_object(), copy));
-            }
-        }
-        PolicyState::Proposed => {
-            choice.label = Some(readable::PROPOSED);
-            choice.notes.push("This proposal has not been approved.".into());
-            if copy.event.kind() == Kind::Event && !copy.event.is_canceled() {
-                let event = choice.event.insert(working_copy());
-                event.insert("status".into(), json!("tentative"));
-            }
-        }
-        _ if is_revoked(log, statements, &|_| true) => {
-            choice.is_revoked = true;
-            Status::cancel(choice.event.insert(working_copy()));
-            let rejection = view.rejected.pop().filter(|_| view.state == PolicyState::Rejected);
-            choice.notes.push(match rejection {
-                Some(last) => format!("Rejected by {}: {}", user(&last.by), last.reason),
-                None => "Withdrawn by an approver.".into(),
-            });
-        }
-        PolicyState::Superseded => {
-            let approved = last_approved(log, statements);
-            let mut event = approved.map_or_else(working_copy, |event| with_derived(event, copy));
-            let (name, start) = successor(log, calendars, statements, &view);
-            choice.cutoff = start.and_then(|start| start.yesterday().ok());
-            match choice.cutoff {
-                Some(last) => policy::end_by(&mut event, last),
-                None => Status::cancel(&mut event),
-            }
-            let from = start.map(|start| format!(" from {start}")).unwrap_or_default();
-            choice.notes.push(format!("Superseded by {name}{from}."));
-            choice.event = Some(event);
-        }
-        PolicyState::Draft | PolicyState::Withdrawn | PolicyState::Rejected => {}
-    }
-    choice
-}
-
-fn pending_note(cancels: bool, authors: &[SignatureView]) -> String {
+fn pending_note(cancels: bool, authors: &[SignatureView], basis: Basis) -> String {
     let change = if cancels { "A cancellation" } else { "A change" };
     let authors: Vec<String> = authors.iter().map(user).collect();
     let by = if authors.is_empty() { "" } else { " by " };
-    format!("{change}{by}{} is pending approval. This is the approved version.", authors.join(", "))
+    let adopted = if basis == Basis::Approved { "approved" } else { "published" };
+    format!(
+        "{change}{by}{} is pending approval. This is the {adopted} version.",
+        authors.join(", ")
+    )
 }
 
 fn user(signature: &SignatureView) -> String {
     match signature.person.as_deref().filter(|person| !person.is_empty()) {
         Some(person) => format!("{person} ({})", signature.name),
         None => signature.name.clone(),
-    }
-}
-
-/// Whether approvers withdrew every approval or, if there never was one, refused a proposal.
-/// Reports use this too, with the entries that they include.
-pub(crate) fn is_revoked(
-    log: &Replica,
-    policy: &approvals::Policy,
-    includes: &dyn Fn(Index) -> bool,
-) -> bool {
-    let graph = log.graph();
-    let matching = |test: fn(&What) -> bool| {
-        policy
-            .said
-            .iter()
-            .filter(move |(at, said)| includes(**at) && test(&said.what))
-            .map(|(at, _)| *at)
-    };
-    let approvals: Vec<Index> = matching(|what| matches!(what, What::Approved(_))).collect();
-    let withdrawals: Vec<Index> = matching(|what| matches!(what, What::Withdrawn)).collect();
-    if !approvals.is_empty() {
-        return approvals.iter().all(|at| graph.is_ancestor(*at, &withdrawals));
-    }
-    // Below level 2, a proposer at an approving office can only write a plain withdrawal.
-    let is_by_proposer = |at: Index| {
-        let author = |at: Index| (graph.author(at), log.person_of(at));
-        let mut proposals = matching(|what| matches!(what, What::Proposed(_)))
-            .filter(|proposal| graph.is_ancestor(*proposal, &[at]))
-            .peekable();
-        proposals.peek().is_some() && proposals.all(|proposal| author(proposal) == author(at))
-    };
-    matching(|what| matches!(what, What::Rejected { .. })).next().is_some()
-        || withdrawals.into_iter().any(|at| !is_by_proposer(at))
-}
-
-/// The content of the latest approval, even if it has ended. Every node picks the same one.
-pub(crate) fn last_approved(log: &Replica, policy: &approvals::Policy) -> Option<Object> {
-    let mut latest: Vec<(Index, &[u8])> = Vec::new();
-    for (at, said) in &policy.said {
-        if let What::Approved(content) = &said.what {
-            latest.retain(|(old, _)| !log.graph().is_ancestor(*old, &[*at]));
-            latest.push((*at, content));
-        }
-    }
-    let withdrawals = policy.said.iter().filter(|(_, said)| matches!(said.what, What::Withdrawn));
-    let withdrawals: Vec<Index> = withdrawals.map(|(at, _)| *at).collect();
-    // Among concurrent approvals, the one that calendars show, or showed last, comes first.
-    let rank = |(at, content): &(Index, &[u8])| {
-        let is_withdrawn = log.graph().is_ancestor(*at, &withdrawals);
-        (!policy.decisions.contains(at), is_withdrawn, approvals::version(content))
-    };
-    latest.into_iter().min_by_key(rank).map(|(_, content)| object(content))
-}
-
-/// The name and the approved first day of the policy that supersedes this one.
-fn successor(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &approvals::Policy,
-    view: &PolicyView,
-) -> (String, Option<Date>) {
-    let id = view.superseded_by.clone().unwrap_or_default();
-    let uid = policy.decisions.iter().find_map(|at| match &policy.said[at].what {
-        What::Superseded(uid) if policies::label(log, calendars, uid) == id => Some(uid),
-        _ => None,
-    });
-    let content = uid.and_then(|uid| last_approved(log, calendars.approvals().policy(uid)?));
-    let Some(content) = content.map(Event::new) else { return (id, None) };
-    let start = content.policy().and_then(Policy::start);
-    let start = start.or_else(|| Some(Schedule::of(content.object()).local_span()?.0.date()));
-    match content.title() {
-        title if title.is_empty() || title == id => (id, start),
-        title => (format!("{title} ({id})"), start),
     }
 }
 

@@ -4,18 +4,21 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 
+use super::adoption::Scope;
+use super::timelines::Adopted;
 use super::{conflicts, history, holds, policies, privacy};
 use crate::base::ids::OfficeId;
 use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, says_when};
 use crate::events::policy_terms::Policy;
 use crate::events::privacy::Privacy;
-use crate::model::{KeepReason, PolicyState};
+use crate::model::KeepReason;
+use crate::policy::duties::Request;
+use crate::policy::fields::{DEADLINES, DUE, OFFICES, Term};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::retention::Rules;
 
@@ -83,7 +86,7 @@ pub(crate) fn assess(
             Expiry::Kept(KeepReason::Held)
         }
         Expiry::Kept(_) => expiry,
-        _ if policies::superseded_by(calendars, uid).is_some() => {
+        _ if policies::superseded_by(log, calendars, uid).is_some() => {
             Expiry::Kept(KeepReason::Supersedes)
         }
         _ if has_contested_move() => Expiry::Kept(KeepReason::Conflict),
@@ -118,26 +121,24 @@ fn by_period(
     event: Event,
     clock: i64,
 ) -> Option<Expiry> {
+    let scope = Scope::now(log, calendars);
     let policy =
         calendars.approvals().policy(uid).and_then(|_| policies::current(log, calendars, uid));
-    let is_retired = policy.as_ref().is_some_and(|policy| {
-        matches!(
-            policy.state,
-            PolicyState::Superseded | PolicyState::Withdrawn | PolicyState::Rejected
-        )
-    });
-    let retired = is_retired.then(|| retired_at(log, calendars, uid)).flatten();
-    let approved = policy.into_iter().flat_map(|policy| policy.approved);
+    let approved =
+        policy.into_iter().flat_map(|policy| policy.approved).map(|version| version.content);
+    let approved = approved.chain(policies::approved(log, calendars, uid));
     let calendar = event.calendar().to_owned();
     let (mut second, mut longest) = (i64::MIN, 0);
-    for version in [event].into_iter().chain(approved.map(|version| Event::new(version.content))) {
+    for version in [event.clone()].into_iter().chain(approved.map(Event::new)) {
         let months = *rules.months.get(version.calendar())?;
         let mut end = last_second(&version)?;
         // Even terms that cannot be read protect the event, because expiry cannot be undone.
         let has_terms = version.object().contains_key(Policy::FIELD);
         if has_terms || policies::id_of(log, calendars, uid).is_some() {
-            let last = policy_end(log, calendars, uid, &version).or(retired);
-            match last.map(|last| due_times(&version).fold(last, i64::max)) {
+            let last =
+                version.policy().and_then(Policy::end).and_then(|day| end_of_day(scope, day));
+            let last = last.or_else(|| retired_at(scope, uid, &event));
+            match last.map(|last| due_times(scope, &version).fold(last, i64::max)) {
                 Some(last) if last <= clock => end = end.max(last),
                 _ => return Some(Expiry::Kept(KeepReason::InEffect)),
             }
@@ -154,41 +155,35 @@ fn by_period(
     })
 }
 
-/// A policy's end date, or else the time of its cancellation.
-fn policy_end(log: &Replica, calendars: &CalendarState, uid: &str, version: &Event) -> Option<i64> {
-    let day = version.policy().and_then(Policy::end);
-    day.and_then(end_of_day).or_else(|| {
-        let edits = history::edits(log, calendars, uid).into_iter();
-        edits.map(|at| written_at(log, at)).max().filter(|_| version.is_canceled())
-    })
-}
-
-/// A policy's deadlines and its due date for sign-offs, which can follow its last day.
-fn due_times(version: &Event) -> impl Iterator<Item = i64> {
+/// A policy's deadlines and its due dates for sign-offs, which can follow its last day.
+fn due_times(scope: Scope<'_>, version: &Event) -> impl Iterator<Item = i64> {
     let deadlines = parts::deadlines(version.object()).into_iter().map(|(_, day)| day);
-    let days = deadlines.chain(version.policy().and_then(Policy::implement_by));
-    days.map(|day| end_of_day(day).unwrap_or(i64::MAX))
+    let days =
+        deadlines.chain(Request::all(version.object()).into_iter().map(|request| request.due));
+    days.map(move |day| end_of_day(scope, day).unwrap_or(i64::MAX))
 }
 
-fn end_of_day(day: Date) -> Option<i64> {
-    Some(TimeZone::UTC.to_timestamp(day.at(23, 59, 59, 0)).ok()?.as_second())
+fn end_of_day(scope: Scope<'_>, day: Date) -> Option<i64> {
+    let zone = scope.calendars.settings().zone(scope.log.graph(), scope.includes);
+    Some(zone.to_timestamp(day.at(23, 59, 59, 0))?.as_second())
 }
 
-/// When a policy's approval was withdrawn, or its successor took effect.
-fn retired_at(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64> {
-    let policy = calendars.approvals().policy(uid)?;
-    let successor_start = |at: &Index| {
-        let What::Superseded(successor) = &policy.said.get(at)?.what else { return None };
-        let approved = policies::approved(log, calendars, successor).map(Event::new);
-        let event = approved.or_else(|| Some(calendars.event(log, successor)?.event))?;
-        Some(TimeZone::UTC.to_timestamp(event.schedule().local_span()?.0).ok()?.as_second())
-    };
-    policy
-        .decisions
-        .iter()
-        .chain(&policy.rejections)
-        .filter_map(|at| successor_start(at).max(Some(written_at(log, *at))))
-        .max()
+/// When a policy stopped binding every office for good, or else when that was last decided.
+fn retired_at(scope: Scope<'_>, uid: &str, event: &Event) -> Option<i64> {
+    let Scope { log, calendars, .. } = scope;
+    let tips: Vec<Index> = log.graph().tips().collect();
+    let offices =
+        log.roster().members().keys().map(|key| log.roster().origin(log.graph(), *key, &tips));
+    let mut timeline = Adopted::of(scope, uid, event.object(), calendars.today()).timeline;
+    // A draft or proposal lasts until it is canceled, and a pending change may remove the last day.
+    (timeline.is_draft, timeline.last) = (false, None);
+    let from = timeline.retired_from(&Vec::from_iter(offices))?;
+    let decided = scope
+        .edits(uid)
+        .into_iter()
+        .chain(calendars.approvals().last(uid))
+        .map(|at| written_at(log, at));
+    decided.chain(from.yesterday().ok().and_then(|last| end_of_day(scope, last))).max()
 }
 
 /// A moved event is kept for [`NOTICE`]. If another office moved it, it is also kept for a whole period.
@@ -228,8 +223,9 @@ fn split_at(log: &Replica, calendars: &CalendarState, uid: &str, edits: &[Index]
 
 fn is_move(path: &str) -> bool {
     says_when(path)
-        || [CALENDAR, Privacy::FIELD, Policy::END_PATH, Policy::IMPLEMENT_BY_PATH].contains(&path)
-        || path.starts_with(parts::DEADLINES_PATH)
+        || [CALENDAR, Privacy::FIELD, Policy::END_PATH].contains(&path)
+        || Term::at(path)
+            .is_some_and(|term| [DUE.name, DEADLINES.name, OFFICES.name].contains(&term.name))
 }
 
 /// An entry's Unix time, but no earlier than that of its parents.

@@ -1,6 +1,6 @@
 //! An event's edits and erasures, and its earlier states.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::actor;
 use crate::base::ids::EntryHash;
@@ -9,7 +9,9 @@ use crate::events::event::Flat;
 use crate::events::overrides::without_orphans;
 use crate::events::policy_terms::Policy;
 use crate::events::responses;
+use crate::events::status::Status;
 use crate::model::SignatureView;
+use crate::policy::{self, amendments, marks};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::{EDIT, Statement};
@@ -88,7 +90,41 @@ pub(crate) fn fields_at(
 ) -> Option<Flat> {
     let values = values_at(log, calendars, uid, includes)?.into_iter();
     let fields = values.map(|(path, value)| (path, value.leaf)).collect();
-    Some(without_orphans(responses::settle(fields)))
+    Some(without_orphans(responses::settle(marks::visible(fields))))
+}
+
+/// The paths of a policy that are in conflict among some of its edits.
+pub(crate) fn contested_at(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    includes: impl Fn(Index) -> bool,
+) -> BTreeSet<String> {
+    let read = |at| includes(at).then(|| edit_of(log.graph(), at)).flatten();
+    let (values, mut paths) =
+        calendars.documents().merge_of(log.graph(), uid, read).unwrap_or_default();
+    let status =
+        values.get("status").filter(|status| status.leaf.as_str() == Some(Status::CANCELED));
+    if let Some(cancellation) = status.and_then(|status| log.graph().index_by_prefix(&status.by))
+        && edits(log, calendars, uid).into_iter().any(|at| {
+            log.is_concurrent(at, &[cancellation])
+                && read(at).is_some_and(|edit| edit.fields.iter().all(|(path, _)| path != "status"))
+        })
+    {
+        paths.insert("status".into());
+    }
+    let stored: Flat = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
+    let (removals, fields) = (marks::contested(&stored), marks::visible(stored));
+    paths.retain(|path| fields.contains_key(path));
+    paths.extend(removals.into_iter().map(|day| amendments::path_in(day, marks::REMOVED)));
+    paths
+}
+
+/// Whether the UID, or one of these edits, makes an event a policy.
+pub(crate) fn declares_policy(log: &Replica, uid: &str, edits: &[Index]) -> bool {
+    let mut fields =
+        edits.iter().filter_map(|at| edit_of(log.graph(), *at)).flat_map(|edit| edit.fields);
+    policy::id_of(uid).is_some() || fields.any(|(path, _)| path == Policy::ID_PATH)
 }
 
 /// The accepted erasures of an event, even if it was written again since.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{effective, meetings, policies};
 use crate::base::actor::Actor;
-use crate::base::error::Object;
+use crate::base::error::{CommandError, Object, invalid};
 use crate::base::ids::OfficeId;
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED};
 use crate::events::privacy::Privacy;
@@ -179,4 +179,23 @@ fn only<'a>(
 
 fn fold(name: &str) -> String {
     name.trim().to_lowercase()
+}
+
+/// The first key of the office with a name or a key. `path` names the input in errors.
+pub(crate) fn origin(log: &Replica, path: &str, name: &str) -> Result<OfficeId, CommandError> {
+    let roster = log.roster();
+    let mut found: Vec<OfficeId> = match name.parse().ok().filter(|key| roster.known(key).is_some())
+    {
+        Some(key) => vec![key],
+        None => offices(roster.members().iter().map(|(key, member)| (*key, &*member.name)), name),
+    };
+    let tips: Vec<_> = log.graph().tips().collect();
+    found.iter_mut().for_each(|key| *key = roster.origin(log.graph(), *key, &tips));
+    found.sort();
+    found.dedup();
+    match found[..] {
+        [origin] => Ok(origin),
+        [] => Err(invalid(path, format!("no member office is named {name:?}"))),
+        _ => Err(invalid(path, format!("several offices are named {name:?}; use a key"))),
+    }
 }

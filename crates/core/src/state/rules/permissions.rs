@@ -251,10 +251,10 @@ pub(crate) fn check_erasure(
             return Err(CommandError::UnknownEvent(uid.clone()));
         }
         holds::check_erasure(log, calendars, &rules, uid)?;
-        if let Some(predecessor) = policies::superseded_by(calendars, uid) {
+        if let Some(predecessor) = policies::superseded_by(log, calendars, uid) {
             let [old, new] = [predecessor, uid].map(|uid| policies::label(log, calendars, uid));
             return Err(CommandError::NotAllowed(format!(
-                "policy {new} superseded {old}, which would take effect again; withdraw {old} first"
+                "policy {new} superseded {old}, which would take effect again; revoke {old} first"
             )));
         }
         if calendars.private().is_secret(uid) {

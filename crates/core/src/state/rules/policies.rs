@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::adoption::{Adoption, Basis, Scope, last_approval};
 use super::history::{self, signature};
 use crate::base::error::{CommandError, Object};
 use crate::events::event::unflatten;
@@ -10,24 +11,25 @@ use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, Signatu
 use crate::policy;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
-use crate::replication::statement::SIGN_OFF;
+use crate::replication::statement;
 use crate::state::CalendarState;
 use crate::state::approvals::{self, Ignoring, What, content, is_same_substance, object, version};
 use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::working_copy::WorkingCopy;
 
-/// The event of a policy ID. Any other event can be named by its UID.
+/// The event of a policy ID. Any other event can be named by its UID, but never shadows a policy.
 pub(crate) fn find(
     log: &Replica,
     calendars: &CalendarState,
     id: &str,
 ) -> Result<WorkingCopy, CommandError> {
     match (calendars.event(log, &policy::uid(id)), calendars.event(log, id)) {
-        // The second event may have been created to pass for the policy.
-        (Some(policy), Some(_)) => Err(CommandError::NotAllowed(format!(
-            "{id:?} matches both a policy and an event; use {:?} for the policy",
-            policy.uid
-        ))),
+        (Some(policy), Some(_)) if id_of(log, calendars, id).is_some() => {
+            Err(CommandError::NotAllowed(format!(
+                "{id:?} is the ID of one policy and the UID of another; use {:?} for the first",
+                policy.uid
+            )))
+        }
         (policy, event) => {
             policy.or(event).ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
         }
@@ -59,12 +61,7 @@ pub(crate) fn uids(
     calendars: &CalendarState,
     includes: &dyn Fn(Index) -> bool,
 ) -> BTreeSet<String> {
-    let (prefix, mut published) = (policy::uid(""), Vec::new());
-    calendars.projection().each_uid(&prefix, |uid| {
-        let is_candidate = uid.starts_with(&prefix);
-        published.push(uid);
-        is_candidate
-    });
+    let mut published = calendars.projection().policy_uids();
     published.retain(|uid| id_of(log, calendars, uid).is_some());
     let decided = calendars.approvals().policies();
     let decided = decided.filter(|(_, policy)| policy.said.keys().any(|at| includes(*at)));
@@ -105,12 +102,10 @@ pub(crate) fn current(log: &Replica, calendars: &CalendarState, uid: &str) -> Op
     Some(state(log, calendars, uid, &event, &etag))
 }
 
-/// The approved content, if an approval is in effect.
+/// The adopted content, if only an approval can replace it with the working copy.
 pub(crate) fn approved(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Object> {
-    calendars.approvals().policy(uid)?;
-    let policy =
-        current(log, calendars, uid).filter(|policy| policy.state == PolicyState::Approved)?;
-    policy.approved.into_iter().next().map(|version| version.content)
+    let Adoption { content, is_revoked, .. } = Scope::now(log, calendars).adoption(uid);
+    content.filter(|_| !is_revoked)
 }
 
 /// `None` unless approvers disagree, or the event was edited after its approval.
@@ -126,17 +121,21 @@ pub(crate) fn has_approvals(calendars: &CalendarState, uid: &str) -> bool {
 
 /// Whether erasing the event's history would void a proposal, a decision or a sign-off.
 pub(crate) fn has_signatures(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let is_sign_off = |at| log.graph().node(at).kind == SIGN_OFF && log.is_accepted(at);
+    let is_sign_off = |at| statement::is_sign_off(log.graph().node(at).kind) && log.is_accepted(at);
     has_approvals(calendars, uid) || history::entries(calendars, uid).into_iter().any(is_sign_off)
 }
 
 /// A policy that this one supersedes, and that erasing this one would bring back into effect.
-pub(crate) fn superseded_by<'a>(calendars: &'a CalendarState, uid: &str) -> Option<&'a str> {
-    calendars.approvals().policy(uid)?;
-    let is_by = |what: &What| matches!(what, What::Superseded(successor) if successor == uid);
-    let mut policies = calendars.approvals().policies();
-    let found = policies.find(|(_, old)| old.decisions.iter().any(|at| is_by(&old.said[at].what)));
-    found.map(|(old, _)| old.as_str())
+pub(crate) fn superseded_by<'a>(
+    log: &Replica,
+    calendars: &'a CalendarState,
+    uid: &str,
+) -> Option<&'a str> {
+    let scope = Scope::now(log, calendars);
+    let would_return = |old: &&String| {
+        scope.successors(old).iter().any(|new| new == uid) && !scope.adoption(old).is_revoked
+    };
+    calendars.approvals().predecessors(uid).find(would_return).map(String::as_str)
 }
 
 /// The approval state of one version of an event.
@@ -147,10 +146,9 @@ pub(crate) fn state(
     event: &Event,
     etag: &str,
 ) -> PolicyView {
-    let none = approvals::Policy::default();
-    let policy = calendars.approvals().policy(uid).unwrap_or(&none);
     let subject = Subject { uid, event, etag, ignoring: Ignoring::ResponsesAndForm };
-    describe(log, calendars, policy, subject, &|_| true)
+    let scope = Scope::now(log, calendars);
+    describe(scope, subject, &scope.adoption(uid))
 }
 
 /// A version of an event, whose approval state is wanted.
@@ -162,30 +160,9 @@ pub(crate) struct Subject<'a> {
     pub(crate) ignoring: Ignoring,
 }
 
-/// Like [`state`], with only the included entries.
-pub(crate) fn state_at(
-    log: &Replica,
-    calendars: &CalendarState,
-    subject: Subject<'_>,
-    includes: &dyn Fn(Index) -> bool,
-) -> PolicyView {
-    let mut policy = approvals::Policy::default();
-    let statements = calendars.approvals().policy(subject.uid);
-    for (at, statement) in
-        statements.into_iter().flat_map(|all| &all.said).filter(|(at, _)| includes(**at))
-    {
-        policy.add(log.graph(), statement.clone(), *at);
-    }
-    describe(log, calendars, &policy, subject, includes)
-}
-
-fn describe(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &approvals::Policy,
-    subject: Subject<'_>,
-    includes: &dyn Fn(Index) -> bool,
-) -> PolicyView {
+/// Like [`state`], with only the entries in a scope.
+pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adoption) -> PolicyView {
+    let (Scope { log, calendars, includes }, policy) = (scope, &*scope.statements(subject.uid));
     let Subject { uid, event, etag, ignoring } = subject;
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
         What::Approved(content) => Some(content),
@@ -205,13 +182,17 @@ fn describe(
     let superseded_by = successors
         .min_by_key(|(node, _)| (node.time, node.hash))
         .map(|(_, successor)| label(log, calendars, successor).to_owned());
+    let is_contested = !approved.is_empty() && superseded_by.is_some();
+    // An approved correction replaces the successor's decision, but not its effect.
+    let lasting = || Some(label(log, calendars, scope.successors(uid).first()?).to_owned());
+    let superseded_by = superseded_by.or_else(|| lasting().filter(|_| !approved.is_empty()));
     let is_withdrawn = decisions().any(|(_, what)| matches!(what, What::Withdrawn));
     let is_taken_back = policy.decisions.is_empty()
         && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
     let follows_decisions = |rejection: &Index| {
         policy.decisions.iter().all(|at| log.graph().is_ancestor(*at, &[*rejection]))
     };
-    let state = if !approved.is_empty() {
+    let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
         PolicyState::Approved
     } else if superseded_by.is_some() {
         PolicyState::Superseded
@@ -234,9 +215,16 @@ fn describe(
         }
     }
     let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
-    let changed = !approved.is_empty() && approved.iter().all(|other| other.version != version);
+    let changed = match &adoption.content {
+        _ if !approved.is_empty() => approved.iter().all(|other| other.version != version),
+        Some(adopted) if ignoring == Ignoring::ResponsesAndForm && !adoption.is_revoked => {
+            !is_same_substance(&approvals::content(adopted), &content, ignoring)
+        }
+        _ => false,
+    };
     let is_change = |at: Index| {
         includes(at)
+            && (adoption.basis == Basis::Approved || adoption.awaiting.contains(&at))
             && !(ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at))
     };
     let changed_by =
@@ -257,7 +245,8 @@ fn describe(
         rejected: rejections(log, policy),
         disputed: approved.windows(2).any(differ)
             || is_approved_and_rejected(log, policy)
-            || !approved.is_empty() && (is_withdrawn || superseded_by.is_some()),
+            || is_contested
+            || !approved.is_empty() && is_withdrawn,
         version,
         approved,
         proposed,
@@ -268,11 +257,15 @@ fn describe(
 
 /// The decisions whose ancestors are no longer pending: approvals, and rejections that restored one.
 pub(crate) fn reviews(log: &Replica, policy: &approvals::Policy) -> Vec<Index> {
+    let mut approvals = Vec::from_iter(policy.approvals());
+    if policy.decisions.iter().all(|at| matches!(policy.said[at].what, What::Superseded(_))) {
+        approvals.extend(last_approval(log, policy).map(|(at, _)| at));
+    }
     let restores = |at: &Index| {
         matches!(policy.said[at].what, What::Rejected { .. })
-            && policy.approvals().any(|approval| log.graph().is_ancestor(approval, &[*at]))
+            && approvals.iter().any(|approval| log.graph().is_ancestor(*approval, &[*at]))
     };
-    policy.approvals().chain(policy.said.keys().copied().filter(restores)).collect()
+    approvals.iter().copied().chain(policy.said.keys().copied().filter(restores)).collect()
 }
 
 /// The approval that an undo repeated in this entry, or else the entry itself. A repetition that
@@ -310,7 +303,10 @@ fn pending_authors(
     uid: &str,
     includes: &dyn Fn(Index) -> bool,
 ) -> Vec<SignatureView> {
-    let reviews = reviews(log, policy);
+    let mut reviews = reviews(log, policy);
+    if reviews.is_empty() {
+        reviews.extend(&policy.rejections);
+    }
     let is_pending = |at: &Index| includes(*at) && !log.graph().is_ancestor(*at, &reviews);
     let edits = history::edits(log, calendars, uid).into_iter().filter(is_pending);
     let mut authors: Vec<SignatureView> = edits.map(|at| signature(log, at)).collect();

@@ -6,12 +6,15 @@ use std::collections::BTreeSet;
 
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Object, invalid};
+use crate::base::level::Feature;
+use crate::policy::TIMELINES;
 use crate::replication::statement::Role;
 use crate::state::approvals::{
     Approval, Approve, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX,
     Withdraw, content,
 };
 use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
     withdraws_as_proposer,
@@ -66,7 +69,56 @@ pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), Command
     tx.append(statement(Withdraw { uid })).map(drop)
 }
 
-/// Rejects the working copy. If a version is approved, the working copy returns to it.
+/// Ends this office's proposal, and nothing else.
+pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let uid = policies::find(log, calendars, id)?.uid;
+    log.levels().require(log.graph(), REJECTIONS)?;
+    if !withdraws_as_proposer(log, calendars, tx.actor(), &uid) {
+        return Err(CommandError::NotAllowed(format!(
+            "you have no open proposal for policy {id:?}"
+        )));
+    }
+    tx.append(Approval::Retract(Withdraw { uid })).map(drop)
+}
+
+/// Withdraws the policy itself, whoever has proposed a change.
+pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
+    check_approver(tx.log(), tx.actor(), "withdraw policies")?;
+    let uid = find_public(tx, id, &Condition::Always)?.uid;
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(&uid);
+    if adoption.is_revoked {
+        return Err(CommandError::NotAllowed(format!("policy {id:?} is already withdrawn")));
+    }
+    if adoption.basis != Basis::Approved {
+        tx.log().levels().require(
+            tx.log().graph(),
+            Feature { name: "withdrawing unapproved policies", ..TIMELINES },
+        )?;
+    }
+    tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
+}
+
+/// Proposes the working copy if it awaits approval, unless it is a draft or already proposed.
+pub(super) fn submit(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    even_as_draft: bool,
+) -> Result<(), CommandError> {
+    let Some(policy) = policies::current(tx.log(), tx.calendars(), uid) else { return Ok(()) };
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
+    let awaits = match adoption.basis {
+        Basis::Draft => even_as_draft,
+        basis => basis == Basis::Proposal || adoption.is_revoked || policy.changed,
+    };
+    if awaits && policy.proposed.iter().all(|proposal| proposal.version != policy.version) {
+        let content = content(find_public(tx, uid, &Condition::Always)?.event.object());
+        tx.append(Approval::Propose(Propose { uid: uid.to_owned(), content }))?;
+    }
+    Ok(())
+}
+
+/// Rejects the working copy. If a version is adopted, the working copy returns to it.
 pub(crate) fn reject(
     tx: &mut Transaction<'_>,
     id: &str,
@@ -96,8 +148,10 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    if let Some(approved) = policy.approved.into_iter().next().filter(|_| policy.changed) {
-        write(tx, &uid, Change::Revert(approved.content), &Condition::Always)?;
+    if let Some(approved) =
+        policies::approved(tx.log(), tx.calendars(), &uid).filter(|_| policy.changed)
+    {
+        write(tx, &uid, Change::Revert(approved), &Condition::Always)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
 }

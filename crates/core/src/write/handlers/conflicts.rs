@@ -218,7 +218,7 @@ fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(
         "withdraw" => approvals::withdraw(tx, uid),
         "approve" => approvals::approve(tx, uid, &[], &Condition::Always),
         "restore" => {
-            let content = approved.next().map(|version| version.content).unwrap_or_default();
+            let content = policies::approved(tx.log(), tx.calendars(), uid).unwrap_or_default();
             write(tx, uid, Change::Revert(content), &Condition::Always).map(drop)
         }
         _ => {

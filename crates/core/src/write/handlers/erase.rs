@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::base::error::CommandError;
 use crate::base::ids::EntryHash;
+use crate::events::event::{Flat, Leaf};
+use crate::policy::marks;
 use crate::replication::log::entry::About;
 use crate::replication::statement::Erase;
 use crate::state::rules::permissions;
@@ -16,13 +18,22 @@ pub(crate) fn erase(
     keep: bool,
 ) -> Result<EntryHash, CommandError> {
     permissions::check_erasure(tx.log(), tx.calendars(), uids)?;
-    let shared = |uid: &String| tx.calendars().shared_fields(tx.log().graph(), uid);
+    let shared = |uid: &String| kept(tx, uid, tx.calendars().shared_fields(tx.log().graph(), uid));
     let kept: Vec<_> = uids.iter().filter(|_| keep).map(|uid| (uid, shared(uid))).collect();
     let entry = append_erasure(tx, uids)?;
     for (uid, fields) in kept {
         tx.rewrite(uid, fields)?;
     }
     Ok(entry)
+}
+
+/// The fields to write again after an erasure. Removed amendments are history, and only a draft remains a draft.
+pub(super) fn kept(tx: &Transaction<'_>, uid: &str, stored: Flat) -> Flat {
+    let mut fields = marks::visible(stored);
+    if tx.calendars().projection().is_draft(uid) {
+        fields.insert(marks::REVIEW_PATH.into(), Leaf::Text(marks::DRAFT.into()));
+    }
+    fields
 }
 
 pub(super) fn append_erasure(

@@ -56,7 +56,7 @@ pub(crate) fn erase(
             None
         } else if holds::check_erasure(log, calendars, &rules, uid).is_err() {
             Some(KeepReason::Held)
-        } else if rewrites && policies::superseded_by(calendars, uid).is_some() {
+        } else if rewrites && policies::superseded_by(log, calendars, uid).is_some() {
             Some(KeepReason::Supersedes)
         } else if rewrites
             && policies::has_signatures(log, calendars, uid)
@@ -94,6 +94,10 @@ pub(crate) fn erase(
     for (uid, fields) in private {
         tx.reduce_private(uid, &fields)?;
     }
+    let shared: BTreeMap<_, _> = shared
+        .into_iter()
+        .map(|(uid, fields)| (uid.clone(), super::erase::kept(tx, &uid, fields)))
+        .collect();
     if !shared.is_empty() {
         append_erasure(tx, &shared.keys().cloned().collect())?;
     }
@@ -245,9 +249,11 @@ fn is_in_log(tx: &Transaction<'_>, uid: &str, names: &Names, current: &Search<'_
                 content.insert("fasti:reason".into(), rejection.reason.into());
                 content
             }
-            Some(Statement::SignOff(sign_off)) => {
-                [("description".to_owned(), sign_off.note.into())].into_iter().collect()
-            }
+            Some(
+                Statement::SignOff(sign_off)
+                | Statement::SignOffRequests(sign_off, _)
+                | Statement::RetractSignOff(sign_off),
+            ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
             _ => Default::default(),
         });
         log.person_of(at).is_some_and(|author| names.contains(&author))

@@ -1,12 +1,13 @@
 //! Commands that write one event or calendar.
 
-use super::{claims, invitations};
+use super::{approvals, claims, invitations};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
-use crate::policy::{PolicyEvent, name_in_payload};
+use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
+use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::invitations::Invited;
 use crate::state::rules::{history, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply};
@@ -27,16 +28,21 @@ pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     publication: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    let change = Change::Publish(publication);
-    let written = write(tx, &publication.uid(), change, &publication.condition).map_err(
-        |error| match error {
-            CommandError::Invalid { path, problem } => {
-                CommandError::Invalid { path: name_in_payload(&path).unwrap_or(path), problem }
-            }
-            other => other,
-        },
-    )?;
-    Ok(Written { warnings: [publication.warnings.clone(), written.warnings].concat(), ..written })
+    let (uid, change) = (publication.uid(), Change::Publish(publication));
+    let mut warnings = publication.warnings.clone();
+    if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
+        warnings.extend(advice::on_publication(publication, before.event.object()));
+    }
+    let written = write(tx, &uid, change, &publication.condition).map_err(|error| match error {
+        CommandError::Invalid { path, problem } => {
+            CommandError::Invalid { path: name_in_payload(&path).unwrap_or(path), problem }
+        }
+        other => other,
+    })?;
+    if dating::is_proposal(publication) {
+        approvals::submit(tx, &uid, true)?;
+    }
+    Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.
@@ -149,10 +155,23 @@ pub(super) fn apply(
     let (entry, Effect { before, after, etag, warnings, is_own_part }) = tx.commit(*edit)?;
     if !is_own_part {
         claims::follow_edit(tx, uid, before.as_ref(), &after)?;
+        submit_if_required(tx, uid);
     }
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
     Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }) })
+}
+
+/// Puts an edit before the approvers if the network requires approval.
+pub(super) fn submit_if_required(tx: &mut Transaction<'_>, uid: &str) {
+    if tx.calendars().settings().requires_approval(tx.log().graph(), &|_| true)
+        && policies::id_of(tx.log(), tx.calendars(), uid).is_some()
+        && let Err(error) = approvals::submit(tx, uid, false)
+    {
+        tx.alarm(format!(
+            "the change to {uid:?} awaits approval, but could not be proposed: {error}"
+        ));
+    }
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.
@@ -171,17 +190,28 @@ fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
     }
 }
 
-/// Tells the writer if calendars go on showing the approved version.
+/// Tells the writer if a change does not take effect.
 fn note_pending(tx: &Transaction<'_>, mut written: Written) -> Written {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &written.uid);
-    if calendars.approvals().knows(uid)
-        && let Some(policy) = policies::current(log, calendars, uid).filter(|policy| policy.changed)
-    {
-        written.pending = true;
-        written.warnings.push(format!(
-            "this change to {:?} is pending; calendars show the approved version until it is approved",
-            policy.policy
-        ));
-    }
+    let adoption = Scope::now(log, calendars).adoption(uid);
+    let is_changed = || policies::current(log, calendars, uid).is_some_and(|policy| policy.changed);
+    let effect = match adoption.basis {
+        Basis::Draft => "the policy is a draft, which reaches no calendar or subscriber",
+        _ if adoption.is_revoked => {
+            "an approver has withdrawn or rejected the policy, so it binds no office"
+        }
+        Basis::Proposal if !adoption.awaiting.is_empty() => {
+            "calendars show the policy as a proposal"
+        }
+        Basis::Approved if is_changed() => "calendars show the approved version",
+        Basis::Published if adoption.content.is_some() && is_changed() => {
+            "calendars show the published version"
+        }
+        _ => return written,
+    };
+    let id = policies::label(log, calendars, uid);
     written
+        .warnings
+        .push(format!("this change to {id:?} is pending; {effect} until it is approved"));
+    Written { pending: true, ..written }
 }

@@ -1,32 +1,157 @@
-//! The command that records an office's implementation of a policy version.
+//! The commands that record and retract an office's implementation of a policy.
 
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
-use crate::events::policy_terms::applies_to;
-use crate::model::{PolicyView, SignOffView, command};
+use crate::model::{
+    AnswerRequests, AnsweredRequests, PolicyView, RequestView, RetractSignOff, SignOffView,
+};
+use crate::policy::TIMELINES;
+use crate::policy::duties::{Request, may_sign};
 use crate::replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
-use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
-use crate::state::policy_versions::{PolicyVersion, PolicyVersions};
+use crate::state::policy_versions::{Listing, PolicyVersion, PolicyVersions};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::audience::Additions;
+use crate::state::rules::timelines::Adopted;
 use crate::state::rules::{history, permissions, policies};
-use crate::write::transaction::Transaction;
+use crate::state::sign_offs::Signed;
+use crate::write::transaction::{Record, Transaction};
 
 pub(crate) fn sign_off(
     tx: &mut Transaction<'_>,
-    request: command::SignOff,
-) -> Result<SignOffView, CommandError> {
+    AnswerRequests { sign_off: input, requests: names }: AnswerRequests,
+) -> Result<AnsweredRequests, CommandError> {
     let (log, calendars) = (tx.log(), tx.calendars());
     log.levels().require(log.graph(), SIGN_OFFS)?;
-    let note = request.note.trim().to_owned();
-    if note.len() > NOTE_BYTES_MAX {
-        let problem = format!("expected at most {NOTE_BYTES_MAX} bytes, found {}", note.len());
-        return Err(invalid("note", problem));
+    let (note, policy) = (check_note(&input.note)?, find(tx, &input.policy)?);
+    let (scope, origin, today) = (Scope::now(log, calendars), log.origin(), calendars.today());
+    let adopted = Adopted::of(scope, &policy.uid, &policy.content, today);
+    let versions = PolicyVersions::of(scope, &policy.uid, &adopted.adoption, Listing::All);
+    let current = versions
+        .adopted
+        .filter(|_| may_sign(&adopted.timeline, &origin, today))
+        .ok_or_else(|| {
+            let problem = match adopted.timeline.covers(&origin, today) {
+                true => format!(
+                    "has no version in effect to sign off ({})",
+                    adopted.timeline.standing(&origin, today)
+                ),
+                false => "does not apply to this office".into(),
+            };
+            CommandError::NotAllowed(format!("policy {:?} {problem}", policy.policy))
+        })?;
+    let version = select(&versions, &versions.listed[current], &policy, input.version.as_deref())?;
+    let mut answered = Request::all(&version.content);
+    if let Some(name) =
+        names.iter().find(|name| answered.iter().all(|request| request.name() != **name))
+    {
+        let known = Vec::from_iter(answered.iter().map(Request::name));
+        return Err(invalid(
+            "requests",
+            format!("there is no sign-off request {name:?}; the requests are {known:?}"),
+        ));
     }
-    let copy = policies::find(log, calendars, &request.policy)?;
+    answered.retain(|request| match names.is_empty() {
+        true => request.is_current(&adopted.timeline, today),
+        false => names.contains(&request.name()),
+    });
+    let earlier = own(log, &versions).find(|signed| {
+        version.sign_offs.contains(&signed.at)
+            && answered.iter().all(|request| versions.answers(signed, request))
+    });
+    let earlier = earlier.map(|signed| (signed.at, signed.note.clone()));
+    let ids = Vec::from_iter(answered.iter().map(|request| request.id.clone()));
+    let mut open = Request::all(adopted.content());
+    open.retain(|request| {
+        adopted.timeline.standing(&origin, today.max(request.period)).binds()
+            && !ids.contains(&request.id)
+            && !own(log, &versions).any(|signed| versions.answers(signed, request))
+    });
+    let added = Additions::new(scope, &policy.uid, &adopted).day(&origin);
+    let [answered, open] = [answered, open].map(|requests| {
+        let view = |request: &Request| RequestView {
+            request: request.name(),
+            due: request.extended(added).due.to_string(),
+        };
+        requests.iter().map(view).collect()
+    });
+    let repeated = earlier.is_some();
+    let (at, note) = if let Some(earlier) = earlier {
+        earlier
+    } else {
+        let source = version.sources.last().into_iter().flatten();
+        let mut entries: Vec<EntryHash> = source.map(|at| log.graph().node(*at).hash).collect();
+        entries.sort();
+        let sign_off = SignOff { uid: policy.uid.clone(), entries, note: note.clone() };
+        if !sign_off.is_well_formed() {
+            let problem = "the version has too many concurrent edits; edit or approve it first";
+            return Err(invalid("version", problem));
+        }
+        let has_requests = log.levels().active() >= TIMELINES.level;
+        let entry =
+            tx.append(if has_requests { Record::answer(sign_off, ids) } else { sign_off.into() })?;
+        (
+            tx.log().graph().index(&entry).unwrap_or_default(),
+            Some(note).filter(|note| !note.is_empty()),
+        )
+    };
+    let (version, by) = (version.digest.clone(), history::signature(tx.log(), at));
+    let sign_off =
+        SignOffView { policy: policy.policy, uid: policy.uid, version, by, note, repeated };
+    Ok(AnsweredRequests { sign_off, answered, open })
+}
+
+/// Returns the retracted sign-off.
+pub(crate) fn retract(
+    tx: &mut Transaction<'_>,
+    RetractSignOff { policy, note }: RetractSignOff,
+) -> Result<SignOffView, CommandError> {
+    let (note, PolicyView { policy, uid, .. }) = (check_note(&note)?, find(tx, &policy)?);
+    let (log, scope) = (tx.log(), Scope::now(tx.log(), tx.calendars()));
+    let versions = PolicyVersions::of(scope, &uid, &scope.adoption(&uid), Listing::All);
+    let signed = own(log, &versions).last().ok_or_else(|| {
+        CommandError::NotAllowed(format!(
+            "this office has no sign-off of policy {policy:?} to retract"
+        ))
+    })?;
+    let version = versions.signed(signed).map(|position| versions.listed[position].digest.clone());
+    let by = history::signature(log, signed.at);
+    tx.append(Record::retraction(SignOff { uid: uid.clone(), entries: vec![by.entry], note }))?;
+    Ok(SignOffView {
+        policy,
+        uid,
+        version: version.unwrap_or_default(),
+        by,
+        note: signed.note.clone(),
+        repeated: false,
+    })
+}
+
+/// This office's valid sign-offs, oldest first.
+fn own<'a>(log: &Replica, versions: &'a PolicyVersions) -> impl Iterator<Item = &'a Signed> {
+    versions.sign_offs.iter().filter(move |signed| {
+        signed.retraction.is_none()
+            && log.is_accepted(signed.at)
+            && log.origin_of(signed.at) == log.origin()
+    })
+}
+
+fn check_note(note: &str) -> Result<String, CommandError> {
+    match note.trim() {
+        note if note.len() <= NOTE_BYTES_MAX => Ok(note.to_owned()),
+        note => Err(invalid(
+            "note",
+            format!("expected at most {NOTE_BYTES_MAX} bytes, found {}", note.len()),
+        )),
+    }
+}
+
+fn find(tx: &Transaction<'_>, id: &str) -> Result<PolicyView, CommandError> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let copy = policies::find(log, calendars, id)?;
     let policy = policies::state(log, calendars, &copy.uid, &copy.event, &copy.etag);
     if copy.event.policy().is_none() && !policies::has_approvals(calendars, &copy.uid) {
-        return Err(CommandError::UnknownPolicy(request.policy));
+        return Err(CommandError::UnknownPolicy(id.to_owned()));
     }
     if permissions::check_public(calendars, &copy.uid).is_err() {
         return Err(CommandError::NotAllowed(format!(
@@ -34,60 +159,17 @@ pub(crate) fn sign_off(
             policy.policy
         )));
     }
-    let versions = PolicyVersions::of(log, calendars, &copy.uid, &|_| true);
-    let version = select(log, &versions, &policy, request.version.as_deref())?;
-    let origin = log.origin();
-    if !applies_to(&version.content, &origin) {
-        return Err(CommandError::NotAllowed(format!(
-            "version {} of policy {:?} does not apply to this office",
-            version.digest, policy.policy
-        )));
-    }
-    let is_own = |at: &&Index| log.is_accepted(**at) && log.origin_of(**at) == origin;
-    let earlier = version.sign_offs.iter().find(is_own).copied();
-    let at = if let Some(at) = earlier {
-        at
-    } else {
-        let source = version.sources.last().into_iter().flatten();
-        let mut entries: Vec<EntryHash> = source.map(|at| log.graph().node(*at).hash).collect();
-        entries.sort();
-        let sign_off = SignOff { uid: copy.uid, entries, note };
-        if !sign_off.is_well_formed() {
-            let problem = "the version has too many concurrent edits; edit or approve it first";
-            return Err(invalid("version", problem));
-        }
-        let entry = tx.append(sign_off)?;
-        tx.log().graph().index(&entry).unwrap_or_default()
-    };
-    let note = match tx.log().statement(at) {
-        Some(Statement::SignOff(SignOff { note, .. })) if !note.is_empty() => Some(note),
-        _ => None,
-    };
-    Ok(SignOffView {
-        policy: policy.policy,
-        uid: policy.uid,
-        version: version.digest.clone(),
-        by: history::signature(tx.log(), at),
-        note,
-        repeated: earlier.is_some(),
-    })
+    Ok(policy)
 }
 
 /// The requested version. An office may sign off one that was replaced after the user read it.
 fn select<'a>(
-    log: &Replica,
     versions: &'a PolicyVersions,
+    current: &'a PolicyVersion,
     policy: &PolicyView,
     digest: Option<&str>,
 ) -> Result<&'a PolicyVersion, CommandError> {
-    let Some(current) = versions.current(log.graph(), policy) else {
-        return Err(CommandError::NotAllowed(format!(
-            "policy {:?} has no version in effect to sign off",
-            policy.policy
-        )));
-    };
-    let current = &versions.listed[current];
-    let shown = policy.approved.first().map_or(&policy.version, |approval| &approval.version);
+    let shown = if policy.changed || policy.disputed { &current.digest } else { &policy.version };
     let Some(digest) = digest.filter(|digest| digest != shown) else { return Ok(current) };
     versions.listed.iter().rev().find(|version| version.digests.contains(digest)).ok_or_else(|| {
         let problem = format!(

@@ -8,19 +8,20 @@ use serde_json::{Value, json};
 use super::attendee::{self, Reply};
 use super::privacy::deleted_calendar;
 use super::target::{Resolved, Target, check_condition, check_uid};
-use super::{import, seen, terms};
+use super::{import, publication, seen, terms};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::Incarnation;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::place::{KNOWN_AS, Place, REMOVED, content};
-use crate::events::policy_terms::Policy;
+use crate::events::policy_terms::{Policy, PolicyKind};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::model::ImportEdit;
-use crate::policy::{PolicyEvent, is_verbatim, text};
+use crate::policy::{PolicyEvent, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
+use crate::state::rules::adoption::{Basis, Scope};
 
 /// A change to an event, in the form that its input provides.
 pub(crate) enum Change<'a> {
@@ -90,16 +91,7 @@ pub(super) fn resolve(
         Change::Reclassify => return Ok(Resolved::Reclassify),
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
-            let patch = publication.patch(target.current().map(|copy| copy.event.object()))?;
-            let mut edits =
-                terms::resolve(log, calendars, fields, event::merge_patch(fields, &patch)?)?;
-            if edits.keys().all(|path| is_verbatim(path) || path == Policy::KIND_PATH) {
-                // Another spelling of the same content is no change. Type filters at all offices still need the type.
-                edits.retain(|path, _| path == Policy::KIND_PATH);
-            } else {
-                text::fit(fields, &mut edits, log.capacity().bytes);
-            }
-            Ok(edits)
+            publication::edits(log, calendars, target, publication, calendars.today())
         }
         Change::Replace(event) | Change::ReplaceFromFile(event) => {
             // A file exported from a calendar app has no ETag, but has the effective version's notes.
@@ -150,6 +142,9 @@ pub(super) fn resolve(
             patch.insert(REMOVED.into(), json!(true));
             event::merge_patch(fields, &patch)
         }
+        Change::Choose { path, value } if path.starts_with(event::AMENDMENTS) => {
+            terms::choose(log, calendars, fields, path, &patch_for(path, value.clone()), &value)
+        }
         Change::Choose { path, value } => {
             let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
             if let Some(winner) = fields.get(path) {
@@ -170,7 +165,17 @@ pub(super) fn resolve(
             let mut wanted = event::flatten(&content)?;
             let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
             wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
-            Ok(event::replace(fields, &wanted))
+            let mut edits = event::replace(fields, &wanted);
+            // Restoring a published policy is no second start.
+            if Scope::now(log, calendars).adoption(uid).basis == Basis::Published
+                && edits.contains_key(Policy::KIND_PATH)
+            {
+                edits.insert(
+                    Policy::KIND_PATH.into(),
+                    Some(Leaf::Text(PolicyKind::Update.as_str().into())),
+                );
+            }
+            Ok(edits)
         }
         Change::Fields(edits) => Ok(edits),
         Change::Calendar(Some(mut patch)) => {

@@ -56,7 +56,7 @@ pub(super) fn rebase(
             edits.insert("duration".into(), Some(Leaf::Text(format!("P{days}D"))));
         }
     }
-    Ok(edits)
+    Ok(target.correct(edits))
 }
 
 /// An all-day policy's start and length in days. The day that the editor left alone keeps its pending value.

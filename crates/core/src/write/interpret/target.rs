@@ -1,12 +1,13 @@
 //! An event before a change, and the preconditions on it.
 
 use fasti_calendar::Kind;
+use jiff::civil::Date;
 
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::EntryHash;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::place::{Place, is_calendar};
-use crate::policy::{self, parts, text};
+use crate::policy::{self, TIMELINES, amendments, parts, text};
 use crate::replication::log::entry::Capacity;
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
@@ -19,6 +20,8 @@ pub(crate) struct Target<'a> {
     fields: Flat,
     current: Option<WorkingCopy>,
     capacity: Capacity,
+    /// The network's day. `None` below the feature level of timelines.
+    today: Option<Date>,
 }
 
 /// A change, resolved against its target.
@@ -38,19 +41,32 @@ pub(super) enum Resolved {
 impl<'a> Target<'a> {
     pub(crate) fn load(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Self {
         let fields = calendars.visible_fields(log.graph(), uid);
-        Self { uid, fields, current: calendars.event(log, uid), capacity: log.capacity() }
+        Self {
+            uid,
+            fields,
+            current: calendars.event(log, uid),
+            capacity: log.capacity(),
+            today: today(log, calendars),
+        }
     }
 
     /// The event as an earlier item of a dry run would have left it.
     pub(super) fn predicted(
         log: &Replica,
+        calendars: &CalendarState,
         uid: &'a str,
         event: &Object,
     ) -> Result<Self, CommandError> {
         let mut content = event.clone();
         remove_derived(&mut content);
         let current = Some(WorkingCopy::new(uid, Some(log.office()), event.clone()));
-        Ok(Self { uid, fields: event::flatten(&content)?, current, capacity: log.capacity() })
+        Ok(Self {
+            uid,
+            fields: event::flatten(&content)?,
+            current,
+            capacity: log.capacity(),
+            today: today(log, calendars),
+        })
     }
 
     pub(crate) fn uid(&self) -> &'a str {
@@ -122,6 +138,11 @@ impl<'a> Target<'a> {
         let Some(current) = self.current().filter(|copy| copy.event.policy().is_some()) else {
             return Ok(edits);
         };
+        if fasti_calendar::ical::is_always_free(current.event.object()) {
+            // An exported file has this value whatever is stored.
+            let free = Some(event::Leaf::Text("free".into()));
+            edits.retain(|path, leaf| path != "freeBusyStatus" || *leaf != free);
+        }
         text::complete_edits(&self.fields, &mut edits);
         text::fit(&self.fields, &mut edits, self.capacity.bytes);
         let fields = event::edited(self.fields.clone(), &edits);
@@ -133,12 +154,29 @@ impl<'a> Target<'a> {
                 edits.insert(path, leaf);
             }
         }
+        self.open_requests(&mut edits);
         Ok(edits)
+    }
+
+    /// Adds the sign-off requests that edits of an existing policy open.
+    pub(super) fn open_requests(&self, edits: &mut FieldEdits) {
+        if self.today.is_some() && self.current.is_some() {
+            amendments::open_requests(&self.fields, edits);
+        }
+    }
+
+    /// Turns edits of today's terms into edits of the periods that supply them.
+    pub(super) fn correct(&self, edits: FieldEdits) -> FieldEdits {
+        match self.current().zip(self.today) {
+            Some((copy, today)) => amendments::correct(copy.event.object(), edits, today),
+            None => edits,
+        }
     }
 
     /// The result of these edits, if it is valid.
     pub(crate) fn after(&self, edits: &FieldEdits) -> Result<Object, CommandError> {
-        let fields = event::edited(self.fields.clone(), edits);
+        let mut fields = event::edited(self.fields.clone(), edits);
+        fields.remove(policy::marks::REVIEW_PATH);
         let object = event::unflatten(&fields);
         if !is_calendar(self.uid) {
             event::validate(&object, self.current().map(|copy| copy.event.object()))?;
@@ -169,7 +207,7 @@ pub(crate) fn check_not_part(calendars: &CalendarState, uid: &str) -> Result<(),
             invalid("uid", format!("UIDs that begin with {:?} are reserved", parts::UID_PREFIX))
         }
         source => CommandError::NotAllowed(format!(
-            "this meeting or deadline is set by policy {:?}; edit the policy to change it",
+            "this meeting or deadline is set by policy {:?}; edit the policy to change it, or to move one meeting",
             policy::candidate_id(&source).unwrap_or(&source)
         )),
     })
@@ -185,4 +223,8 @@ pub(crate) fn check_condition(
     } else {
         Err(CommandError::Precondition { now: etag.cloned() })
     }
+}
+
+fn today(log: &Replica, calendars: &CalendarState) -> Option<Date> {
+    (log.levels().active() >= TIMELINES.level).then(|| calendars.today())
 }

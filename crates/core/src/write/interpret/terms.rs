@@ -1,23 +1,24 @@
-//! Validates edits to a policy's audience, meeting, deadlines and due date, and resolves the names in them.
+//! Validates edits to a policy's terms and amendments, and resolves the names in them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::OfficeId;
+use super::target::Target;
+use crate::base::error::{CommandError, Object, invalid};
 use crate::base::level::{Feature, Level};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::policy_terms::Policy;
+use crate::policy::amendments::{self, AMENDMENTS_MAX};
+use crate::policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};
 use crate::policy::meeting::Meeting;
-use crate::policy::parse_day;
-use crate::policy::parts::{DEADLINES_MAX, DEADLINES_PATH};
+use crate::policy::parts::{DEADLINES_MAX, MOVES_MAX};
+use crate::policy::{TIMELINES, dating, marks};
 use crate::replication::replica::Replica;
+use crate::replication::statement::Role;
 use crate::state::CalendarState;
-use crate::state::rules::{bookings, names};
+use crate::state::rules::{adoption, bookings, names};
 
-const OFFICES_PATH: &str = Policy::OFFICES_PATH;
-const DUE_PATH: &str = Policy::IMPLEMENT_BY_PATH;
 const NAME_BYTES_MAX: usize = 100;
 
 /// Release 0.1 would store these terms, but its calendars would ignore them.
@@ -31,93 +32,182 @@ pub(super) fn resolve(
     fields: &Flat,
     mut edits: FieldEdits,
 ) -> Result<FieldEdits, CommandError> {
-    let is_term = |path: &str| {
-        let terms = [OFFICES_PATH, DUE_PATH, DEADLINES_PATH, Meeting::PATH];
-        terms.into_iter().find(|term| {
-            path.strip_prefix(term).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        })
+    let level = |path: &str| match Term::at(path) {
+        _ if path.starts_with(event::AMENDMENTS) || marks::is_mark(path) => TIMELINES.level,
+        term => term.map_or(Level::BASE, |term| term.level),
     };
-    let written: Vec<(&str, String, Value)> = edits
-        .iter()
-        .filter_map(|(path, leaf)| Some((is_term(path)?, path.clone(), leaf.as_ref()?.to_json())))
-        .collect();
+    let written = edits.iter().filter(|(path, _)| level(path) > Level::BASE);
+    let written =
+        Vec::from_iter(written.filter_map(|(path, leaf)| Some((path.clone(), leaf.clone()?))));
     if written.is_empty() {
         return Ok(edits);
     }
-    log.levels().require(log.graph(), TERMS)?;
-    for (term, path, value) in written {
-        let stored = match term {
-            OFFICES_PATH => offices(log, &value)?,
-            Meeting::PATH => meeting(calendars, &value)?,
-            DUE_PATH => Some(day(&path, &value)?),
-            _ if path == DEADLINES_PATH && value == json!({}) => None,
-            _ => Some(deadline(&path, &value)?),
-        };
+    for (path, leaf) in written {
+        log.levels()
+            .require(log.graph(), if level(&path) > TERMS.level { TIMELINES } else { TERMS })?;
+        let stored = validate(log, calendars, &path, leaf)?;
         if fields.get(&path) == stored.as_ref() {
             edits.remove(&path);
         } else {
             edits.insert(path, stored);
         }
     }
-    let count =
-        |fields: &Flat| fields.keys().filter(|path| is_term(path) == Some(DEADLINES_PATH)).count();
-    if count(&event::edited(fields.clone(), &edits)) > count(fields).max(DEADLINES_MAX) {
-        return Err(invalid(
-            DEADLINES_PATH,
-            format!("a policy has at most {DEADLINES_MAX} deadlines"),
-        ));
+    let after = event::edited(fields.clone(), &edits);
+    for (term, max) in
+        [(DEADLINES, DEADLINES_MAX), (MOVES, MOVES_MAX), (AMENDMENTS, AMENDMENTS_MAX)]
+    {
+        let count = |fields: &Flat| {
+            BTreeSet::from_iter(
+                fields.keys().filter_map(|path| term.rest_of(path)?.split('/').nth(1)),
+            )
+            .len()
+        };
+        if count(&after) > count(fields).max(max) {
+            return Err(invalid(
+                &term.path(),
+                format!("a policy has at most {max} {}", term.label.to_lowercase()),
+            ));
+        }
     }
     Ok(edits)
 }
 
+/// The edits that settle a conflict in an amendment. `patch` sets the path to the chosen value.
+pub(super) fn choose(
+    log: &Replica,
+    calendars: &CalendarState,
+    fields: &Flat,
+    path: &str,
+    patch: &Object,
+    choice: &Value,
+) -> Result<FieldEdits, CommandError> {
+    let Some(day) = marks::removal(path) else {
+        let chosen = event::replace(&Flat::new(), &event::flatten(patch)?);
+        let mut edits = resolve(log, calendars, fields, event::carried_over(fields, &chosen))?;
+        edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+        return Ok(edits);
+    };
+    match choice.as_str() {
+        Some("keep") => Ok([(path.to_owned(), None)].into()),
+        Some("remove") => Ok(marks::under(fields, &amendments::path_in(day, ""))
+            .map(|path| (path.clone(), None))
+            .collect()),
+        _ => Err(invalid("keep", "expected \"keep\" or \"remove\"")),
+    }
+}
+
+/// Refuses a change to a stay, unless this office created the policy or is an approver.
+pub(super) fn check_stay(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    edits: &FieldEdits,
+) -> Result<(), CommandError> {
+    let is_stay = |path: &String| Term::at(path).is_some_and(|term| term.kind == Kind::Stay);
+    if !edits.keys().any(is_stay) || log.has_role(Role::Approver) {
+        return Ok(());
+    }
+    match adoption::Scope::now(log, calendars)
+        .edits(target.uid())
+        .first()
+        .map(|at| log.origin_of(*at))
+    {
+        Some(creator) if creator != log.origin() => Err(CommandError::NotAllowed(format!(
+            "only {}, which created this policy, or an approver office can begin or end a stay",
+            log.name_of(&creator)
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// The stored form of a stay.
+pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, CommandError> {
+    match value {
+        Value::Bool(_) | Value::Null => Ok(Leaf::Bool(value == true)),
+        Value::Array(_) => Ok(offices(log, path, value)?.unwrap_or(Leaf::Bool(false))),
+        _ => Err(invalid(path, "expected true, false or a list of office names")),
+    }
+}
+
+fn validate(
+    log: &Replica,
+    calendars: &CalendarState,
+    path: &str,
+    leaf: Leaf,
+) -> Result<Option<Leaf>, CommandError> {
+    let (is_amended, value) = (path.starts_with(event::AMENDMENTS), leaf.to_json());
+    let name = amendments::locate(path).map(|(_, name)| name);
+    let refuse = |problem: &str| Err(invalid(path, problem));
+    // A payload has no documents, so an edit of the event can ask to await approval too.
+    if path == marks::REVIEW_PATH && value == marks::PROPOSAL {
+        return Ok(Some(leaf));
+    }
+    if marks::is_mark(path) {
+        return refuse("this name is reserved");
+    }
+    if is_amended && name.is_none() {
+        return refuse("expected fields by day, such as {\"2027-07-01\": {\"limit\": 75}}");
+    }
+    let Some(term) = Term::at(path) else { return Ok(Some(leaf)) };
+    let stored = match term.kind {
+        _ if is_amended && term.scope != Scope::Dated => {
+            return refuse("an amendment cannot change this field");
+        }
+        Kind::Deadlines | Kind::Moves | Kind::Amendments
+            if path == term.path() && value == json!({}) =>
+        {
+            None
+        }
+        _ if term.scope == Scope::Directive => return refuse("set this in a publication"),
+        Kind::Offices | Kind::Meeting | Kind::Day if value.is_null() => None,
+        Kind::Meeting if name != Some(term.name) => return refuse("expected one meeting"),
+        _ if term.scope == Scope::Dated && name != Some(term.name) => {
+            return refuse("unexpected object");
+        }
+        Kind::Offices => offices(log, path, &value)?,
+        Kind::Meeting => meeting(calendars, path, &value)?,
+        Kind::Day | Kind::LastDay => Some(day(path, &value)?),
+        Kind::Deadlines => Some(deadline(path, &value)?),
+        Kind::Moves => Some(moved_meeting(path, &value)?),
+        Kind::Stay if is_amended => Some(stay(log, path, &value)?),
+        Kind::Stay => return refuse("a stay is an amendment; publish fasti:suspended"),
+        _ if value.is_string() => Some(leaf),
+        _ => return refuse("expected a string"),
+    };
+    Ok(stored.or_else(|| is_amended.then(amendments::null)))
+}
+
 /// Each office is stored with its first key, which outlasts new keys and names.
-fn offices(log: &Replica, list: &Value) -> Result<Option<Leaf>, CommandError> {
-    let expected =
-        || invalid(OFFICES_PATH, "expected a list of office names, such as [\"Denver\"]");
+fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, CommandError> {
+    let expected = || invalid(path, "expected a list of office names, such as [\"Denver\"]");
     let mut offices = BTreeMap::new();
     for office in list.as_array().ok_or_else(expected)? {
         let name = office.get("office").unwrap_or(office).as_str().ok_or_else(expected)?;
-        let origin = find_office(log, name)?;
+        let origin = names::origin(log, path, name)?;
         offices.insert(origin, json!({ "office": origin, "name": log.name_of(&origin) }));
     }
     let list: Vec<Value> = offices.into_values().collect();
     Ok((!list.is_empty()).then(|| Leaf::Json(event::canonical(&Value::Array(list)))))
 }
 
-fn find_office(log: &Replica, name: &str) -> Result<OfficeId, CommandError> {
-    let roster = log.roster();
-    let mut found: Vec<OfficeId> = match name.parse().ok().filter(|key| roster.known(key).is_some())
-    {
-        Some(key) => vec![key],
-        None => {
-            names::offices(roster.members().iter().map(|(key, member)| (*key, &*member.name)), name)
-        }
-    };
-    let tips: Vec<_> = log.graph().tips().collect();
-    found.iter_mut().for_each(|key| *key = roster.origin(log.graph(), *key, &tips));
-    found.sort();
-    found.dedup();
-    match found[..] {
-        [origin] => Ok(origin),
-        [] => Err(invalid(OFFICES_PATH, format!("no member office is named {name:?}"))),
-        _ => Err(invalid(OFFICES_PATH, format!("several offices are named {name:?}; use a key"))),
-    }
-}
-
-fn meeting(calendars: &CalendarState, list: &Value) -> Result<Option<Leaf>, CommandError> {
+fn meeting(
+    calendars: &CalendarState,
+    path: &str,
+    list: &Value,
+) -> Result<Option<Leaf>, CommandError> {
     let mut meeting = match list.as_array().map(Vec::as_slice) {
         Some([]) => return Ok(None),
         Some([meeting @ Value::Object(_)]) => meeting.clone(),
-        _ => return Err(invalid(Meeting::PATH, "expected one meeting")),
+        _ => return Err(invalid(path, "expected one meeting")),
     };
     if let Some(room) = meeting.get_mut("room").filter(|room| !room.is_null()) {
         let name = room.get("id").unwrap_or(room).as_str();
-        let name = name.ok_or_else(|| invalid(Meeting::PATH, "room must be a name or an ID"))?;
+        let name = name.ok_or_else(|| invalid(path, "room must be a name or an ID"))?;
         let id = bookings::find(calendars, name)
-            .map_err(|error| invalid(&format!("{}/room", Meeting::PATH), error.to_string()))?;
+            .map_err(|error| invalid(&format!("{path}/room"), error.to_string()))?;
         *room = json!({ "id": id, "name": bookings::register(calendars, &id)?.description().name });
     }
-    let meeting = Meeting::parse(&meeting, Meeting::PATH)?;
+    let meeting = Meeting::parse(&meeting, path)?;
     Ok(Some(Leaf::Json(event::canonical(&json!([meeting])))))
 }
 
@@ -133,8 +223,19 @@ fn deadline(path: &str, value: &Value) -> Result<Leaf, CommandError> {
     }
 }
 
+fn moved_meeting(path: &str, value: &Value) -> Result<Leaf, CommandError> {
+    let start = value.as_str().and_then(|text| {
+        ["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:00"]
+            .into_iter()
+            .find_map(|format| DateTime::strptime(format, text).ok())
+    });
+    let regular =
+        MOVES.rest_of(path).and_then(|rest| crate::policy::parse_day(rest.strip_prefix('/')?));
+    let problem = "expected local times by day, such as {\"2027-05-31\": \"2027-06-01T09:00\"}";
+    let start = regular.and(start).ok_or_else(|| invalid(path, problem))?;
+    Ok(Leaf::Text(start.strftime("%Y-%m-%dT%H:%M").to_string()))
+}
+
 fn day(path: &str, value: &Value) -> Result<Leaf, CommandError> {
-    let day = value.as_str().and_then(parse_day);
-    day.map(|day| Leaf::Text(day.to_string()))
-        .ok_or_else(|| invalid(path, format!("{value} is not a day such as \"2027-05-01\"")))
+    Ok(Leaf::Text(dating::day(path, value)?.to_string()))
 }

@@ -9,7 +9,8 @@ use super::policy_id;
 use crate::base::error::Object;
 use crate::events::event::{self, Flat, Leaf};
 use crate::model::{ChoiceView, ConflictKind, ConflictView, PolicyView};
-use crate::policy::comparable;
+use crate::policy::amendments::path_in;
+use crate::policy::{comparable, marks};
 use crate::query::views::choices::{choice, conflict_value};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -30,7 +31,8 @@ pub(super) fn contested(
         let problem = "a change is pending; calendars and reports show the approved version";
         (ConflictKind::Approval, problem, "pending")
     };
-    let paths = differing_paths(&policy);
+    let adopted = policies::approved(log, calendars, uid).filter(|_| policy.approved.is_empty());
+    let paths = differing_paths(&policy, adopted.as_ref());
     let excerpt = |content: &Object| {
         let fields = event::flatten(&comparable(content)).unwrap_or_default();
         let value =
@@ -57,6 +59,34 @@ pub(super) fn contested(
     })
 }
 
+/// An amendment that was removed and edited concurrently. `None` for other fields.
+pub(super) fn removal(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    path: &str,
+) -> Option<ConflictView> {
+    let day = marks::removal(path)?;
+    let sides = [
+        (marks::EDITED, "keep", "edited, and shown until resolved"),
+        (marks::REMOVED, "remove", "removed"),
+    ];
+    let values = sides.into_iter().filter_map(|(mark, value, label)| {
+        let at = history::last_writer(log, calendars, uid, |path| path == path_in(day, mark))?;
+        Some(conflict_value(log, at, value.into(), label))
+    });
+    let problem = format!("the amendment from {day} was removed while another office edited it");
+    Some(ConflictView {
+        path: path.to_owned(),
+        values: values.collect(),
+        choices: vec![
+            choice("keep", "keep the amendment, as edited"),
+            choice("remove", "remove the amendment"),
+        ],
+        ..base(log, calendars, uid, ConflictKind::Field, problem)
+    })
+}
+
 fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
     if !policy.disputed {
         return vec![
@@ -75,13 +105,23 @@ fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
 }
 
 /// The fields in which the working copy and the approved versions are not all equal.
-fn differing_paths(policy: &PolicyView) -> BTreeSet<String> {
-    let contents = policy.approved.iter().map(|version| &version.content).chain([&policy.content]);
+fn differing_paths(policy: &PolicyView, adopted: Option<&Object>) -> BTreeSet<String> {
+    let contents = policy
+        .approved
+        .iter()
+        .map(|version| &version.content)
+        .chain(adopted)
+        .chain([&policy.content]);
     let all: Vec<Flat> =
         contents.map(|content| event::flatten(&comparable(content)).unwrap_or_default()).collect();
     let differs =
         |path: &&String| all.windows(2).any(|pair| pair[0].get(*path) != pair[1].get(*path));
-    all.iter().flat_map(Flat::keys).filter(differs).cloned().collect()
+    all.iter()
+        .flat_map(Flat::keys)
+        .filter(differs)
+        .filter(|path| !marks::is_bookkeeping(path))
+        .cloned()
+        .collect()
 }
 
 /// The last edit that no approval descends from, or else the last edit.

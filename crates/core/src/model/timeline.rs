@@ -1,0 +1,321 @@
+//! Requests about a policy's terms over time and its sign-off duties, and their responses. Days are `YYYY-MM-DD`.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    ApprovalView, PolicyReport, PolicyView, ReportView, SignOff, SignOffView, SignatureView,
+};
+use crate::base::error::Object;
+use crate::base::ids::OfficeId;
+use crate::policy::{DutyState, Standing};
+
+requests! {
+    /// End this office's proposal. It never ends the policy.
+    RetractProposal {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Office;
+    /// Withdraw a policy from today on.
+    Revoke {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Approver;
+    /// Sign off a policy in answer to its sign-off requests.
+    AnswerRequests {
+        /// The policy, its version and the note.
+        sign_off: SignOff,
+        /// The requests' names. Empty for those whose period has begun or that are due within 30 days.
+        requests: Vec<String>,
+    } for Office;
+    /// Retract this office's latest sign-off of a policy.
+    RetractSignOff {
+        /// The policy ID, or an event's UID.
+        policy: String,
+        /// The reason, which all offices can read. May be empty.
+        note: String,
+    } for Office;
+    /// Set the network's time zone, or whether policy edits require approval.
+    EditPolicySettings {
+        /// An IANA time zone.
+        time_zone: Option<String>,
+        /// Whether later policy edits await approval.
+        require_approval: Option<bool>,
+    } for Admin;
+    /// The network's time zone, and whether policy edits require approval.
+    PolicySettings {} for Anyone, query = true;
+}
+
+/// The network's settings for policies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PolicySettings")]
+#[non_exhaustive]
+pub struct PolicySettingsView {
+    /// The IANA time zone in which policies' days begin.
+    pub time_zone: String,
+    /// The current day in that zone.
+    pub today: String,
+    /// Whether every policy edit awaits approval.
+    pub require_approval: bool,
+}
+
+/// The terms of a policy for one office on one day.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Terms")]
+#[non_exhaustive]
+pub struct TermsView {
+    /// The publisher's policy ID, or the event's UID.
+    pub policy: String,
+    /// The office's name.
+    pub office: String,
+    /// The day.
+    pub on: String,
+    /// The time zone in which days begin.
+    pub time_zone: String,
+    /// Whether the terms bind the office on that day.
+    pub standing: Standing,
+    /// The policy's fields on that day, or on its first day if that is later.
+    #[schemars(with = "std::collections::BTreeMap<String, serde_json::Value>")]
+    pub payload: Object,
+    /// The same fields for display, without the ID.
+    pub fields: Vec<FieldView>,
+    /// Each day on which the terms or this office's standing change, starting with the first day.
+    pub timeline: Vec<PeriodView>,
+}
+
+/// A policy field for display.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PolicyField")]
+#[non_exhaustive]
+pub struct FieldView {
+    /// Its name in a payload.
+    pub name: String,
+    /// Its name in English.
+    pub label: String,
+    /// Its value as text.
+    pub text: String,
+}
+
+/// Consecutive days with the same terms and standing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Period")]
+#[non_exhaustive]
+pub struct PeriodView {
+    /// The first day.
+    pub from: String,
+    /// The last day. Null for the last period.
+    pub until: Option<String>,
+    /// The office's standing.
+    pub standing: Standing,
+    /// The successor that applies instead, if the standing is `superseded`.
+    pub superseded_by: Option<String>,
+    /// The days of the amendments that take effect with this period. They can precede the policy's first day.
+    pub amendments: Vec<String>,
+    /// The fields that those amendments set.
+    pub changes: Vec<FieldView>,
+}
+
+impl std::fmt::Display for PeriodView {
+    /// One line, such as `from 2025-01-01: in force; weekly: 1128`. Long values are shortened.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        const CHARS_MAX: usize = 200;
+        match &self.until {
+            Some(until) => write!(f, "{} to {until}: {}", self.from, self.standing)?,
+            None => write!(f, "from {}: {}", self.from, self.standing)?,
+        }
+        if let Some(successor) = &self.superseded_by {
+            write!(f, " by {successor}")?;
+        }
+        self.changes.iter().try_for_each(|FieldView { label, text, .. }| {
+            let rest = if text.chars().nth(CHARS_MAX).is_some() { "..." } else { "" };
+            write!(f, "; {label}: {text:.CHARS_MAX$}{rest}")
+        })
+    }
+}
+
+/// A policy, its approval, and its terms for this office today.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Policy")]
+#[non_exhaustive]
+pub struct DatedPolicy {
+    /// Its approval.
+    #[serde(flatten)]
+    pub policy: PolicyView,
+    /// Null for an event without a first day.
+    pub terms: Option<TermsView>,
+    /// The version that applies while a change is pending, unless `approved` has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ApprovalView")]
+    pub adopted: Option<ApprovalView>,
+}
+
+/// A sign-off, and the requests that it answers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "SignOff")]
+#[non_exhaustive]
+pub struct AnsweredRequests {
+    /// The sign-off.
+    #[serde(flatten)]
+    pub sign_off: SignOffView,
+    /// The requests that it answers.
+    #[serde(default)]
+    pub answered: Vec<RequestView>,
+    /// The requests that this office has not answered.
+    #[serde(default)]
+    pub open: Vec<RequestView>,
+}
+
+/// A request that offices sign off.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "SignOffRequest")]
+#[non_exhaustive]
+pub struct RequestView {
+    /// `original`, or the day of the amendment that it is for.
+    pub request: String,
+    /// The last day for signing off.
+    pub due: String,
+}
+
+/// How much of each policy's history a report has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReportDetail {
+    /// Everything.
+    Full,
+    /// The newest and the signed versions, without `written` and `holders`.
+    Overview,
+}
+
+/// A report with the standing and duties of each policy.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct DatedReport {
+    /// The versions and their evidence.
+    pub report: ReportView,
+    /// One item for each of the report's policies. `None` in a bundle from release 0.1 or 0.2.
+    pub compliance: Vec<Option<Compliance>>,
+}
+
+/// A policy as of a report.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "PolicyReport")]
+pub(super) struct ReportedPolicy {
+    #[serde(flatten)]
+    policy: PolicyReport,
+    /// Its standing and each office's duties. Absent in a bundle from release 0.1 or 0.2.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Compliance")]
+    compliance: Option<Compliance>,
+}
+
+impl DatedReport {
+    /// Removes the policies, for writing the items of [`Self::to_json`] in batches.
+    pub fn take_policies(&mut self) -> Vec<impl Serialize + use<>> {
+        let pairs = self.report.policies.drain(..).zip(self.compliance.drain(..));
+        pairs.map(|(policy, compliance)| ReportedPolicy { policy, compliance }).collect()
+    }
+
+    /// The report as JSON, with a `compliance` member in each policy.
+    pub fn to_json(&self) -> serde_json::Value {
+        let mut json = serde_json::json!(self.report);
+        let policies = json["policies"].as_array_mut().into_iter().flatten();
+        for (policy, compliance) in policies.zip(&self.compliance) {
+            if compliance.is_some() {
+                policy["compliance"] = serde_json::json!(compliance);
+            }
+        }
+        json
+    }
+}
+
+/// Where a policy binds on a report's day, and what each office owes.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Compliance {
+    /// The report's day.
+    pub day: String,
+    /// The time zone in which days begin.
+    pub time_zone: String,
+    /// The policy's title on that day.
+    pub title: String,
+    /// The standing at the office that it binds most.
+    pub standing: Standing,
+    /// The adopted content with that day's terms. An overview has only the original terms and the status.
+    #[serde(skip)]
+    pub content: Object,
+    /// The terms on that day. Empty in an overview.
+    pub fields: Vec<FieldView>,
+    /// The timeline of that office. Empty in an overview.
+    pub timeline: Vec<PeriodView>,
+    /// The members that it applies to on any day, or that have signed it off, sorted by name.
+    pub offices: Vec<OfficeDuties>,
+    /// The edits that an auditor should review, oldest first.
+    pub flags: Vec<FlagView>,
+    /// The labels of the fields whose concurrent values await a decision.
+    pub conflicts: Vec<String>,
+}
+
+/// One office's standing and duties under a policy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct OfficeDuties {
+    /// The office's newest public key.
+    pub office: OfficeId,
+    /// The office's name.
+    pub name: String,
+    /// Whether it is an auditor, which does not sign off.
+    pub auditor: bool,
+    /// Its standing on the report's day.
+    pub standing: Standing,
+    /// One item for each sign-off request. Empty for an auditor.
+    pub duties: Vec<DutyView>,
+    /// All its sign-offs, oldest first, including retracted ones.
+    pub sign_offs: Vec<SignOffRecord>,
+}
+
+/// The state of one sign-off request at one office.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Duty")]
+#[non_exhaustive]
+pub struct DutyView {
+    /// `original`, or the day of the amendment that it is for.
+    pub request: String,
+    /// This office's last day for signing off.
+    pub due: String,
+    /// The state on the report's day.
+    pub state: DutyState,
+    /// The day of the first sign-off that answers it.
+    pub signed: Option<String>,
+}
+
+/// A sign-off in a report.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SignOffRecord {
+    /// Who signed off, and when.
+    pub by: SignatureView,
+    /// The digest of the signed wording. Null if the report does not list that version.
+    pub version: Option<String>,
+    /// The current requests that it answers.
+    pub requests: Vec<String>,
+    /// The note, if there is one.
+    pub note: Option<String>,
+    /// Who retracted it, and when.
+    pub retracted: Option<SignatureView>,
+    /// The reason for the retraction, if one was given.
+    pub retraction_note: Option<String>,
+}
+
+/// An edit that took effect without an approval, and that an auditor should review.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Flag")]
+#[non_exhaustive]
+pub struct FlagView {
+    /// The edit.
+    pub by: SignatureView,
+    /// The labels of the fields in question.
+    pub fields: Vec<String>,
+    /// True if it is concurrent with the admin's decision to require approval. Otherwise, its office neither created the
+    /// policy nor approves policies.
+    pub concurrent: bool,
+}

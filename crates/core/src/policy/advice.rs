@@ -1,0 +1,92 @@
+//! Warnings about an edit of a policy that may do less than its author expects.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+
+use super::amendments::{self, ORIGINAL, locate};
+use super::dating::Dated;
+use super::display::label;
+use super::duties::Request;
+use super::fields::{DUE, FROM, Kind, MEETING, MOVES, SUSPENDED, Term};
+use super::timeline::Timeline;
+use super::{PolicyEvent, parts};
+use crate::base::error::Object;
+use crate::events::event::FieldEdits;
+
+/// `before` and `after` are the working copy.
+pub(crate) fn on_edit(
+    before: &Object,
+    after: &Object,
+    edits: &FieldEdits,
+    today: Date,
+) -> BTreeSet<String> {
+    let (all, timeline, mut warnings) =
+        (amendments::all(after), Timeline::of(after), BTreeSet::new());
+    let mut changes_terms = false;
+    for (period, path) in edits.keys().filter_map(|path| locate(path)) {
+        let name = path.split('/').next().unwrap_or(path);
+        let is_removal = period != ORIGINAL && !all.contains_key(&period);
+        if is_removal
+            || name == DUE.name
+            || Term::named(name).is_some_and(|term| term.kind == Kind::Internal)
+        {
+            continue;
+        }
+        changes_terms |= name != SUSPENDED.name;
+        let is_new = |day: &Date| edits.contains_key(&amendments::path_in(*day, path));
+        let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
+        if let Some((day, _)) = later.find(|(_, fields)| amendments::sets(fields, path)) {
+            warnings.insert(format!(
+                "the amendment from {day} overrides this change to {:?} from that day on",
+                label(name)
+            ));
+        }
+        if let Some(last) = timeline.last.filter(|last| *last < period) {
+            warnings.insert(format!(
+                "the amendment from {period} has no effect, because the policy ends on {last}"
+            ));
+        }
+        let was_set = || amendments::values(before, &MEETING).any(|(day, _)| day == period);
+        if name == MEETING.name && period.max(timeline.first) < today && was_set() {
+            warnings.insert(format!(
+                "this also changes past meetings; to keep them, date the change with {}",
+                FROM.name
+            ));
+        }
+    }
+    let ids =
+        |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
+    if changes_terms && !ids(after).is_empty() && ids(after).is_subset(&ids(before)) {
+        warnings.insert(format!(
+            "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
+            DUE.name
+        ));
+    }
+    let is_about_meetings = |path: &String| {
+        Term::at(path).is_some_and(|term| [MEETING.name, MOVES.name].contains(&term.name))
+    };
+    if edits.keys().any(is_about_meetings) {
+        let stray = parts::stray_moves(after).into_iter();
+        warnings.extend(
+            stray.map(|day| format!("there is no meeting on {day}, so moving it has no effect")),
+        );
+    }
+    warnings
+}
+
+/// `before` is the working copy.
+pub(crate) fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String> {
+    let Ok(dated) = Dated::of(publication, Some(before)) else { return Vec::new() };
+    let existing = amendments::all(before);
+    let warning = |(day, fields): (Date, Option<Object>)| match fields {
+        None if !existing.contains_key(&day) => {
+            Some(format!("there is no amendment from {day} to remove"))
+        }
+        Some(fields) if fields.is_empty() => Some(format!(
+            "nothing was amended from {day}: the first day, last day and deadlines are never dated, and a repeated due date is ignored"
+        )),
+        _ => None,
+    };
+    dated.amendments.into_iter().filter_map(warning).collect()
+}

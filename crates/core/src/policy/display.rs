@@ -1,0 +1,110 @@
+//! A policy's terms as text, by the table of terms.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::amendments::{self, ORIGINAL};
+use super::fields::{CUSTOM, Kind, Term};
+use super::meeting::Meeting;
+use super::payload::{published, published_amendments};
+use super::text;
+use crate::base::error::Object;
+use crate::events::event::flatten;
+use crate::events::policy_terms::Policy;
+use crate::events::schedule::Schedule;
+
+const ABSENT: &str = "none";
+
+/// The terms in which two versions differ: each label, with the old and the new value.
+#[doc(hidden)]
+pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
+    let mut all: BTreeMap<(String, String), [Option<String>; 2]> = BTreeMap::new();
+    for (side, event) in [old, new].into_iter().enumerate() {
+        let mut original = published(event).unwrap_or_default();
+        original.extend(event.get("status").map(|status| ("Status".to_owned(), status.clone())));
+        original.extend(other_fields(event));
+        for (day, fields) in
+            published_amendments(event).into_iter().chain([(String::new(), original.into())])
+        {
+            for (name, value) in fields.as_object().into_iter().flatten() {
+                all.entry((day.clone(), name.clone())).or_default()[side] =
+                    Some(describe(name, value));
+            }
+        }
+    }
+    all.retain(|_, [old, new]| old != new);
+    let row = |((day, name), values): ((String, String), [Option<String>; 2])| {
+        let (absent, from) = if day.is_empty() { (ABSENT, "") } else { ("not amended", " from ") };
+        let [old, new] = values.map(|value| value.unwrap_or_else(|| absent.to_owned()));
+        (format!("{}{from}{day}", label(&name)), old, new)
+    };
+    all.into_iter().map(row).collect()
+}
+
+/// The fields that an approval covers beside the terms, such as a location or a time of day, by path.
+fn other_fields(event: &Object) -> Vec<(String, Value)> {
+    let (is_policy, schedule) = (event.contains_key(Policy::FIELD), Schedule::of(event));
+    let mut rest = super::comparable(event);
+    rest.retain(|name, _| match name.as_str() {
+        "status" | Policy::FIELD => false,
+        "title" | text::FIELD => !is_policy,
+        "start" | "duration" => !is_policy || !schedule.is_all_day() || schedule.has_rules(),
+        _ => true,
+    });
+    // The prefix keeps them apart from a publisher's fields.
+    let prefix = if is_policy { "Event " } else { "" };
+    let fields = flatten(&rest).unwrap_or_default().into_iter();
+    fields.map(|(path, leaf)| (format!("{prefix}{path}"), leaf.to_json())).collect()
+}
+
+/// One line of text for a policy's meeting, audience or stay, given its field path. `None` for other fields.
+pub fn describe_term(event: &Object, path: &str) -> Option<String> {
+    let term = Term::at(path)
+        .filter(|term| matches!(term.kind, Kind::Meeting | Kind::Offices | Kind::Stay))?;
+    let (first, rest) = path.split_once('/')?;
+    Some(describe(term.name, term.in_payload(event.get(first)?.pointer(&format!("/{rest}"))?)))
+}
+
+/// The label of a payload field.
+pub(crate) fn label(name: &str) -> &str {
+    Term::named(name).map_or(if name == text::FIELD { "Text" } else { name }, |term| term.label)
+}
+
+/// The label of a field path. `None` if it is no term.
+pub(crate) fn path_label(path: &str) -> Option<String> {
+    let name = match (Term::at(path), amendments::locate(path)) {
+        (Some(term), _) if term.kind == Kind::Internal => return None,
+        (_, Some((day, name))) if day != ORIGINAL => {
+            return Some(format!("{} from {day}", label(name)));
+        }
+        (Some(term), _) => term.name,
+        _ if path == "status" => "Status",
+        _ if path == text::FIELD => path,
+        _ => path.strip_prefix(CUSTOM)?,
+    };
+    Some(label(name).to_owned())
+}
+
+/// The value of a payload field.
+pub(crate) fn describe(name: &str, value: &Value) -> String {
+    let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    match (Term::named(name).map(|term| term.kind), value) {
+        (Some(Kind::Offices), Value::Null) | (Some(Kind::Stay), Value::Bool(true)) => {
+            "all offices".into()
+        }
+        (_, Value::Null) | (Some(Kind::Stay), Value::Bool(false)) => ABSENT.into(),
+        (Some(Kind::Offices | Kind::Stay), Value::Array(offices)) => {
+            Vec::from_iter(offices.iter().map(|office| plain(&office["name"]))).join(", ")
+        }
+        (Some(Kind::Meeting), _) => {
+            Meeting::deserialize(value).map_or_else(|_| plain(value), |meeting| meeting.to_string())
+        }
+        (Some(Kind::Deadlines | Kind::Moves), Value::Object(days)) => {
+            Vec::from_iter(days.iter().map(|(name, day)| format!("{name}: {}", plain(day))))
+                .join("; ")
+        }
+        _ => plain(value),
+    }
+}

@@ -1,0 +1,96 @@
+//! Stored fields that describe edits of a policy, and are no part of its content.
+//!
+//! Removing an amendment deletes only its mark [`EDITED`], which every edit of it writes. A concurrent edit therefore keeps
+//! the whole amendment, and the remaining mark [`REMOVED`] shows the conflict.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+
+use super::amendments::{ORIGINAL, locate, path_in};
+use crate::events::event::{self, AMENDMENTS, FieldEdits, Flat, Leaf};
+
+/// An edit that writes this field awaits approval.
+pub(crate) const REVIEW_PATH: &str = "fasti:policy/fasti:review";
+pub(crate) const DRAFT: &str = "draft";
+pub(crate) const PROPOSAL: &str = "proposal";
+
+pub(crate) const EDITED: &str = "fasti:edited";
+pub(crate) const REMOVED: &str = "fasti:removed";
+
+pub(crate) fn is_mark(path: &str) -> bool {
+    path == REVIEW_PATH
+        || amendment_of(path).is_some_and(|(_, name)| [EDITED, REMOVED].contains(&name))
+}
+
+/// Whether concurrent values of a field need no decision, because Fasti chose them.
+pub(crate) fn is_bookkeeping(path: &str) -> bool {
+    path == REVIEW_PATH || locate(path).is_some_and(|(_, name)| name == super::fields::REQUEST.name)
+}
+
+/// The stored fields without marks and removed amendments.
+pub(crate) fn visible(mut fields: Flat) -> Flat {
+    fields.remove(REVIEW_PATH);
+    if under(&fields, AMENDMENTS).next().is_some() {
+        let removed = &marked(&fields, REMOVED) - &marked(&fields, EDITED);
+        fields.retain(|path, _| {
+            amendment_of(path).is_none_or(|(day, name)| {
+                !removed.contains(&day) && name != EDITED && name != REMOVED
+            })
+        });
+    }
+    fields
+}
+
+/// The amendments that were removed and edited concurrently.
+pub(crate) fn contested(stored: &Flat) -> BTreeSet<Date> {
+    &marked(stored, REMOVED) & &marked(stored, EDITED)
+}
+
+/// The amendment whose removal a field path marks.
+pub(crate) fn removal(path: &str) -> Option<Date> {
+    amendment_of(path).filter(|(_, name)| *name == REMOVED).map(|(day, _)| day)
+}
+
+/// Turns edits of the visible fields into edits of the stored ones.
+pub(crate) fn store(stored: &Flat, edits: &mut FieldEdits) {
+    let days: BTreeSet<Date> =
+        edits.keys().filter_map(|path| Some(amendment_of(path)?.0)).collect();
+    let after = event::edited(visible(stored.clone()), edits);
+    for day in days {
+        let prefix = path_in(day, "");
+        let mark = if under(&after, &prefix).next().is_some() {
+            // A new amendment inherits nothing from a removed one.
+            let stale = under(stored, &prefix).filter(|path| !after.contains_key(*path));
+            edits.extend(stale.map(|path| (path.clone(), None)));
+            EDITED
+        } else {
+            edits.retain(|path, _| !path.starts_with(&prefix));
+            edits.insert(path_in(day, EDITED), None);
+            REMOVED
+        };
+        edits.insert(path_in(day, mark), Some(Leaf::Bool(true)));
+    }
+}
+
+/// The paths with a prefix.
+pub(crate) fn under<'a>(fields: &'a Flat, prefix: &'a str) -> impl Iterator<Item = &'a String> {
+    fields
+        .range(prefix.to_owned()..)
+        .map(|(path, _)| path)
+        .take_while(move |path| path.starts_with(prefix))
+}
+
+fn amendment_of(path: &str) -> Option<(Date, &str)> {
+    locate(Some(path).filter(|path| path.starts_with(AMENDMENTS))?)
+        .filter(|(day, _)| *day != ORIGINAL)
+}
+
+fn marked(fields: &Flat, mark: &str) -> BTreeSet<Date> {
+    let marks = under(fields, AMENDMENTS).filter(|path| path.ends_with(mark));
+    marks
+        .filter_map(|path| amendment_of(path))
+        .filter(|(_, name)| *name == mark)
+        .map(|(day, _)| day)
+        .collect()
+}

@@ -1,0 +1,252 @@
+//! A policy's standing at an office on a day. Every output asks this module.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::amendments;
+use super::fields::{OFFICES, SUSPENDED, Term};
+use crate::base::error::Object;
+use crate::base::ids::OfficeId;
+use crate::events::policy_terms::{Policy, office_keys};
+use crate::events::schedule::Schedule;
+
+/// Whether a policy binds an office on a day. The most binding standing sorts first.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Standing {
+    /// Its terms apply.
+    InForce,
+    /// Its first day is still to come.
+    Upcoming,
+    /// A stay applies.
+    Suspended,
+    /// A successor applies instead.
+    Superseded,
+    /// Its last day has passed.
+    Ended,
+    /// It was canceled or withdrawn.
+    Cancelled,
+    /// It is a draft or a first proposal.
+    Draft,
+    /// The office is outside its audience.
+    NotApplicable,
+}
+
+impl Standing {
+    /// Whether the office has to implement the policy: it is in force or upcoming.
+    pub fn binds(self) -> bool {
+        self <= Self::Upcoming
+    }
+}
+
+impl fmt::Display for Standing {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.pad(match self {
+            Self::InForce => "in force",
+            Self::Upcoming => "upcoming",
+            Self::Suspended => "suspended",
+            Self::Superseded => "superseded",
+            Self::Ended => "ended",
+            Self::Cancelled => "canceled",
+            Self::Draft => "draft",
+            Self::NotApplicable => "not applicable",
+        })
+    }
+}
+
+/// The dated facts of one version of a policy. Offices are identified by their first keys.
+#[derive(Clone, Debug)]
+pub(crate) struct Timeline {
+    pub(crate) first: Date,
+    pub(crate) last: Option<Date>,
+    /// Whether it has never been adopted.
+    pub(crate) is_draft: bool,
+    /// By day. False reinstates the policy.
+    pub(crate) cancellations: BTreeMap<Date, bool>,
+    /// Includes the successors of successors.
+    pub(crate) successors: Vec<Successor>,
+    pub(crate) amendments: BTreeSet<Date>,
+    /// By the day from which each applies.
+    audiences: BTreeMap<Date, Offices>,
+    stays: BTreeMap<Date, Offices>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Successor {
+    pub(crate) id: String,
+    pub(crate) title: String,
+    pub(crate) timeline: Timeline,
+}
+
+/// Consecutive days with the same terms and standing.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Period {
+    pub(crate) from: Date,
+    pub(crate) until: Option<Date>,
+    pub(crate) standing: Standing,
+}
+
+/// `None` stands for all offices.
+type Offices = Option<Vec<OfficeId>>;
+
+impl Timeline {
+    /// The timeline of some content, without cancellations and successors. An ordinary event begins with its start.
+    pub(crate) fn of(event: &Object) -> Self {
+        let terms = Policy::of(event);
+        let start = || Some(Schedule::of(event).local_span()?.0.date());
+        let by_day = |term: &'static Term, read: fn(&Value) -> Offices| {
+            amendments::values(event, term).map(|(day, value)| (day, read(value))).collect()
+        };
+        Self {
+            first: terms.as_ref().and_then(Policy::start).or_else(start).unwrap_or(Date::MIN),
+            last: terms.as_ref().and_then(Policy::end),
+            is_draft: false,
+            cancellations: BTreeMap::new(),
+            successors: Vec::new(),
+            amendments: amendments::all(event).into_keys().collect(),
+            audiences: by_day(&OFFICES, office_keys),
+            stays: by_day(&SUSPENDED, |stay| {
+                (stay != true).then(|| office_keys(stay).unwrap_or_default())
+            }),
+        }
+    }
+
+    pub(crate) fn standing(&self, office: &OfficeId, day: Date) -> Standing {
+        if self.is_draft {
+            Standing::Draft
+        } else if !self.covers(office, day) {
+            Standing::NotApplicable
+        } else if self.is_canceled(day) {
+            Standing::Cancelled
+        } else if self.last.is_some_and(|last| last < day) {
+            Standing::Ended
+        } else if self.successor(office, day).is_some() {
+            Standing::Superseded
+        } else if self.is_suspended(office, day) {
+            Standing::Suspended
+        } else if day < self.first {
+            Standing::Upcoming
+        } else {
+            Standing::InForce
+        }
+    }
+
+    /// The standing on the nearest day of the policy's term, for deliveries and deadlines, which can precede or follow it.
+    /// It is never `Upcoming` or `Ended`.
+    pub(crate) fn nearest_standing(&self, office: &OfficeId, day: Date) -> Standing {
+        let nearest = day.min(self.last.unwrap_or(day)).max(self.first);
+        match self.standing(office, nearest) {
+            standing @ (Standing::NotApplicable | Standing::Draft) => standing,
+            _ if self.is_canceled(day) => Standing::Cancelled,
+            standing @ (Standing::Superseded | Standing::Suspended) => standing,
+            _ => Standing::InForce,
+        }
+    }
+
+    /// The latest successor that displaces this policy.
+    pub(crate) fn successor(&self, office: &OfficeId, day: Date) -> Option<&Successor> {
+        let active = self.successors.iter().filter(|later| later.timeline.replaces(office, day));
+        active.max_by_key(|later| (later.timeline.first, &later.id))
+    }
+
+    /// The periods from the first day on. Never empty.
+    pub(crate) fn periods(&self, office: &OfficeId) -> Vec<Period> {
+        let mut periods: Vec<Period> = Vec::new();
+        for from in self.turning_days().split_off(&self.first) {
+            let standing = self.standing(office, from);
+            match periods.last_mut() {
+                Some(last) if last.standing == standing && !self.amendments.contains(&from) => {
+                    continue;
+                }
+                Some(last) => last.until = from.yesterday().ok(),
+                None => {}
+            }
+            periods.push(Period { from, until: None, standing });
+        }
+        periods
+    }
+
+    /// The first day of the supersession that applies on a day, or else of the next one.
+    pub(crate) fn superseded_from(&self, office: &OfficeId, day: Date) -> Option<Date> {
+        self.successors.first()?;
+        let (periods, day) = (self.periods(office), day.min(self.last.unwrap_or(day)));
+        let mut runs = periods.chunk_by(|a, b| a.standing == b.standing);
+        let run = runs.find(|run| {
+            run[0].standing == Standing::Superseded
+                && run[run.len() - 1].until.is_none_or(|until| day <= until)
+        });
+        Some(run?[0].from)
+    }
+
+    /// The day of the latest amendment that has changed the terms since the first day.
+    pub(crate) fn amended_on(&self, day: Date) -> Option<Date> {
+        self.amendments.range(..=day).next_back().copied().filter(|from| *from > self.first)
+    }
+
+    /// The day from which the policy never again binds any of these offices.
+    pub(crate) fn retired_from(&self, offices: &[OfficeId]) -> Option<Date> {
+        let retired = |office| {
+            let periods = self.periods(office).into_iter().rev();
+            // A stay can be lifted.
+            Some(periods.take_while(|period| period.standing > Standing::Suspended).last()?.from)
+        };
+        offices.iter().map(retired).collect::<Option<Vec<Date>>>()?.into_iter().max()
+    }
+
+    /// Whether an office is in the audience on any day.
+    pub(crate) fn ever_covers(&self, office: &OfficeId) -> bool {
+        [&self.first].into_iter().chain(self.audiences.keys()).any(|day| self.covers(office, *day))
+    }
+
+    /// An office in the first audience, if that is limited.
+    pub(crate) fn some_office(&self) -> Option<OfficeId> {
+        self.audiences.range(..=self.first).next_back()?.1.as_ref()?.first().copied()
+    }
+
+    pub(crate) fn covers(&self, office: &OfficeId, day: Date) -> bool {
+        self.includes(&self.audiences, office, day).unwrap_or(true)
+    }
+
+    pub(crate) fn is_canceled(&self, day: Date) -> bool {
+        self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
+    }
+
+    fn is_suspended(&self, office: &OfficeId, day: Date) -> bool {
+        self.includes(&self.stays, office, day).unwrap_or(false)
+    }
+
+    fn includes(
+        &self,
+        by_day: &BTreeMap<Date, Offices>,
+        office: &OfficeId,
+        day: Date,
+    ) -> Option<bool> {
+        let (_, offices) = by_day.range(..=day.max(self.first)).next_back()?;
+        Some(offices.as_ref().is_none_or(|offices| offices.contains(office)))
+    }
+
+    /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
+    fn replaces(&self, office: &OfficeId, day: Date) -> bool {
+        let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
+        starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on))
+            && self.covers(office, day)
+            && !self.is_suspended(office, day)
+    }
+
+    /// The days on which a standing can change.
+    fn turning_days(&self) -> BTreeSet<Date> {
+        let mut days = self.amendments.clone();
+        days.insert(self.first);
+        days.extend(self.last.and_then(|last| last.tomorrow().ok()));
+        days.extend(self.cancellations.keys());
+        days.extend(self.successors.iter().flat_map(|later| later.timeline.turning_days()));
+        days
+    }
+}

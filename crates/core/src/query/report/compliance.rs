@@ -1,0 +1,192 @@
+//! A policy's standing at each office, the offices' duties, and the edits that an auditor should review.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::offices::Offices;
+use crate::base::error::Object;
+use crate::base::ids::OfficeId;
+use crate::events::policy_terms::Policy;
+use crate::model::{Compliance, DutyView, FlagView, OfficeDuties, ReportDetail, SignOffRecord};
+use crate::policy::duties::Request;
+use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
+use crate::policy::{Standing, amendments, display, marks};
+use crate::query::views::terms;
+use crate::replication::log::graph::Index;
+use crate::replication::statement::Role;
+use crate::state::calendars::documents::edit_of;
+use crate::state::policy_versions::PolicyVersions;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::audience::Additions;
+use crate::state::rules::history::{self, signature};
+use crate::state::rules::timelines::Adopted;
+use crate::state::sign_offs::Signed;
+
+/// The number of flags that a report lists for a policy. It keeps the newest.
+const FLAGS_MAX: usize = 100;
+
+/// One policy on a report's day.
+pub(super) struct Audit<'a> {
+    pub(super) scope: Scope<'a>,
+    pub(super) uid: &'a str,
+    pub(super) adopted: &'a Adopted<'a>,
+    pub(super) versions: &'a PolicyVersions,
+    pub(super) day: Date,
+}
+
+impl Audit<'_> {
+    pub(super) fn compliance(&self, offices: &Offices<'_>, detail: ReportDetail) -> Compliance {
+        let Self { scope, uid, adopted, day, .. } = *self;
+        let (timeline, requests) = (&adopted.timeline, Request::all(adopted.content()));
+        let additions = Additions::new(scope, uid, adopted);
+        let mut by_office: BTreeMap<OfficeId, Vec<&Signed>> = BTreeMap::new();
+        for signed in
+            self.versions.sign_offs.iter().filter(|signed| scope.log.is_accepted(signed.at))
+        {
+            by_office.entry(scope.log.origin_of(signed.at)).or_default().push(signed);
+        }
+        let mut rows = Vec::new();
+        for office in offices.members() {
+            let (origin, own) =
+                (&office.origin, by_office.remove(&office.origin).unwrap_or_default());
+            let duty = |request: &Request| {
+                let mut valid = own.iter().filter(|signed| signed.retraction.is_none());
+                let signed = valid
+                    .find(|signed| self.versions.answers(signed, request))
+                    .map(|signed| scope.day_of(signed.at));
+                let request = request.extended(additions.day(origin));
+                DutyView {
+                    request: request.name(),
+                    due: request.due.to_string(),
+                    state: request.state(timeline, origin, day, signed),
+                    signed: signed.map(|day| day.to_string()),
+                }
+            };
+            if timeline.ever_covers(origin) || !own.is_empty() {
+                rows.push(OfficeDuties {
+                    office: office.newest_key,
+                    name: scope.log.name_of(&office.newest_key),
+                    auditor: office.is_auditor,
+                    standing: timeline.standing(origin, day),
+                    duties: requests.iter().filter(|_| !office.is_auditor).map(duty).collect(),
+                    sign_offs: own.iter().map(|signed| self.record(signed, &requests)).collect(),
+                });
+            }
+        }
+        let most_bound = offices
+            .members()
+            .map(|office| office.origin)
+            .min_by_key(|origin| timeline.standing(origin, day));
+        let detailed = most_bound.filter(|_| detail == ReportDetail::Full);
+        let titles = amendments::values(adopted.content(), &TITLE)
+            .filter(|(from, _)| *from <= day.max(timeline.first));
+        let edits = scope.edits(uid);
+        Compliance {
+            day: day.to_string(),
+            time_zone: terms::zone_name(scope),
+            title: titles
+                .filter_map(|(_, title)| title.as_str())
+                .last()
+                .unwrap_or_default()
+                .to_owned(),
+            standing: most_bound
+                .map_or(Standing::NotApplicable, |origin| timeline.standing(&origin, day)),
+            content: match detail {
+                ReportDetail::Full => amendments::on(adopted.content(), day),
+                ReportDetail::Overview => original_terms(adopted.content()),
+            },
+            fields: detailed
+                .map(|_| terms::fields(&terms::payload(adopted, day)))
+                .unwrap_or_default(),
+            timeline: detailed.map(|origin| terms::timeline(adopted, &origin)).unwrap_or_default(),
+            offices: rows,
+            flags: self.flags(&edits),
+            conflicts: self.conflicts(&edits),
+        }
+    }
+
+    fn record(&self, signed: &Signed, requests: &[Request]) -> SignOffRecord {
+        let (log, versions) = (self.scope.log, self.versions);
+        SignOffRecord {
+            by: signature(log, signed.at),
+            version: versions
+                .signed(signed)
+                .map(|position| versions.listed[position].digest.clone()),
+            requests: requests
+                .iter()
+                .filter(|request| versions.answers(signed, request))
+                .map(Request::name)
+                .collect(),
+            note: signed.note.clone(),
+            retracted: signed.retraction.as_ref().map(|(at, _)| signature(log, *at)),
+            retraction_note: signed.retraction.as_ref().and_then(|(_, note)| note.clone()),
+        }
+    }
+
+    fn flags(&self, edits: &[Index]) -> Vec<FlagView> {
+        let (scope, log, graph) = (self.scope, self.scope.log, self.scope.log.graph());
+        let requirements = scope.calendars.settings().requirements();
+        let requirements =
+            Vec::from_iter(requirements.filter(|at| (scope.includes)(*at) && log.is_accepted(*at)));
+        if requirements.is_empty()
+            && edits.iter().all(|at| graph.author(*at) == graph.author(edits[0]))
+        {
+            return Vec::new();
+        }
+        let changes_duty = |path: &str| {
+            let terms = [OFFICES.name, DUE.name, START.name, END.name, SUSPENDED.name];
+            path == "status"
+                || marks::removal(path).is_some()
+                || Term::at(path).is_some_and(|term| terms.contains(&term.name))
+        };
+        let flag = |at: Index| {
+            let concurrent = requirements.iter().any(|setting| log.is_concurrent(at, &[*setting]));
+            let is_outsider = log.origin_of(at) != log.origin_of(edits[0])
+                && !log.roster().had_role(graph, at, Role::Approver);
+            let edit = (concurrent || is_outsider).then(|| edit_of(graph, at))??;
+            let written =
+                edit.fields.iter().filter(|(path, leaf)| leaf.is_some() || !marks::is_mark(path));
+            let fields = labels(
+                written.map(|(path, _)| path).filter(|path| concurrent || changes_duty(path)),
+            );
+            (!fields.is_empty()).then(|| FlagView { by: signature(log, at), fields, concurrent })
+        };
+        let published = scope.published_edits(self.uid, &self.adopted.adoption).into_iter();
+        let mut flags = Vec::from_iter(published.rev().filter_map(flag).take(FLAGS_MAX));
+        flags.reverse();
+        flags
+    }
+
+    fn conflicts(&self, edits: &[Index]) -> Vec<String> {
+        let Scope { log, calendars, includes } = self.scope;
+        if edits.is_sorted_by(|a, b| self.scope.precedes(*a, *b)) {
+            return Vec::new();
+        }
+        labels(history::contested_at(log, calendars, self.uid, includes).iter())
+    }
+}
+
+/// The terms and the status, without the cost of copying amendments and documents.
+fn original_terms(content: &Object) -> Object {
+    let member = |(name, value): (&String, &Value)| (name.clone(), value.clone());
+    let mut brief: Object = content
+        .iter()
+        .filter(|(name, _)| ["@type", "status", "progress"].contains(&name.as_str()))
+        .map(member)
+        .collect();
+    if let Some(Value::Object(terms)) = content.get(Policy::FIELD) {
+        let terms = terms.iter().filter(|(name, _)| *name != AMENDMENTS.member).map(member);
+        brief.insert(Policy::FIELD.into(), Value::Object(terms.collect()));
+    }
+    brief
+}
+
+fn labels<'a>(paths: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let label = |path: &String| match marks::removal(path) {
+        Some(day) => Some(format!("Removal of the amendment from {day}")),
+        None => display::path_label(path).filter(|_| !marks::is_mark(path)),
+    };
+    BTreeSet::from_iter(paths.filter_map(label)).into_iter().collect()
+}

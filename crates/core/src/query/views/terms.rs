@@ -1,0 +1,116 @@
+//! A policy's terms and timeline for one office, and the network's settings for policies.
+
+use jiff::civil::Date;
+
+use crate::base::error::Object;
+use crate::base::ids::OfficeId;
+use crate::model::{
+    ApprovalView, DatedPolicy, FieldView, PeriodView, PolicySettingsView, PolicyView, TermsView,
+};
+use crate::policy::fields::ID;
+use crate::policy::timeline::Period;
+use crate::policy::{self, Standing, amendments, display};
+use crate::state::approvals;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::timelines::Adopted;
+
+/// `now` is a Unix time in milliseconds.
+pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
+    PolicySettingsView {
+        time_zone: zone_name(scope),
+        today: scope.day_at(now).to_string(),
+        require_approval: scope
+            .calendars
+            .settings()
+            .requires_approval(scope.log.graph(), scope.includes),
+    }
+}
+
+/// Adds the terms for this office today.
+pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
+    let today = scope.calendars.today();
+    let adopted = Adopted::of(scope, &policy.uid, &policy.content, today);
+    let terms = (adopted.timeline.first > Date::MIN)
+        .then(|| view(scope, &policy.policy, &adopted, &scope.log.origin(), today));
+    let adopted =
+        adopted.adoption.content.filter(|_| policy.changed && policy.approved.is_empty()).map(
+            |content| ApprovalView {
+                version: approvals::version(&approvals::content(&content)),
+                content,
+                by: Vec::new(),
+            },
+        );
+    DatedPolicy { policy, terms, adopted }
+}
+
+/// `office` is the office's first key.
+pub(crate) fn view(
+    scope: Scope<'_>,
+    id: &str,
+    adopted: &Adopted<'_>,
+    office: &OfficeId,
+    day: Date,
+) -> TermsView {
+    let (payload, roster) = (payload(adopted, day), scope.log.roster());
+    let key = roster.keys(office).into_iter().find(|key| roster.member(key).is_some());
+    TermsView {
+        policy: id.to_owned(),
+        office: scope.log.name_of(&key.unwrap_or(*office)),
+        on: day.to_string(),
+        time_zone: zone_name(scope),
+        standing: adopted.timeline.standing(office, day),
+        fields: fields(&payload),
+        payload,
+        timeline: timeline(adopted, office),
+    }
+}
+
+pub(crate) fn payload(adopted: &Adopted<'_>, day: Date) -> Object {
+    policy::published(&amendments::on(adopted.content(), day)).unwrap_or_default()
+}
+
+pub(crate) fn zone_name(scope: Scope<'_>) -> String {
+    scope
+        .calendars
+        .settings()
+        .zone(scope.log.graph(), scope.includes)
+        .name()
+        .replace("Etc/UTC", "UTC")
+}
+
+pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
+    let fields =
+        payload.iter().filter(|(name, _)| *name != ID.name).map(|(name, value)| FieldView {
+            name: name.clone(),
+            label: display::label(name).to_owned(),
+            text: display::describe(name, value),
+        });
+    fields.collect()
+}
+
+pub(crate) fn timeline(adopted: &Adopted<'_>, office: &OfficeId) -> Vec<PeriodView> {
+    let mut amendments = amendments::all(adopted.content()).into_iter().peekable();
+    let view = |Period { from, until, standing }| {
+        let begun =
+            Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));
+        let successor =
+            adopted.timeline.successor(office, from).filter(|_| standing == Standing::Superseded);
+        PeriodView {
+            from: from.to_string(),
+            until: until.map(|day| day.to_string()),
+            standing,
+            superseded_by: successor.map(|successor| successor.id.clone()),
+            amendments: begun.iter().map(|(day, _)| day.to_string()).collect(),
+            changes: fields(
+                &begun.iter().flat_map(|(_, fields)| policy::amended_fields(fields)).collect(),
+            ),
+        }
+    };
+    adopted
+        .timeline
+        .periods(office)
+        .into_iter()
+        .filter(|period| period.from > Date::MIN)
+        .map(view)
+        .collect()
+}

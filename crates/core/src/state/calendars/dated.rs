@@ -1,0 +1,147 @@
+//! The network's current day, and the indexes that spare most policies a look at their history.
+//!
+//! ```text
+//! "policies/day"                       the day and the zone of the last check
+//! "policies/valid/" | UID              the days for which the stored effective version holds
+//! "policies/draft/" | tag              no value
+//! "policies/edits/" | tag | entry u32  a Notable
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
+
+use crate::base::disk::{Disk, DiskError, Pages, Table};
+use crate::base::person::Tag;
+use crate::policy::{self, marks};
+use crate::replication::log::graph::Index;
+use crate::replication::statement::EventEdit;
+
+const DAY: &[u8] = b"policies/day";
+const VALID: &[u8] = b"policies/valid/";
+pub(super) const DRAFT: &[u8] = b"policies/draft/";
+const EDITS: &[u8] = b"policies/edits/";
+
+/// Sorts like the day.
+type StoredDay = (i16, i8, i8);
+
+/// Why an edit matters to a policy's adoption. Stored by position.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Notable {
+    Status,
+    Proposal,
+    Draft,
+}
+
+pub(crate) struct DatedIndex {
+    pages: Pages,
+    today: Date,
+    checked: Option<(StoredDay, String)>,
+}
+
+impl DatedIndex {
+    pub(super) fn open(pages: Pages) -> Self {
+        Self { checked: pages.read_as(Table::Meta, DAY), pages, today: Date::default() }
+    }
+
+    pub(super) fn pages(&self) -> &Pages {
+        &self.pages
+    }
+
+    pub(super) fn pages_mut(&mut self) -> &mut Pages {
+        &mut self.pages
+    }
+
+    pub(super) fn today(&self) -> Date {
+        self.today
+    }
+
+    pub(super) fn set_today(&mut self, today: Date) {
+        self.today = today;
+    }
+
+    /// The policies whose effective versions a new day or zone may have outdated. The clock can also go back.
+    pub(crate) fn take_due(&mut self, zone: &str) -> BTreeSet<String> {
+        let (today, mut due) = (stored(self.today), BTreeSet::new());
+        let checked =
+            self.checked.as_ref().filter(|(_, checked)| checked == zone).map(|(day, _)| *day);
+        if checked == Some(today) {
+            return due;
+        }
+        self.pages.each(Table::Meta, VALID, |key, row| {
+            let Some(uid) = key.strip_prefix(VALID) else { return false };
+            let is_valid =
+                postcard::from_bytes(row).is_ok_and(|days: Range<StoredDay>| days.contains(&today));
+            if checked.is_none() || !is_valid {
+                due.insert(String::from_utf8_lossy(uid).into_owned());
+            }
+            true
+        });
+        self.pages.put_as(Table::Meta, DAY, self.checked.insert((today, zone.to_owned())));
+        due
+    }
+
+    /// `None` says that the policy's effective version depends on neither the day nor the zone.
+    pub(crate) fn set_validity(&mut self, uid: &str, days: Option<&Range<Date>>) {
+        let row =
+            days.and_then(|days| postcard::to_stdvec(&(stored(days.start)..stored(days.end))).ok());
+        update(&mut self.pages, &[VALID, uid.as_bytes()].concat(), row);
+    }
+
+    /// Whether the terms or the standing have changed with the day since the effective version was stored.
+    pub(crate) fn has_expired(&self, uid: &str) -> bool {
+        let days: Option<Range<StoredDay>> =
+            self.pages.read_as(Table::Meta, &[VALID, uid.as_bytes()].concat());
+        days.is_some_and(|days| !days.contains(&stored(self.today)))
+    }
+
+    /// A policy's notable edits, with any verdict.
+    pub(crate) fn notable(&self, uid: &str) -> BTreeMap<Index, Notable> {
+        let (prefix, mut found) = ([EDITS, &Tag::of(uid).0].concat(), BTreeMap::new());
+        self.pages.each(Table::Meta, &prefix, |key, row| {
+            let at = key.strip_prefix(&prefix[..]).and_then(|rest| rest.try_into().ok());
+            found.extend(
+                at.map(Index::from_be_bytes).zip(postcard::from_bytes::<Notable>(row).ok()),
+            );
+            at.is_some()
+        });
+        found
+    }
+
+    pub(super) fn note_edit(&mut self, at: Index, edit: &EventEdit) {
+        let field =
+            |name: &str| edit.fields.iter().find(|(path, _)| path == name).map(|(_, leaf)| leaf);
+        let notable = match policy::candidate_id(&edit.uid).map(|_| field(marks::REVIEW_PATH)) {
+            Some(Some(Some(review))) if review.as_str() == Some(marks::DRAFT) => Notable::Draft,
+            Some(Some(Some(_))) => Notable::Proposal,
+            Some(_) if field("status").is_some() && field("@type").is_none() => Notable::Status,
+            _ => return,
+        };
+        let key = [EDITS, &Tag::of(&edit.uid).0, &at.to_be_bytes()].concat();
+        self.pages.put_as(Table::Meta, &key, &notable);
+    }
+}
+
+/// Whether an event is a draft, as of the last step.
+pub(crate) fn is_draft(disk: &dyn Disk, event: Tag) -> Result<bool, DiskError> {
+    Ok(disk.get(Table::Meta, &draft_key(event))?.is_some())
+}
+
+pub(super) fn draft_key(event: Tag) -> Vec<u8> {
+    [DRAFT, &event.0].concat()
+}
+
+/// Writes or removes a row, unless it is unchanged.
+pub(super) fn update(pages: &mut Pages, key: &[u8], row: Option<Vec<u8>>) {
+    match row {
+        _ if pages.read(Table::Meta, key) == row => {}
+        Some(row) => pages.put(Table::Meta, key, row),
+        None => pages.remove(Table::Meta, key),
+    }
+}
+
+fn stored(day: Date) -> StoredDay {
+    (day.year(), day.month(), day.day())
+}

@@ -1,0 +1,324 @@
+//! Which content of a policy is adopted: the approved version, or else the edits that do not await approval.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::civil::Date;
+
+use super::history;
+use crate::base::error::Object;
+use crate::base::person::is_author;
+use crate::events::event;
+use crate::policy::{self, TIMELINES};
+use crate::replication::log::graph::Index;
+use crate::replication::replica::Replica;
+use crate::replication::statement::is_sign_off;
+use crate::state::CalendarState;
+use crate::state::approvals::{self, Ignoring, Policy, What, is_same_substance, object};
+use crate::state::calendars::dated::Notable;
+use crate::state::settings::day_in;
+
+/// The entries that a question about policies covers.
+#[derive(Clone, Copy)]
+pub(crate) struct Scope<'a> {
+    pub(crate) log: &'a Replica,
+    pub(crate) calendars: &'a CalendarState,
+    pub(crate) includes: &'a dyn Fn(Index) -> bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Basis {
+    Approved,
+    Published,
+    /// Nothing is adopted, and calendars show the working copy as a proposal.
+    Proposal,
+    /// Nothing is adopted or shown.
+    Draft,
+}
+
+pub(crate) struct Adoption {
+    pub(crate) basis: Basis,
+    /// `None` for the working copy.
+    pub(crate) content: Option<Object>,
+    /// Approvers withdrew it or rejected its first proposal.
+    pub(crate) is_revoked: bool,
+    /// The edits that took no effect without an approval, even before the first one.
+    pub(crate) awaiting: BTreeSet<Index>,
+    /// Whether an edit is known to have changed the status.
+    pub(crate) has_status_edits: bool,
+}
+
+impl<'a> Scope<'a> {
+    pub(crate) fn now(log: &'a Replica, calendars: &'a CalendarState) -> Self {
+        Self { log, calendars, includes: &|_| true }
+    }
+
+    /// The day of a Unix time in milliseconds, in the network's zone.
+    pub(crate) fn day_at(self, time: i64) -> Date {
+        day_in(&self.calendars.settings().zone(self.log.graph(), self.includes), time)
+    }
+
+    /// The day of an entry, by its author's clock.
+    pub(crate) fn day_of(self, at: Index) -> Date {
+        self.day_at(self.log.graph().node(at).time)
+    }
+
+    /// Sorts ancestors first, in the same order on every node.
+    pub(crate) fn rank(self, at: Index) -> impl Ord + use<> {
+        let node = self.log.graph().node(at);
+        (node.depth, node.hash)
+    }
+
+    /// The accepted edits, by [`Self::rank`].
+    pub(crate) fn edits(self, uid: &str) -> Vec<Index> {
+        let mut edits = history::edits(self.log, self.calendars, uid);
+        edits.retain(|at| (self.includes)(*at));
+        edits.sort_by_cached_key(|at| self.rank(*at));
+        edits
+    }
+
+    /// The edits that took effect without an approval.
+    pub(crate) fn published_edits(self, uid: &str, adoption: &Adoption) -> Vec<Index> {
+        let (mut edits, approvals) =
+            (self.edits(uid), Vec::from_iter(approvals_in(&self.statements(uid))));
+        edits.retain(|at| {
+            !adoption.awaiting.contains(at) && !approvals.iter().any(|old| self.precedes(*old, *at))
+        });
+        edits
+    }
+
+    /// The proposals and decisions.
+    pub(crate) fn statements(self, uid: &str) -> Cow<'a, Policy> {
+        let Some(all) = self.calendars.approvals().policy(uid) else { return Cow::default() };
+        if all.said.keys().all(|at| (self.includes)(*at)) {
+            return Cow::Borrowed(all);
+        }
+        let mut policy = Policy::default();
+        for (at, statement) in all.said.iter().filter(|(at, _)| (self.includes)(**at)) {
+            policy.add(self.log.graph(), statement.clone(), *at);
+        }
+        Cow::Owned(policy)
+    }
+
+    pub(crate) fn adoption(self, uid: &str) -> Adoption {
+        let policy = &*self.statements(uid);
+        let mut notable = policy::candidate_id(uid)
+            .map(|_| self.calendars.dated().notable(uid))
+            .unwrap_or_default();
+        notable.retain(|at, _| (self.includes)(*at) && self.log.is_accepted(*at));
+        let (basis, awaiting) = self.review(uid, &notable);
+        let has_status_edits = notable.values().any(|edit| *edit == Notable::Status);
+        let mut adoption =
+            Adoption { basis, content: None, is_revoked: false, awaiting, has_status_edits };
+        let withdrawals = Vec::from_iter(matching(policy, |what| matches!(what, What::Withdrawn)));
+        if let Some(content) = last_approved(self.log, policy) {
+            let is_revoked =
+                approvals_in(policy).all(|at| self.log.graph().is_ancestor(at, &withdrawals));
+            return Adoption {
+                basis: Basis::Approved,
+                content: Some(content),
+                is_revoked,
+                ..adoption
+            };
+        }
+        let first_proposals = self.first_proposals(uid, policy, &adoption);
+        let ends_policy = |rejection: Index| {
+            basis != Basis::Published
+                || !self.has_timelines(rejection)
+                || first_proposals.iter().any(|proposal| self.precedes(*proposal, rejection))
+        };
+        adoption.is_revoked = matching(policy, |what| matches!(what, What::Rejected { .. }))
+            .any(ends_policy)
+            || withdrawals.into_iter().any(|at| !self.is_by_proposer(policy, at));
+        if basis != Basis::Published {
+            return adoption;
+        }
+        if !first_proposals.is_empty() && (adoption.is_revoked || !policy.proposals.is_empty()) {
+            adoption.basis = Basis::Proposal;
+        } else if !adoption.awaiting.is_empty() {
+            let is_adopted = |at| (self.includes)(at) && !adoption.awaiting.contains(&at);
+            let fields = history::fields_at(self.log, self.calendars, uid, is_adopted);
+            adoption.content = fields.map(|fields| event::unflatten(&fields));
+        }
+        adoption
+    }
+
+    /// The UIDs of the policies that were approved to supersede this one, oldest first.
+    ///
+    /// Approving a correction keeps them. Approving the superseded version again ends the supersession.
+    pub(crate) fn successors(self, uid: &str) -> Vec<String> {
+        let policy = &*self.statements(uid);
+        let ends = |link: Index, successor: &str, approval: Index| {
+            let earlier =
+                approvals_in(policy).filter(|at| *at != approval && self.precedes(*at, approval));
+            let previous = earlier.max_by_key(|at| self.rank(*at));
+            let is_repeat = previous.is_some_and(|previous| {
+                matches!((&policy.said[&previous].what, &policy.said[&approval].what),
+                    (What::Approved(old), What::Approved(new)) if is_same_substance(old, new, Ignoring::ResponsesAndForm))
+            });
+            let later = self.statements(successor);
+            let is_withdrawn = matching(&later, |what| matches!(what, What::Withdrawn))
+                .any(|at| self.precedes(at, approval));
+            // A second signature on a correction is a repetition too.
+            let is_first = previous.is_none_or(|previous| !self.precedes(link, previous));
+            let is_reversal = later.said.contains_key(&approval);
+            !self.has_timelines(approval) || is_reversal || is_repeat && (is_first || is_withdrawn)
+        };
+        let mut found = Vec::new();
+        for (&link, statement) in &policy.said {
+            if let What::Superseded(successor) = &statement.what
+                && !approvals_in(policy)
+                    .any(|at| self.precedes(link, at) && ends(link, successor, at))
+            {
+                let node = self.log.graph().node(link);
+                found.push((node.time, node.hash, successor.clone()));
+            }
+        }
+        found.sort();
+        found.into_iter().map(|(.., successor)| successor).collect()
+    }
+
+    /// The successors, their successors, and so on.
+    pub(crate) fn all_successors(self, uid: &str) -> BTreeSet<String> {
+        let (mut found, mut pending) = (BTreeSet::new(), self.successors(uid));
+        while let Some(next) = pending.pop() {
+            if next != uid && !found.contains(&next) {
+                pending.extend(self.successors(&next));
+                found.insert(next);
+            }
+        }
+        found
+    }
+
+    /// The open or refused proposals that put the whole policy up for approval. Only its author can do that, and only until
+    /// an office has signed it off.
+    pub(crate) fn first_proposals(
+        self,
+        uid: &str,
+        policy: &Policy,
+        adoption: &Adoption,
+    ) -> Vec<Index> {
+        let log = self.log;
+        let is_retracted = |proposal: Index| {
+            let mut retractions = matching(policy, |what| matches!(what, What::TakenBack));
+            retractions.any(|at| {
+                policy.said[&at].by == policy.said[&proposal].by && self.precedes(proposal, at)
+            })
+        };
+        let is_first = |proposal: Index| {
+            let person = |at| log.person_of(at).unwrap_or_default();
+            let is_own = |at: &Index| {
+                log.origin_of(*at) == log.origin_of(proposal)
+                    && is_author(&person(*at), &person(proposal))
+            };
+            let entries = history::entries(self.calendars, uid).into_iter();
+            let sign_offs = entries.filter(|at| is_sign_off(log.graph().node(*at).kind));
+            self.edits(uid).first().is_some_and(is_own)
+                && !sign_offs
+                    .chain(adoption.awaiting.iter().copied())
+                    .any(|at| self.precedes(at, proposal))
+                && !self.requires_approval(proposal)
+        };
+        let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));
+        let is_event = policy::candidate_id(uid).is_none();
+        proposals
+            .filter(|at| {
+                !is_retracted(*at) && (is_event || !self.has_timelines(*at) || is_first(*at))
+            })
+            .collect()
+    }
+
+    /// Whether an entry was written at the feature level of timelines. Earlier ones keep their meaning.
+    pub(crate) fn has_timelines(self, at: Index) -> bool {
+        self.log.levels().at(self.log.graph(), &[at]) >= TIMELINES.level
+    }
+
+    /// Whether the first entry is the second, or one of its ancestors.
+    pub(crate) fn precedes(self, first: Index, second: Index) -> bool {
+        self.log.graph().is_ancestor(first, &[second])
+    }
+
+    /// The basis without any approval, and the edits that await one.
+    fn review(self, uid: &str, notable: &BTreeMap<Index, Notable>) -> (Basis, BTreeSet<Index>) {
+        let is_marked = |at: &Index| notable.get(at).is_some_and(|edit| *edit != Notable::Status);
+        let was_required = self.calendars.settings().requirements().next().is_some();
+        if policy::candidate_id(uid).is_none() || !was_required && !notable.keys().any(is_marked) {
+            return (Basis::Published, BTreeSet::new());
+        }
+        let (edits, mut published) = (self.edits(uid), Vec::new());
+        if !history::declares_policy(self.log, uid, &edits) {
+            return (Basis::Published, BTreeSet::new());
+        }
+        let mut awaiting = BTreeSet::new();
+        for at in edits {
+            // An edit of a draft or a first proposal belongs to it.
+            let is_unfounded = !published.iter().any(|old| self.precedes(*old, at))
+                && awaiting.iter().any(|old| self.precedes(*old, at));
+            if is_marked(&at) || is_unfounded || self.requires_approval(at) {
+                awaiting.insert(at);
+            } else {
+                published.push(at);
+            }
+        }
+        let basis = match notable.values().any(|edit| *edit == Notable::Draft) {
+            _ if !published.is_empty() || awaiting.is_empty() => Basis::Published,
+            true => Basis::Draft,
+            false => Basis::Proposal,
+        };
+        (basis, awaiting)
+    }
+
+    fn requires_approval(self, at: Index) -> bool {
+        self.calendars
+            .settings()
+            .requires_approval(self.log.graph(), &|setting| self.precedes(setting, at))
+    }
+
+    /// At level 1, a proposer at an approving office can only write a plain withdrawal.
+    fn is_by_proposer(self, policy: &Policy, withdrawal: Index) -> bool {
+        let author = |at: Index| (self.log.graph().author(at), self.log.person_of(at));
+        let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));
+        let mut proposals = proposals.filter(|at| self.precedes(*at, withdrawal)).peekable();
+        !self.has_timelines(withdrawal)
+            && proposals.peek().is_some()
+            && proposals.all(|proposal| author(proposal) == author(withdrawal))
+    }
+}
+
+/// All approvals, including those that have ended.
+pub(crate) fn approvals_in(policy: &Policy) -> impl Iterator<Item = Index> {
+    matching(policy, |what| matches!(what, What::Approved(_)))
+}
+
+/// The latest approval, even if it has ended. Every node picks the same one.
+pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(Index, &'a [u8])> {
+    let mut latest: Vec<(Index, &[u8])> = Vec::new();
+    for (at, said) in &policy.said {
+        if let What::Approved(content) = &said.what {
+            latest.retain(|(old, _)| !log.graph().is_ancestor(*old, &[*at]));
+            latest.push((*at, content));
+        }
+    }
+    let withdrawals = Vec::from_iter(matching(policy, |what| matches!(what, What::Withdrawn)));
+    // Among concurrent approvals, the one that calendars show, or showed last, comes first.
+    let rank = |(at, content): &(Index, &[u8])| {
+        let (node, is_withdrawn) =
+            (log.graph().node(*at), log.graph().is_ancestor(*at, &withdrawals));
+        (
+            !policy.decisions.contains(at),
+            is_withdrawn,
+            approvals::version(content),
+            node.time,
+            node.hash,
+        )
+    };
+    latest.into_iter().min_by_key(rank)
+}
+
+fn last_approved(log: &Replica, policy: &Policy) -> Option<Object> {
+    last_approval(log, policy).map(|(_, content)| object(content))
+}
+
+fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {
+    policy.said.iter().filter(move |(_, said)| test(&said.what)).map(|(at, _)| *at)
+}

@@ -1,0 +1,84 @@
+//! When an office was added to a policy, which starts its 30 days for signing off.
+
+use std::cell::OnceCell;
+
+use jiff::civil::Date;
+
+use super::adoption::Scope;
+use super::timelines::Adopted;
+use crate::base::ids::OfficeId;
+use crate::events::event::{self, Flat};
+use crate::policy::amendments;
+use crate::policy::fields::{OFFICES, START, Term};
+use crate::policy::timeline::Timeline;
+use crate::policy::{Standing, marks};
+use crate::replication::log::graph::Index;
+use crate::state::approvals::{What, object};
+use crate::state::calendars::documents::edit_of;
+
+/// Reads the policy's history at most once.
+pub(crate) struct Additions<'a> {
+    scope: Scope<'a>,
+    uid: &'a str,
+    adopted: &'a Adopted<'a>,
+    /// The first adopted version, and each later one that may have another audience.
+    versions: OnceCell<Vec<(Index, Timeline)>>,
+}
+
+impl<'a> Additions<'a> {
+    pub(crate) fn new(scope: Scope<'a>, uid: &'a str, adopted: &'a Adopted<'a>) -> Self {
+        Self { scope, uid, adopted, versions: OnceCell::new() }
+    }
+
+    /// The day on which an office first joined or entered the audience, if that was after the first publication.
+    pub(crate) fn day(&self, origin: &OfficeId) -> Option<Date> {
+        let (scope, versions) = (self.scope, self.versions.get_or_init(|| self.read()));
+        let first = versions.first()?.0;
+        let admissions =
+            scope.log.roster().known(origin)?.admissions().filter(|at| (scope.includes)(*at));
+        let joined =
+            admissions.min_by_key(|at| scope.rank(*at)).filter(|at| !scope.precedes(*at, first));
+        let (named, timeline) =
+            versions.iter().find(|(_, timeline)| timeline.ever_covers(origin))?;
+        let entered = timeline
+            .periods(origin)
+            .into_iter()
+            .find(|period| period.standing != Standing::NotApplicable);
+        let entries = joined.into_iter().chain(Some(*named).filter(|at| *at != first));
+        let days = entries.map(|at| scope.day_of(at));
+        days.chain(entered.map(|period| period.from).filter(|from| *from > timeline.first)).max()
+    }
+
+    fn read(&self) -> Vec<(Index, Timeline)> {
+        let (scope, mut fields, mut versions) = (self.scope, Flat::new(), Vec::new());
+        let is_audience =
+            |path: &str| amendments::locate(path).is_some_and(|(_, name)| name == OFFICES.name);
+        for at in scope.published_edits(self.uid, &self.adopted.adoption) {
+            let mut edits =
+                edit_of(scope.log.graph(), at).map(|edit| edit.fields).unwrap_or_default();
+            edits.retain(|(path, _)| {
+                is_audience(path)
+                    || marks::is_mark(path)
+                    || Term::at(path).is_some_and(|term| term.name == START.name)
+            });
+            let is_relevant =
+                versions.is_empty() || edits.iter().any(|(path, _)| is_audience(path));
+            fields = event::edited(fields, &edits.into_iter().collect());
+            if is_relevant {
+                versions
+                    .push((at, Timeline::of(&event::unflatten(&marks::visible(fields.clone())))));
+            }
+            // Every office has been in the audience now.
+            if versions.last().is_some_and(|(_, timeline)| timeline.some_office().is_none()) {
+                return versions;
+            }
+        }
+        for (at, statement) in &scope.statements(self.uid).said {
+            if let What::Approved(content) = &statement.what {
+                versions.push((*at, Timeline::of(&object(content))));
+            }
+        }
+        versions.sort_by_key(|(at, _)| scope.rank(*at));
+        versions
+    }
+}

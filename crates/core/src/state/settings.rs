@@ -1,0 +1,75 @@
+//! The network's time zone, and whether policy edits require approval.
+
+use std::collections::BTreeMap;
+
+use fasti_calendar::Zone;
+use jiff::Timestamp;
+use jiff::civil::Date;
+
+use crate::replication::bodies::setting::Setting;
+use crate::replication::log::graph::{Graph, Index};
+use crate::replication::log::row::Verdict;
+
+/// The settings with any verdict.
+#[derive(Default)]
+pub(crate) struct Settings {
+    zones: BTreeMap<Index, Zone>,
+    requirements: BTreeMap<Index, bool>,
+}
+
+impl Settings {
+    pub(crate) fn insert(&mut self, at: Index, setting: &Setting) {
+        match setting {
+            Setting::TimeZone(name) => self.zones.extend(Zone::iana(name).map(|zone| (at, zone))),
+            Setting::RequireApproval(is_on) => self.requirements.extend([(at, *is_on)]),
+        }
+    }
+
+    pub(crate) fn entries(&self) -> impl Iterator<Item = Index> {
+        self.zones.keys().chain(self.requirements.keys()).copied()
+    }
+
+    /// The zone by the included entries. Among concurrent settings, the newer one wins.
+    pub(crate) fn zone(&self, graph: &Graph, includes: &dyn Fn(Index) -> bool) -> Zone {
+        let live = live(graph, &self.zones, includes).into_iter();
+        let newest = live.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash));
+        newest.map_or_else(Zone::utc, |at| self.zones[&at].clone())
+    }
+
+    /// Whether the included entries require approval. Among concurrent settings, the requirement wins.
+    pub(crate) fn requires_approval(
+        &self,
+        graph: &Graph,
+        includes: &dyn Fn(Index) -> bool,
+    ) -> bool {
+        live(graph, &self.requirements, includes).iter().any(|at| self.requirements[at])
+    }
+
+    /// The entries that ever required approval.
+    pub(crate) fn requirements(&self) -> impl Iterator<Item = Index> {
+        self.requirements.iter().filter(|(_, is_on)| **is_on).map(|(at, _)| *at)
+    }
+}
+
+/// The day of a Unix time in milliseconds.
+pub(crate) fn day_in(zone: &Zone, time: i64) -> Date {
+    zone.to_local(Timestamp::from_millisecond(time).unwrap_or_default()).date()
+}
+
+/// The accepted, included entries from which no other one descends.
+fn live<T>(
+    graph: &Graph,
+    all: &BTreeMap<Index, T>,
+    includes: &dyn Fn(Index) -> bool,
+) -> Vec<Index> {
+    let mut live = Vec::new();
+    for &at in all.keys().rev() {
+        if graph.node(at).verdict == Verdict::Accepted
+            && includes(at)
+            && !graph.is_ancestor(at, &live)
+        {
+            live.push(at);
+        }
+    }
+    live
+}

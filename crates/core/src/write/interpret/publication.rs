@@ -1,0 +1,94 @@
+//! The fields that a publication writes: corrections go to the periods that supply them, and dated fields to amendments.
+
+use jiff::civil::Date;
+use serde_json::json;
+
+use super::target::Target;
+use super::terms;
+use crate::base::error::{CommandError, Object, invalid};
+use crate::events::event::{self, FieldEdits, Leaf};
+use crate::events::policy_terms::Policy;
+use crate::policy::amendments::{self, is_substantive, path_in};
+use crate::policy::dating::Dated;
+use crate::policy::fields::{AMENDMENTS, REVIEW, SUSPENDED};
+use crate::policy::marks::{DRAFT, REVIEW_PATH, under};
+use crate::policy::{PolicyEvent, TIMELINES, text};
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::rules::adoption::{Basis, Scope};
+
+/// `day` selects the terms that the publication corrects.
+pub(super) fn edits(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    publication: &PolicyEvent,
+    day: Date,
+) -> Result<FieldEdits, CommandError> {
+    let (fields, present) = (target.fields(), target.current().map(|copy| copy.event.object()));
+    let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
+    let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
+    let mut edits = match amended {
+        None => terms::resolve(
+            log,
+            calendars,
+            fields,
+            event::merge_patch(fields, &correction.patch(present)?)?,
+        )?,
+        Some(event) => {
+            let shown = amendments::on(event, day);
+            let before = event::flatten(&shown)?;
+            let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;
+            let edits = terms::resolve(log, calendars, &before, edits)?;
+            event::carried_over(fields, &amendments::correct(event, edits, day))
+        }
+    };
+    if let Some(stay) = stay {
+        let (today, stay) = (calendars.today(), terms::stay(log, SUSPENDED.name, &stay)?.to_json());
+        let current =
+            amended.and_then(|event| SUSPENDED.value(&amendments::on(event, today)).cloned());
+        if current.unwrap_or(json!(false)) != stay {
+            amendments
+                .entry(today)
+                .or_default()
+                .get_or_insert_default()
+                .insert(SUSPENDED.name.into(), stay);
+        }
+    }
+    if !amendments.is_empty() || review.is_some() {
+        log.levels().require(log.graph(), TIMELINES)?;
+    }
+    let mut dated = FieldEdits::new();
+    for (from, amendment) in amendments {
+        match amendment {
+            None => {
+                dated.extend(under(fields, &path_in(from, "")).map(|path| (path.clone(), None)));
+            }
+            Some(given) if given.is_empty() => {}
+            Some(given) => {
+                let terms = json!({ AMENDMENTS.member: { from.to_string(): given } });
+                let given =
+                    event::flatten(&Object::from_iter([(Policy::FIELD.to_owned(), terms)]))?;
+                dated.extend(given.into_iter().map(|(path, leaf)| (path, Some(leaf))));
+            }
+        }
+    }
+    edits.extend(terms::resolve(log, calendars, fields, event::carried_over(fields, &dated))?);
+    let is_draft = || Scope::now(log, calendars).adoption(target.uid()).basis == Basis::Draft;
+    if review == Some(DRAFT) && present.is_some() && !is_draft() {
+        return Err(invalid(
+            REVIEW.name,
+            "only a new policy can be a draft; submit the change as a \"proposal\"",
+        ));
+    }
+    if edits.keys().any(|path| is_substantive(path)) {
+        target.open_requests(&mut edits);
+        text::fit(fields, &mut edits, log.capacity().bytes);
+        edits
+            .extend(review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into())))));
+    } else {
+        // Another spelling of the same content is no change. Type filters at all offices still need the type.
+        edits.retain(|path, _| path == Policy::KIND_PATH);
+    }
+    Ok(edits)
+}

@@ -1,0 +1,414 @@
+//! A policy's timeline together with merging, approval, delivery, erasure and reports. The world starts on 2023-11-14.
+#![allow(clippy::unwrap_used)]
+
+mod adoption;
+
+use fasti_core::command::{
+    AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
+    Patch, ReadScope, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version, Written,
+};
+use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_core::policy::{DutyState, PolicyEvent, Standing};
+use fasti_core::proof::{Check, Record};
+use fasti_core::query::Reader;
+use fasti_core::{CommandError, DiskError, OfficeId};
+use jiff::civil::Date;
+use serde_json::{Value, json};
+
+use crate::common::World;
+use crate::common::planned::{disk, plan};
+use crate::common::records::{activate, approve, heal, isolate, pass_days, period, set, stores};
+use crate::common::systems::confirm_all;
+
+/// The core creates and approves policy A. The branch has a plain callback for the effective version.
+struct Network {
+    world: World,
+    core: OfficeId,
+    branch: OfficeId,
+}
+
+impl Network {
+    fn new(mut fields: Value) -> Self {
+        let (mut world, ids) = World::of(2);
+        activate(&mut world, ids[0]);
+        let mut network = Self { world, core: ids[0], branch: ids[1] };
+        network.subscribe("crm", r#"{"format":"plain","effective":true}"#);
+        fields["start_date"] = json!("2023-11-01");
+        network.publish(ids[0], "policy_start", fields).unwrap();
+        network
+    }
+
+    fn subscribe(&mut self, name: &str, options: &str) {
+        let target = Target { url: "https://crm.example".into(), options: options.into() };
+        let (filter, start, secret) = (Filter::default(), Start::Now, Secret(vec![7; 32]));
+        self.world
+            .ask(self.branch, NewSubscription { name: name.into(), target, filter, start, secret })
+            .unwrap();
+        self.world.settle_for(2);
+    }
+
+    fn publish(
+        &mut self,
+        at: OfficeId,
+        kind: &str,
+        mut payload: Value,
+    ) -> Result<Written, CommandError> {
+        payload.as_object_mut().unwrap().entry("policy_id").or_insert(json!("A"));
+        let written =
+            self.world.ask(at, PolicyEvent::from_json(json!({"type": kind, "payload": payload}))?);
+        self.world.settle_for(2);
+        written
+    }
+
+    fn update(&mut self, payload: Value) -> Written {
+        self.publish(self.core, "policy_update", payload).unwrap()
+    }
+
+    fn update_at_branch(&mut self, payload: Value) -> Result<Written, CommandError> {
+        self.publish(self.branch, "policy_update", payload)
+    }
+
+    fn supersede(&mut self, mut payload: Value) {
+        payload["policy_id"] = json!("B");
+        self.publish(self.core, "policy_start", payload).unwrap();
+        let request = Approve {
+            policy: "B".into(),
+            supersedes: vec!["A".into()],
+            condition: Condition::Always,
+        };
+        self.world.ask(self.core, request).unwrap();
+    }
+
+    fn go_to(&mut self, time: &str) {
+        let seconds =
+            time.parse::<jiff::Timestamp>().unwrap().as_second() - self.world.wall() / 1000;
+        self.world.sleep(seconds.try_into().unwrap());
+        self.world.settle();
+    }
+
+    /// The branch's standing and payload.
+    fn terms(&mut self, day: &str) -> (Standing, Value) {
+        self.world.settle_for(2);
+        let plan = plan(&mut self.world, self.branch, ReadScope::One("A".into()));
+        let terms = plan
+            .terms(&disk(&self.world, self.branch), day.parse::<Date>().ok(), None, AsOf::Now)
+            .unwrap();
+        (terms.standing, terms.payload.into())
+    }
+
+    /// The type and one payload field of each new call about the policy.
+    fn calls(&mut self, field: &str) -> Value {
+        self.world.settle_for(2);
+        let all =
+            confirm_all(&mut self.world, self.branch).into_iter().map(|attempt| attempt.delivery);
+        all.filter(|call| call.uid == "policy-A")
+            .map(|call| json!([call.kind, json!(call.payload)[field]]))
+            .collect()
+    }
+
+    /// Checks that the overview and a verified bundle agree with the report.
+    fn compliance(&mut self) -> Compliance {
+        self.world.settle_for(2);
+        let (plan, disk) = (
+            plan(&mut self.world, self.core, ReadScope::One("A".into())),
+            disk(&self.world, self.core),
+        );
+        let [full, overview] = [ReportDetail::Full, ReportDetail::Overview].map(|detail| {
+            plan.dated_report(&disk, AsOf::Now, None, detail).unwrap().compliance.remove(0).unwrap()
+        });
+        assert!(
+            full.offices
+                .iter()
+                .map(|row| &row.duties)
+                .eq(overview.offices.iter().map(|row| &row.duties))
+        );
+        let evidence = self
+            .world
+            .ask(self.core, EvidenceQuery { policy: Some("A".into()), as_of: AsOf::Now })
+            .unwrap();
+        let mut check = Check::default();
+        check.take(Record::Question(evidence.question.clone(), evidence.signature)).unwrap();
+        let take = |record| {
+            check.take(record).unwrap();
+            Ok::<_, DiskError>(())
+        };
+        evidence.entries(&*disk, take).unwrap();
+        evidence
+            .notices
+            .iter()
+            .for_each(|notice| check.take(Record::Notice(notice.clone())).unwrap());
+        assert_eq!(json!(check.finish().unwrap().dated_report().compliance), json!([full]));
+        full
+    }
+
+    fn duties(&mut self) -> Vec<DutyState> {
+        let row = self.compliance().offices.into_iter().find(|row| row.office == self.branch);
+        row.unwrap().duties.iter().map(|duty| duty.state).collect()
+    }
+
+    fn sign_off(&mut self) {
+        self.world
+            .ask(self.branch, SignOff { policy: "A".into(), version: None, note: String::new() })
+            .unwrap();
+    }
+
+    /// The days in November and December of the branch's events whose UIDs contain a text.
+    fn days(&mut self, kind: &str) -> Vec<String> {
+        self.world.settle_for(2);
+        let (from, to) = ("2023-11-01T00:00:00".into(), "2024-01-01T00:00:00".into());
+        let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 100 };
+        let agenda = Reader::office(&*disk(&self.world, self.branch))
+            .agenda(&query, Version::Effective)
+            .unwrap();
+        let found = agenda.occurrences.into_iter().filter(|found| found.uid.contains(kind));
+        found.map(|found| found.start[5..10].to_owned()).collect()
+    }
+}
+
+fn meeting(rule: &str, time: &str) -> Value {
+    json!({"time": time, "timeZone": "UTC", "duration": "PT1H", "rule": rule})
+}
+
+#[test]
+fn an_amendment_is_delivered_when_its_day_begins_in_the_networks_zone_despite_a_partition() {
+    let mut network = Network::new(json!({"limit": 50}));
+    let zone =
+        EditPolicySettings { time_zone: Some("America/Denver".into()), require_approval: None };
+    network.world.ask(network.core, zone).unwrap();
+    network.update(json!({"fasti:from": "2023-11-20", "limit": 75}));
+    network.update(json!({"fasti:from": "2023-11-22", "fasti:suspended": true}));
+    network.update(json!({"fasti:from": "2023-11-24", "fasti:suspended": false}));
+    assert!(network.calls("limit").as_array().unwrap().iter().all(|call| call[1] == 50));
+    isolate(&mut network.world, network.branch);
+    network.go_to("2023-11-20T06:50:00Z");
+    assert_eq!(network.calls("limit"), json!([]));
+    network.go_to("2023-11-20T07:00:00Z");
+    assert_eq!(network.calls("limit"), json!([["policy_update", 75]]));
+    network.world.sleep(3 * 86_400);
+    network.world.restart(network.branch);
+    assert_eq!(network.calls("fasti:status"), json!([["policy_cancel", "suspended"]]));
+    network.go_to("2023-11-25T00:00:00Z");
+    assert_eq!(network.calls("limit"), json!([["policy_start", 75]]));
+    assert_eq!(network.days("-from-"), ["11-20", "11-22", "11-24"]);
+}
+
+#[test]
+fn a_correction_changes_the_period_that_supplies_each_field() {
+    let mut network = Network::new(
+        json!({"title": "Meels", "limit": 50, "rates": {"day": 1, "night": 2}, "cap": 9}),
+    );
+    network.update(json!({"fasti:from": "2023-11-10", "limit": 75, "rates": {"day": 3}, "cap": null, "description": "New"}));
+    network.update(json!({"fasti:from": "2024-01-01", "limit": 90}));
+    let written =
+        network.update(json!({"title": "Meals", "limit": 80, "rates": {"day": 4, "night": 5}}));
+    assert!(written.warnings[0].contains("2024-01-01 overrides"), "{written:?}");
+    let shown = Reader::office(&*disk(&network.world, network.branch))
+        .event_in("policy-A", Version::Effective)
+        .unwrap()
+        .unwrap();
+    let patch = json!({"description": "Newer"}).as_object().unwrap().clone();
+    network
+        .world
+        .ask(
+            network.branch,
+            Patch { uid: shown.uid, patch, condition: Condition::Matches(vec![shown.etag]) },
+        )
+        .unwrap();
+    let mut on = |day| {
+        json!(
+            ["title", "limit", "rates", "cap", "description"]
+                .map(|name| network.terms(day).1[name].clone())
+        )
+    };
+    assert_eq!(on("2023-11-09"), json!(["Meals", 50, {"day": 1, "night": 5}, 9, null]));
+    assert_eq!(on("2023-11-10"), json!(["Meals", 80, {"day": 4, "night": 5}, null, "Newer"]));
+}
+
+#[test]
+fn a_concurrent_edit_keeps_a_removed_amendment_whole() {
+    for (choice, limit) in [("keep", 75), ("remove", 50)] {
+        let mut network = Network::new(json!({"limit": 50}));
+        network.update(json!({"fasti:from": "2024-01-01", "limit": 75}));
+        isolate(&mut network.world, network.branch);
+        network.update_at_branch(json!({"fasti:from": "2024-01-01", "cap": 9})).unwrap();
+        network.update(json!({"fasti:amendments": {"2024-01-01": null}}));
+        heal(&mut network.world);
+        let payload = network.terms("2024-01-01").1;
+        assert_eq!(json!([payload["limit"], payload["cap"]]), json!([75, 9]));
+        assert_eq!(network.compliance().conflicts, ["Removal of the amendment from 2024-01-01"]);
+        let conflict = network.world.conflicts(network.core).remove(0).id;
+        network.world.ask(network.core, Resolve { conflict, keep: json!(choice) }).unwrap();
+        network.update(json!({"fasti:from": "2024-01-01", "note": "later"}));
+        assert_eq!(network.terms("2024-01-01").1["limit"], limit);
+        assert!(
+            network.world.conflicts(network.branch).is_empty()
+                && network.compliance().conflicts.is_empty()
+        );
+    }
+}
+
+#[test]
+fn concurrent_amendments_of_one_day_merge_by_field() {
+    let mut network = Network::new(json!({}));
+    isolate(&mut network.world, network.branch);
+    network.update(json!({"fasti:from": "2024-01-01", "limit": 75, "a": 1}));
+    network.update_at_branch(json!({"fasti:from": "2024-01-01", "limit": 80, "b": 2})).unwrap();
+    heal(&mut network.world);
+    assert_eq!(network.compliance().conflicts, ["limit from 2024-01-01"]);
+    let conflict = network.world.conflicts(network.core).remove(0).id;
+    network.world.ask(network.core, Resolve { conflict, keep: json!(75) }).unwrap();
+    let payload = network.terms("2024-01-01").1;
+    assert_eq!(json!([payload["a"], payload["b"], payload["limit"]]), json!([1, 2, 75]));
+    assert!(network.world.conflicts(network.branch).is_empty());
+}
+
+#[test]
+fn erasing_the_history_destroys_removed_amendments_only() {
+    let mut network = Network::new(json!({}));
+    network.update(json!({"fasti:amendments": {"2024-01-01": {"note": "Quokka"}, "2024-02-01": {"limit": 75}}}));
+    network.update(json!({"fasti:amendments": {"2024-01-01": null}}));
+    network
+        .world
+        .ask(network.core, Erase { uids: ["policy-A".into()].into(), keep: true })
+        .unwrap();
+    pass_days(&mut network.world, 2);
+    assert!(!stores(&network.world, network.branch, "Quokka"));
+    assert_eq!(network.terms("2024-02-01").1["limit"], 75);
+}
+
+#[test]
+fn bad_amendments_are_refused() {
+    let mut network = Network::new(json!({}));
+    let days = Date::constant(2024, 1, 1).series(jiff::Span::new().days(1)).take(501);
+    let many: serde_json::Map<_, _> =
+        days.map(|day| (day.to_string(), json!({"limit": 1}))).collect();
+    for (payload, problem) in [
+        (json!({"fasti:from": "July", "limit": 1}), "not a day"),
+        (json!({"fasti:from": "2024-01-01", "fasti:offices": ["Nowhere"]}), "Nowhere"),
+        (json!({"fasti:suspended": "yes"}), "true, false or a list"),
+        (
+            json!({"fasti:amendments": {"2024-01-01": {"start_date": "2024-01-01"}}}),
+            "cannot change",
+        ),
+        (json!({"fasti:amendments": many}), "at most 500"),
+        (json!({"fasti:review": "draft", "limit": 1}), "only a new policy"),
+    ] {
+        let error = network.publish(network.core, "policy_update", payload).unwrap_err();
+        assert!(error.to_string().contains(problem), "{error}");
+    }
+}
+
+#[test]
+fn another_office_can_neither_begin_nor_end_a_stay_and_its_changes_to_duties_are_flagged() {
+    let mut network = Network::new(json!({"fasti:implement_by": "2023-11-02"}));
+    let is_refused = |result| matches!(result, Err::<Written, _>(CommandError::NotAllowed(_)));
+    assert!(is_refused(network.update_at_branch(json!({"fasti:suspended": true}))));
+    network.update(json!({"fasti:suspended": ["Core"]}));
+    assert!(is_refused(
+        network.update_at_branch(json!({"fasti:amendments": {"2023-11-14": null}}))
+    ));
+    network.update_at_branch(json!({"fasti:suspended": ["Core"], "limit": 1})).unwrap();
+    network.update_at_branch(json!({"fasti:offices": ["Core"]})).unwrap();
+    let flags = network.compliance().flags;
+    assert_eq!(
+        (flags.len(), flags[0].by.office, &*flags[0].fields[0]),
+        (1, network.branch, "Offices")
+    );
+}
+
+#[test]
+fn meetings_follow_the_terms_and_standing_of_their_own_day() {
+    let mut network =
+        Network::new(json!({"fasti:meeting": meeting("FREQ=WEEKLY;BYDAY=MO", "09:00")}));
+    network.update(json!({"fasti:from": "2023-11-22", "fasti:meeting": meeting("FREQ=WEEKLY;BYDAY=TH", "09:00")}));
+    network.update(json!({"fasti:amendments": {"2023-11-28": {"fasti:suspended": true}, "2023-12-02": {"fasti:suspended": false}}}));
+    let written = network.update(json!({"fasti:moved_meetings": {"2023-11-20": "2023-11-21T10:00", "2023-11-27": "2023-11-28T10:00"}}));
+    assert_eq!(written.warnings, ["there is no meeting on 2023-11-27, so moving it has no effect"]);
+    network.go_to("2023-12-10T12:00:00Z");
+    network.publish(network.core, "policy_cancel", json!({})).unwrap();
+    network.go_to("2023-12-18T12:00:00Z");
+    network.publish(network.core, "policy_start", json!({"start_date": "2023-11-01"})).unwrap();
+    network.go_to("2023-12-24T12:00:00Z");
+    network.world.ask(network.core, Revoke { policy: "A".into() }).unwrap();
+    assert_eq!(network.days("-meeting"), ["11-06", "11-13", "11-21", "11-23", "12-07", "12-21"]);
+}
+
+#[test]
+fn a_new_time_keeps_the_rhythm_and_count_of_a_meeting() {
+    let rule = "FREQ=WEEKLY;INTERVAL=2;BYDAY=TH;COUNT=4";
+    let mut network = Network::new(json!({"fasti:meeting": meeting(rule, "09:00")}));
+    network.update(json!({"fasti:from": "2023-11-21", "fasti:meeting": meeting(rule, "14:00")}));
+    assert_eq!(network.days("-meeting"), ["11-02", "11-16", "11-30", "12-14"]);
+}
+
+#[test]
+fn a_successor_applies_from_its_first_day_and_outlasts_a_correction() {
+    let mut network = Network::new(json!({"fasti:implement_by": "2023-11-02"}));
+    approve(&mut network.world, network.core, "A");
+    network.calls("");
+    network.supersede(json!({"start_date": "2023-12-01"}));
+    assert_eq!(network.calls("end_date"), json!([["policy_update", "2023-11-30"]]));
+    assert_eq!(network.duties(), [DutyState::Overdue]);
+    assert!(network.update(json!({"title": "Travel"})).pending);
+    approve(&mut network.world, network.core, "A");
+    assert_eq!(network.calls("title"), json!([["policy_update", "Travel"]]));
+    network.go_to("2023-12-01T00:00:00Z");
+    assert_eq!(network.calls("fasti:status"), json!([["policy_cancel", "superseded"]]));
+    assert_eq!(network.duties(), [DutyState::Missed]);
+    network.go_to("2023-12-05T00:00:00Z");
+    network.update(json!({"policy_id": "B", "fasti:suspended": true}));
+    approve(&mut network.world, network.core, "B");
+    assert_eq!(network.calls("end_date"), json!([["policy_start", null]]));
+    assert_eq!(network.compliance().standing, Standing::InForce);
+}
+
+#[test]
+fn retention_keeps_a_policy_that_a_successor_replaces_at_some_offices_only() {
+    let mut network = Network::new(json!({}));
+    network.supersede(json!({"start_date": "2023-12-01", "fasti:offices": ["Core"]}));
+    set(&mut network.world, network.core, period("policies", 1));
+    pass_days(&mut network.world, 200);
+    assert_eq!(network.terms("").0, Standing::InForce);
+}
+
+#[test]
+fn sign_offs_answer_requests_and_can_be_retracted() {
+    let mut network = Network::new(json!({"title": "Meels", "fasti:implement_by": "2023-11-02"}));
+    network.sign_off();
+    let written = network.update(json!({"title": "Meals"}));
+    assert!(written.warnings[0].contains("no new sign-off was requested"));
+    assert_eq!(network.duties(), [DutyState::Late]);
+    network.update(json!({"fasti:implement_by": "2023-11-20"}));
+    assert_eq!(network.duties(), [DutyState::Signed]);
+    network.update(json!({"limit": 75, "fasti:implement_by": "2023-11-25"}));
+    network.update(
+        json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),
+    );
+    assert_eq!(network.duties(), [DutyState::Open, DutyState::Open]);
+    network.sign_off();
+    assert_eq!(network.duties(), [DutyState::Signed, DutyState::Open]);
+    network
+        .world
+        .ask(network.branch, RetractSignOff { policy: "A".into(), note: "Too early".into() })
+        .unwrap();
+    assert_eq!(network.duties(), [DutyState::Open, DutyState::Open]);
+    let records = network.compliance().offices.remove(1).sign_offs;
+    assert_eq!(
+        Vec::from_iter(records.iter().map(|record| record.retraction_note.as_deref())),
+        [None, Some("Too early")]
+    );
+    assert_ne!(records[0].version, records[1].version);
+}
+
+#[test]
+fn an_added_office_gets_30_days_once() {
+    let mut network =
+        Network::new(json!({"fasti:offices": ["Core"], "fasti:implement_by": "2023-11-02"}));
+    network.update(json!({"fasti:offices": null}));
+    network.go_to("2023-12-14T12:00:00Z");
+    assert_eq!(network.duties(), [DutyState::Open]);
+    network.update(json!({"fasti:offices": ["Core"]}));
+    network.update(json!({"fasti:offices": null}));
+    network.go_to("2023-12-15T12:00:00Z");
+    assert_eq!(network.duties(), [DutyState::Overdue]);
+}
