@@ -64,6 +64,13 @@ groups:
         annotations:
           summary: "{{ $value }} conflicts need a decision"
           description: "Resolve them in the web UI or with `fasti conflicts`."
+      - alert: FastiSignOffOverdue
+        expr: max by (office) (fasti_policies_overdue) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.office }} is overdue on {{ $value }} policies"
+          description: "`fasti report` lists them. The office answers with `fasti policy sign-off`."
       - alert: FastiFork
         expr: fasti_forks > 0
         labels: {severity: critical}

@@ -77,6 +77,7 @@ pub(crate) struct Facts {
     pub(crate) client_certificates: Vec<(String, i64)>,
     /// The stored filters, holds and periods that match nothing.
     pub(crate) unmatched: Vec<String>,
+    pub(crate) requires_approval: bool,
 }
 
 pub(crate) fn run(facts: &Facts) -> Vec<Check> {
@@ -90,6 +91,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             network::time_zones(status),
             network::names(status),
             unmatched_names(&facts.unmatched),
+            required_approval(status, facts.requires_approval),
             host::integrations(&facts.subscriptions),
             host::policy_versions(&facts.subscriptions),
         ],
@@ -105,6 +107,19 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
     checks.push(host::certificate(&facts.host, facts.now));
     checks.push(host::client_certificates(&facts.client_certificates, facts.now));
     checks
+}
+
+fn required_approval(status: &StatusView, is_required: bool) -> Check {
+    const ID: &str = "required_approval";
+    match (is_required, status.members.len()) {
+        (true, _) => Check::ok(ID, "Every policy edit awaits approval."),
+        (false, ..=1) => Check::ok(ID, "No other office can change this office's policies."),
+        (false, _) => Check::warning(
+            ID,
+            "Any office can change a policy that was published without approval, including its audience and due date.",
+            "At an admin office, run `fasti policy require-approval on`. It needs feature level 3.",
+        ),
+    }
 }
 
 fn unmatched_names(unmatched: &[String]) -> Check {

@@ -23,7 +23,7 @@ use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, passwords,
     peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
-    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, undo, users,
+    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo, users,
 };
 use crate::{caldav, openapi, page};
 
@@ -113,11 +113,17 @@ fn routes() -> Vec<Route> {
 
         READER   get    "/v1/policies"                     policies::{list, LIST};
         READER   get    "/v1/policies/{id}"                policies::{read, READ};
+        READER   get    "/v1/policies/{id}/terms"          timeline::{terms, TERMS};
         EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
         APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
         APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};
         EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
+        EDITOR   post   "/v1/policies/{id}/retract"        policies::{retract, RETRACT};
+        APPROVER post   "/v1/policies/{id}/revoke"         policies::{revoke, REVOKE};
         EDITOR   post   "/v1/policies/{id}/sign-off"       sign_off::{sign_off, SIGN_OFF};
+        EDITOR   post   "/v1/policies/{id}/sign-off/retract" sign_off::{retract, RETRACT};
+        READER   get    "/v1/policy-settings"              timeline::{settings, SETTINGS};
+        OPERATOR patch  "/v1/policy-settings"              timeline::{edit_settings, EDIT_SETTINGS};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
         READER   get    "/v1/report"                       report::{report, REPORT};
         READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};

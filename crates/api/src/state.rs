@@ -22,6 +22,7 @@ use crate::access::refusals::Refusals;
 use crate::access::sessions::Sessions;
 use crate::access::sign_on::SignOn;
 use crate::http::operation::Input;
+use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
 
 /// Who may ask, and how much.
@@ -105,6 +106,7 @@ pub(crate) struct Shared {
     pub(crate) large: Arc<Large>,
     /// Locked while a report on all policies is in memory, so that concurrent requests do not multiply it.
     pub(crate) whole_reports: Arc<Mutex<()>>,
+    pub(crate) overdue: OverdueCounts,
     /// Whether TLS ends here.
     pub(crate) https: bool,
     /// See [`crate::Guard::names`].
@@ -133,6 +135,7 @@ impl ServerState {
             refusals: Arc::default(),
             large: Arc::default(),
             whole_reports: Arc::default(),
+            overdue: OverdueCounts::default(),
             node: handle,
             token: Arc::clone(&guard.token),
             https: guard.tls.is_some(),

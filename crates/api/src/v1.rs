@@ -38,5 +38,6 @@ pub(crate) mod sign_on;
 pub(crate) mod split;
 pub(crate) mod stream;
 pub(crate) mod subscriptions;
+pub(crate) mod timeline;
 pub(crate) mod undo;
 pub(crate) mod users;

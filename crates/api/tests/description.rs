@@ -207,6 +207,18 @@ fn evidence(tour: &mut Tour) {
     tour.get("/v1/report/overview");
 }
 
+fn timeline(tour: &mut Tour) {
+    tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
+    tour.ask("PATCH /v1/policy-settings", json!({ "time_zone": "America/Denver" }));
+    tour.get("/v1/policy-settings");
+    tour.ask("POST /v1/policies/YSP-2025/sign-off/retract", json!({ "note": "Wrong policy" }));
+    let payload = json!({ "policy_id": "YSP-2025", "fasti:from": "2090-01-01", "budget": 1, "fasti:review": "proposal" });
+    tour.ask("POST /v1/publish", json!({ "type": "policy_update", "payload": payload }));
+    tour.get("/v1/policies/YSP-2025/terms?on=2090-01-01&office=Boston");
+    tour.ask("POST /v1/policies/YSP-2025/retract", Value::Null);
+    tour.ask("POST /v1/policies/YSP-2025/revoke", Value::Null);
+}
+
 fn bookings(tour: &mut Tour) {
     tour.ask("POST /v1/resources", json!({ "name": "Room 1" }));
     tour.ask("PATCH /v1/resources/Room%201", json!({ "after_s": 600 }));
@@ -327,6 +339,7 @@ fn members(tour: &mut Tour) {
     tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     evidence(tour);
+    timeline(tour);
     tour.ask(
         "PUT /v1/events/talk",
         json!({ "start": "2024-04-02T09:00:00", "participants": { "1": { "name": "Pat" } } }),

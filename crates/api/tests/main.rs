@@ -22,4 +22,5 @@ mod sessions;
 mod sign_on;
 mod slices;
 mod stream;
+mod timeline;
 mod unread_bodies;

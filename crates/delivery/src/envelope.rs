@@ -2,6 +2,7 @@
 
 use fasti_core::domain::Status;
 use fasti_core::outbox::{Delivery, DeliveryState, Format};
+use fasti_core::policy;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
@@ -79,7 +80,7 @@ pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
 
 /// The shape that `POST /v1/publish` accepts, with metadata beside the payload.
 fn plain(delivery: &Delivery) -> Value {
-    json!({
+    let mut body = json!({
         "type": delivery.kind,
         "payload": delivery.payload.as_ref().unwrap_or(&delivery.event),
         "id": id(delivery),
@@ -91,7 +92,12 @@ fn plain(delivery: &Delivery) -> Value {
         "conflict": delivery.conflict,
         "approval": delivery.approval,
         "event": delivery.event,
-    })
+    });
+    let amendments = policy::published_amendments(&delivery.event);
+    if !amendments.is_empty() {
+        body["amendments"] = Value::Object(amendments);
+    }
+    body
 }
 
 pub(crate) fn source(delivery: &Delivery) -> String {

@@ -15,6 +15,7 @@ mod proxy;
 mod run;
 mod sign_off;
 mod systems;
+mod timeline;
 mod times;
 
 use std::path::PathBuf;
@@ -39,6 +40,7 @@ pub use self::proxy::{ProxyArgs, ProxyChoice};
 pub use self::run::*;
 pub use self::sign_off::*;
 pub use self::systems::*;
+pub use self::timeline::{TermsQueryArgs, TimelineArgs};
 pub use self::times::*;
 
 /// A peer-to-peer calendar for policies, events and room bookings
@@ -685,6 +687,8 @@ mod tests {
             "init",
             "member invite --office B --role king",
             "member invite --office B --ttl 0s",
+            "policy publish policy_update --policy A --move-meeting 2027-03-08=2027-03-09",
+            "policy publish policy_update --policy A --suspend --resume",
             "policy publish policy_begin --policy A",
             "policy publish policy_start --policy A --start 2024-02-30",
             "policy publish policy_update --policy A --data [1]",

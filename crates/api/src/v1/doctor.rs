@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use fasti_core::CommandError;
-use fasti_core::command::{KeptView, Policy, SubscriptionView, Subscriptions};
+use fasti_core::command::{KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions};
 use fasti_core::outbox::{AttemptStatus, Target};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -53,6 +53,11 @@ pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> 
         is_catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
         status,
         unmatched,
+        requires_approval: app
+            .handle
+            .ask(PolicySettings {})
+            .await
+            .is_ok_and(|settings| settings.require_approval),
         flagged: subscriptions
             .iter()
             .filter(is_flagged)

@@ -1,14 +1,15 @@
 //! Policies and their approval.
 
+mod in_range;
+
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    AgendaView, Approve, EventView, FourEyes, Policy, PolicyRange, PolicyView, Propose, ReadScope,
-    Reject, Version, Withdraw,
+    Approve, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan, ReadScope, Reject,
+    RetractProposal, Revoke, Withdraw,
 };
-use fasti_core::query::{Page, Reader};
-use fasti_core::{CommandError, domain};
+use fasti_core::query::Page;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -22,16 +23,15 @@ use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
-use crate::v1::events;
 
-const POLICY: &str = "The publisher's policy ID, or the event's UID.";
+pub(super) const POLICY: &str = "The publisher's policy ID, or the event's UID.";
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ListQuery {
-    /// With `to`: only policies that end after this day or local date-time.
+    /// With `to`: only policies that are in force at this office, or scheduled, from this day or local date-time on.
     from: Option<String>,
-    /// With `from`: only policies that start before this local date-time, or on or before this day.
+    /// With `from`: the range's last day, or the local date-time before which it ends.
     to: Option<String>,
     /// Only with a range: its time zone. The default is UTC.
     zone: Option<String>,
@@ -51,7 +51,7 @@ pub(crate) struct ListQuery {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PolicyList {
     /// Sorted by event UID.
-    policies: Vec<PolicyView>,
+    policies: Vec<DatedPolicy>,
     /// Only with a range: whether policies may have been omitted because the range has too many occurrences.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
@@ -69,60 +69,48 @@ pub(crate) async fn list(
     Query(asked): Query<ListQuery>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let ListQuery { from, to, zone, proposed, approved, limit, after } = asked;
-    let paging = Paging::new(limit, after.clone());
-    let limit = paging.limit(LIMIT_MAX)?.unwrap_or(usize::MAX);
+    let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
+    let after = after.unwrap_or_default();
     match (from, to) {
         (None, None) if zone.is_none() => {}
-        (Some(from), Some(to)) => return in_range(&app, &from, &to, zone, &paging).await,
+        (Some(from), Some(to)) => {
+            return in_range::list(&app, super::events::range(&from, &to, zone)?, after, limit)
+                .await;
+        }
         _ => {
             return Err(Problem::malformed(
                 "from and to must be used together, and zone requires both",
             ));
         }
     }
-    let range = PolicyRange { after: after.unwrap_or_default(), limit, proposed, approved };
+    let range = PolicyRange { after, limit: limit.unwrap_or(usize::MAX), proposed, approved };
     let body = app.handle.stream_policies(ReadScope::Range(range), |plan, disk| {
-        let (items, next) = plan.policies(disk)?;
+        let (items, next) = plan.dated_policies(disk)?;
         Ok((Page { items, next }, serde_json::json!({ "policies": [] })))
     });
     Ok(Rendered::streamed(body.await?))
 }
 
-/// Those that a calendar shows in a range. One question for each, so that whoever asks for something else
-/// meanwhile doesn't wait for all of them.
-async fn in_range(
-    app: &AppState,
-    from: &str,
-    to: &str,
-    zone: Option<String>,
-    paging: &Paging,
-) -> Result<Rendered<Json<PolicyList>>, Problem> {
-    let range = events::range(from, to, zone)?;
-    let read = move |reader: Reader<'_>| {
-        let AgendaView { events, more, .. } = reader.agenda(&range, Version::Working)?;
-        let policies = events.into_iter().map(EventView::read);
-        let policies = policies.filter(|view| domain::Policy::of(&view.event).is_some());
-        Ok::<_, Problem>((policies.map(|it| it.uid).collect::<Vec<_>>(), more))
-    };
-    let (uids, more) = app.handle.read(read).await?;
-    let (uids, next) = paging.page(uids, String::clone)?;
-    let mut policies = Vec::new();
-    for policy in uids {
-        match app.handle.ask(Policy { policy }).await {
-            Ok(policy) => policies.push(policy),
-            Err(CommandError::UnknownPolicy(_)) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    let more = Some(more);
-    Ok(app.handle.aside(move || Rendered::new(Json(PolicyList { policies, more, next }))).await?)
+async fn dated(app: &AppState, id: String) -> Result<DatedPolicy, Problem> {
+    let (mut found, _) =
+        app.handle.read_planned(ReadScope::One(id), ReadPlan::dated_policies).await?;
+    found.pop().ok_or_else(Problem::unexpected)
+}
+
+/// Adds the terms to a decision's result. Its ETag stays that of the decided version, even if an edit has followed.
+async fn decided(app: &AppState, view: PolicyView) -> Result<Json<DatedPolicy>, Problem> {
+    let mut policy = dated(app, view.policy.clone()).await?;
+    policy.policy = view;
+    Ok(Json(policy))
 }
 
 pub(crate) const READ: Doc =
-    Doc::new("readPolicy", "Get a policy and its approval").path(POLICY).errors(&[404]);
+    Doc::new("readPolicy", "Get a policy, its approval and its terms today")
+        .path(POLICY)
+        .errors(&[404]);
 
-pub(crate) async fn read(app: AppState, Id(policy): Id) -> Result<Json<PolicyView>, Problem> {
-    Ok(Json(app.handle.ask(Policy { policy }).await?))
+pub(crate) async fn read(app: AppState, Id(policy): Id) -> Result<Json<DatedPolicy>, Problem> {
+    Ok(Json(dated(&app, policy).await?))
 }
 
 pub(crate) const PROPOSE: Doc =
@@ -134,8 +122,8 @@ pub(crate) async fn propose(
     app: AppState,
     Id(policy): Id,
     Precondition(condition): Precondition,
-) -> Result<Json<PolicyView>, Problem> {
-    Ok(Json(app.handle.ask(Propose { policy, condition }).await?))
+) -> Result<Json<DatedPolicy>, Problem> {
+    decided(&app, app.handle.ask(Propose { policy, condition }).await?).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -173,10 +161,13 @@ pub(crate) async fn approve(
     Id(policy): Id,
     Precondition(condition): Precondition,
     request: ApprovePolicyBody,
-) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
+) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
     let supersedes = request.supersedes.unwrap_or_default();
     let done = audit::did(format!("approved policy {policy:?}"));
-    Ok((done, Json(app.handle.ask(Approve { policy, supersedes, condition }).await?)))
+    Ok((
+        done,
+        decided(&app, app.handle.ask(Approve { policy, supersedes, condition }).await?).await?,
+    ))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -187,7 +178,7 @@ pub(crate) struct RejectPolicyBody {
 }
 
 pub(crate) const REJECT: Doc = Doc::new("rejectPolicy", "Reject a proposal or a pending change")
-    .details("If a version is approved, the working copy returns to it. Otherwise calendars show the policy as canceled.")
+    .details("The working copy returns to the adopted version. Calendars show a rejected first proposal as canceled.")
     .path(POLICY)
     .errors(&[404, 409, 422]);
 
@@ -196,9 +187,9 @@ pub(crate) async fn reject(
     Id(policy): Id,
     Precondition(condition): Precondition,
     JsonBody(RejectPolicyBody { reason }): JsonBody<RejectPolicyBody>,
-) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
+) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
     let done = audit::did(format!("rejected policy {policy:?}"));
-    Ok((done, Json(app.handle.ask(Reject { policy, reason, condition }).await?)))
+    Ok((done, decided(&app, app.handle.ask(Reject { policy, reason, condition }).await?).await?))
 }
 
 pub(crate) const FOUR_EYES: Doc = Doc::new("setFourEyes", "Turn the four-eyes rule on or off")
@@ -215,14 +206,40 @@ pub(crate) async fn four_eyes(
 }
 
 pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal or an approval")
-    .details("A proposer withdraws only the proposal. For any other approver, this ends the approval and cancels the policy in calendars.")
+    .details("A proposer withdraws only the proposal. For any other approver, this ends the approval and cancels the policy in calendars. Prefer `retract` or `revoke`, which each do one of these.")
     .path(POLICY)
     .errors(&[404, 412, 413]);
 
 pub(crate) async fn withdraw(
     app: AppState,
     Id(policy): Id,
-) -> Result<(Extension<Did>, Json<PolicyView>), Problem> {
+) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
     let done = audit::did(format!("withdrew policy {policy:?}"));
-    Ok((done, Json(app.handle.ask(Withdraw { policy }).await?)))
+    Ok((done, decided(&app, app.handle.ask(Withdraw { policy }).await?).await?))
+}
+
+pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")
+    .details("It never ends a policy that is in force.")
+    .path(POLICY)
+    .errors(&[404, 409, 412, 422]);
+
+pub(crate) async fn retract(
+    app: AppState,
+    Id(policy): Id,
+) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
+    let done = audit::did(format!("retracted the proposal of policy {policy:?}"));
+    Ok((done, decided(&app, app.handle.ask(RetractProposal { policy }).await?).await?))
+}
+
+pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from today on")
+    .details("Both the office and the user need the approver role. Earlier days keep their terms.")
+    .path(POLICY)
+    .errors(&[404, 409, 412, 422]);
+
+pub(crate) async fn revoke(
+    app: AppState,
+    Id(policy): Id,
+) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
+    let done = audit::did(format!("revoked policy {policy:?}"));
+    Ok((done, decided(&app, app.handle.ask(Revoke { policy }).await?).await?))
 }

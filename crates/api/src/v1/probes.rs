@@ -52,6 +52,7 @@ pub(crate) async fn metrics(app: AppState) -> Prometheus {
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
     if let Ok(status) = app.handle.status().await {
         metrics.extend(of_network(&status));
+        metrics.extend(app.overdue.metrics(&app.handle, &status).await);
     }
     if let Ok(all) = app.handle.ask(Subscriptions).await {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));

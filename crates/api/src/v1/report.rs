@@ -1,6 +1,7 @@
 //! The compliance report's route: collects the report and passes it to the renderer for the requested format.
 
 mod assembly;
+mod compliance;
 mod csv;
 mod evidence;
 mod html;
@@ -12,7 +13,9 @@ mod wording;
 use axum::http::header;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
-use fasti_core::command::{AsOf, EvidenceQuery, ReceiptProofQuery, ReportQuery, ReportView};
+use fasti_core::command::{
+    AsOf, DatedReport, EvidenceQuery, ReceiptProofQuery, ReportQuery, ReportView,
+};
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
@@ -23,7 +26,7 @@ use self::assembly::whole;
 use self::csv::csv;
 use self::html::{CSP, html};
 pub(crate) use self::overview::{OVERVIEW, overview};
-pub use self::text::text;
+pub use self::text::{dated_text, text};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
@@ -120,20 +123,19 @@ pub(crate) async fn report(
     let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
     let format = asked.format.unwrap_or(Format::Json);
-    let report = app.handle.aside(move || render(report, format)).await??;
+    let report = app.handle.aside(move || render(&report, format)).await??;
     Ok((Some(audit::did("exported a report")), report))
 }
 
-fn render(report: ReportView, format: Format) -> Result<ReportResponse, Problem> {
+fn render(report: &DatedReport, format: Format) -> Result<ReportResponse, Problem> {
     Ok(match format {
-        Format::Json => ReportResponse::Json(Rendered::new(Json(report))),
-        Format::Csv => ReportResponse::Csv(Csv(csv(&report).into())),
-        Format::Text => ReportResponse::Text(PlainText(text(&report).into())),
+        Format::Csv => ReportResponse::Csv(Csv(csv(report).into())),
+        Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
-            ReportResponse::Html((policy, Html(html(&report).into())))
+            ReportResponse::Html((policy, Html(html(report).into())))
         }
-        Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
+        Format::Json | Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })
 }
 

@@ -14,6 +14,8 @@ pub enum PolicyCall {
     ///   fasti policy publish policy_start --policy YSP-2024 --start 2024-04-01 --title "Youth sports"
     ///   fasti policy publish policy_update --policy YSP-2024 --data '{"budget": 12000}'
     ///   fasti policy publish policy_update --policy YSP-2024 --meeting "FREQ=WEEKLY;BYDAY=MO" --meeting-time 09:00
+    ///   fasti policy publish policy_update --policy YSP-2024 --from 2024-10-01 --data '{"budget": 15000}'
+    ///   fasti policy publish policy_update --policy YSP-2024 --suspend=Denver
     ///   fasti policy publish policy_end --policy YSP-2024 --end 2024-12-31
     #[command(verbatim_doc_comment)]
     Publish(PublishArgs),
@@ -27,9 +29,9 @@ pub enum PolicyCall {
     Import(PolicyImportArgs),
     /// Write all policies to a workbook, to edit and import again
     Export(PolicyExportArgs),
-    /// List policies and their approval states
+    /// List policies with their approval state and their standing at this office
     List,
-    /// Show a policy, its approvals and any changes since approval
+    /// Show a policy's terms, timeline, approvals and pending changes
     Show {
         /// The policy ID, such as YSP-2024
         policy: String,
@@ -51,7 +53,7 @@ pub enum PolicyCall {
     },
     /// Reject a proposal or a pending change; requires an approver office
     ///
-    /// A rejected change is reverted to the approved version. A rejected first proposal is canceled in calendars.
+    /// A rejected change is reverted to the adopted version. A rejected first proposal is canceled in calendars.
     Reject {
         /// Which policy.
         #[command(flatten)]
@@ -74,6 +76,32 @@ pub enum PolicyCall {
         /// The new setting
         #[arg(value_enum)]
         on: Switch,
+    },
+    /// Show the terms that bind an office on a day
+    ///
+    ///   fasti policy terms YSP-2024 --on 2024-10-01 --office Denver
+    #[command(verbatim_doc_comment)]
+    Terms(super::TermsQueryArgs),
+    /// End your proposal; a policy that is in force stays in force
+    Retract {
+        /// The policy ID, such as YSP-2024
+        policy: String,
+    },
+    /// Withdraw a policy from today on; requires an approver office
+    Revoke {
+        /// The policy ID, such as YSP-2024
+        policy: String,
+    },
+    /// Show the time zone in which policies' days begin, or set it at an admin office
+    TimeZone {
+        /// An IANA time zone, such as America/Denver
+        zone: Option<Zone>,
+    },
+    /// Show whether every policy edit awaits approval, or set that at an admin office
+    RequireApproval {
+        /// The new setting: on or off
+        #[arg(value_enum, hide_possible_values = true)]
+        on: Option<Switch>,
     },
 }
 
@@ -113,6 +141,9 @@ pub struct PublishArgs {
     /// The audience, meeting and deadlines.
     #[command(flatten)]
     pub terms: Box<PolicyTermsArgs>,
+    /// Amendments, stays and review.
+    #[command(flatten)]
+    pub timeline: Box<super::TimelineArgs>,
 }
 
 /// `fasti event`

@@ -13,4 +13,10 @@ pub struct SignOffArgs {
     /// A note that all offices can read
     #[arg(long, value_name = "TEXT")]
     pub note: Option<String>,
+    /// A request to answer: "original" or an amendment's day (repeatable) [default: those begun or due within 30 days]
+    #[arg(long = "request", value_name = "REQUEST")]
+    pub requests: Vec<String>,
+    /// Retract this office's latest sign-off instead; reports keep both acts
+    #[arg(long, conflicts_with_all = ["policy_version", "requests"])]
+    pub retract: bool,
 }

@@ -125,6 +125,11 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
             "fasti:implement_by": date(sign_off_due), "fasti:deadlines": { deadline.0: date(deadline.1) },
         });
         post(office, "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))?;
+        if id == "PARK" {
+            let text = "Parks open at 5 AM and close at 11 PM.";
+            let payload = json!({ "policy_id": id, "fasti:from": date(28), "description": text });
+            post(office, "/v1/publish", &json!({ "type": "policy_update", "payload": payload }))?;
+        }
         post(office, &format!("/v1/policies/{id}/propose"), &json!({}))?;
     }
 

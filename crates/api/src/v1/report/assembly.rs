@@ -2,7 +2,9 @@
 
 use axum::Json;
 use fasti_core::CommandError;
-use fasti_core::command::{AsOf, PolicyRange, ReadScope, ReportQuery, ReportView};
+use fasti_core::command::{
+    AsOf, DatedReport, PolicyRange, ReadScope, ReportDetail, ReportQuery, ReportView,
+};
 use fasti_core::query::Page;
 
 use crate::http::problem::Problem;
@@ -23,20 +25,24 @@ pub(super) async fn streamed(
     // Every batch describes the entries that the first one did.
     let mut heads: Option<Vec<_>> = None;
     let body = app.handle.stream_policies(scope(policy, limit, after), move |plan, disk| {
-        let mut part = plan.report(disk, as_of.clone(), heads.as_deref())?;
-        heads.get_or_insert_with(|| part.heads.clone());
-        Ok((Page { items: std::mem::take(&mut part.policies), next: part.next.take() }, part))
+        let mut part =
+            plan.dated_report(disk, as_of.clone(), heads.as_deref(), ReportDetail::Full)?;
+        heads.get_or_insert_with(|| part.report.heads.clone());
+        Ok((Page { items: part.take_policies(), next: part.report.next.take() }, part.report))
     });
     Ok(Rendered::streamed(body.await?))
 }
 
 /// Hold `whole_reports` for as long as the result is in memory.
-pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<ReportView, Problem> {
+pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedReport, Problem> {
     let read = |after, heads: Option<Vec<_>>| {
         let (scope, as_of) = (scope(query.policy.clone(), None, after), query.as_of.clone());
-        app.handle.read_planned(scope, move |plan, disk| plan.report(disk, as_of, heads.as_deref()))
+        app.handle.read_planned(scope, move |plan, disk| {
+            plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Full)
+        })
     };
-    let mut report = read(None, None).await?;
+    let mut whole = read(None, None).await?;
+    let report = &mut whole.report;
     let (mut batch, mut holders, mut rows) = (std::mem::take(&mut report.policies), 0, 0);
     loop {
         for policy in batch {
@@ -50,9 +56,10 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<ReportVi
             );
             return Err(CommandError::Invalid { path: "policy".into(), problem }.into());
         }
-        let Some(after) = report.next.take() else { return Ok(report) };
+        let Some(after) = report.next.take() else { return Ok(whole) };
         let part = read(Some(after), Some(report.heads.clone())).await?;
-        (batch, report.next) = (part.policies, part.next);
+        (batch, report.next) = (part.report.policies, part.report.next);
+        whole.compliance.extend(part.compliance);
     }
 }
 

@@ -1,22 +1,28 @@
 //! Renders the report as CSV for spreadsheets.
 
-use fasti_core::command::{HolderView, OfficeEvidence, ReportView, VersionReport};
+use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_core::command::{DatedReport, HolderView, OfficeDuties, OfficeEvidence, VersionReport};
+use serde_json::json;
+
+use super::compliance::{duties, flags, sign_offs, timeline};
 use super::schedule;
-use super::wording::{clean, content, day, pending, rejections, reported, signer, state, utc};
+use super::wording::{
+    Section, clean, content, day, pending, rejections, reported, sections, signer, state, utc,
+};
 
 const EVIDENCE_COLUMNS: usize = 15;
 
 /// RFC 4180: a row for each policy and holder. Rows for other versions and former members follow, with `holds` empty.
-pub(super) fn csv(report: &ReportView) -> String {
+pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
     let mut out = String::from(
         "policy,state,changed,version,title,start,end,approved_by,approved_key,approved_at,approved_not_before,approved_date_possible,approved_entry,\
          office,office_key,holds,holds_since,proof_entry,\
          evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
          signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
-         changed_by,rejected,meetings,deadlines\r\n",
+         changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs\r\n",
     );
-    for policy in &report.policies {
+    for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
         let approved = view.approved.first();
         let by = approved.and_then(|it| it.by.first());
@@ -25,9 +31,9 @@ pub(super) fn csv(report: &ReportView) -> String {
             state(policy),
             view.changed.to_string(),
             approved.map_or_else(|| view.version.clone(), |it| it.version.clone()),
-            content(policy, "title").to_owned(),
-            day(policy, "start").to_owned(),
-            day(policy, "end").to_owned(),
+            content(section, "title").to_owned(),
+            day(section, "start").to_owned(),
+            day(section, "end").to_owned(),
             by.map(signer).unwrap_or_default(),
             by.map(|by| by.office.to_string()).unwrap_or_default(),
             by.map(|by| utc(by.time)).unwrap_or_default(),
@@ -47,12 +53,20 @@ pub(super) fn csv(report: &ReportView) -> String {
         let details = [
             pending(policy),
             rejections(policy),
-            schedule::meetings(reported(policy)),
-            schedule::deadlines(reported(policy)),
+            schedule::meetings(reported(section)),
+            schedule::deadlines(reported(section)),
+            Vec::from_iter(compliance.map(|compliance| timeline(compliance).join(" | "))),
+            compliance.map(flags).unwrap_or_default(),
+            compliance.map(|compliance| compliance.conflicts.clone()).unwrap_or_default(),
         ]
         .map(|phrases| phrases.join("; "));
+        let audience = compliance.map_or(&[][..], |compliance| &compliance.offices);
+        let duties: BTreeMap<_, _> =
+            audience.iter().map(|office| (office.office.to_string(), duty_cells(office))).collect();
+        let no_duties = Default::default();
         let mut row = |office: [String; 5], evidence: [String; EVIDENCE_COLUMNS]| {
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
+            let cells = cells.chain(duties.get(&office[1]).unwrap_or(&no_duties));
             out.push_str(&cells.map(|cell| quoted(cell)).collect::<Vec<_>>().join(","));
             out.push_str("\r\n");
         };
@@ -81,8 +95,26 @@ pub(super) fn csv(report: &ReportView) -> String {
                 row(cells, evidence(version, office));
             }
         }
+        // An amendment can add an office that no version lists yet.
+        let listed =
+            policy.versions.iter().flat_map(|version| &version.offices).map(|office| office.office);
+        let listed: BTreeSet<_> =
+            listed.chain(policy.holders.iter().map(|holder| holder.office)).collect();
+        for office in audience.iter().filter(|office| !listed.contains(&office.office)) {
+            let mut cells: [String; 5] = Default::default();
+            (cells[0], cells[1]) = (office.name.clone(), office.office.to_string());
+            row(cells, Default::default());
+        }
     }
     out
+}
+
+/// The office's standing, its worst duty, its requests and its sign-offs.
+fn duty_cells(office: &OfficeDuties) -> [String; 4] {
+    let worst = office.duties.iter().map(|duty| duty.state).min();
+    let [standing, worst] = [json!(office.standing), json!(worst)]
+        .map(|word| word.as_str().unwrap_or_default().to_owned());
+    [standing, worst, duties(office).join("; "), sign_offs(office).join("; ")]
 }
 
 fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDENCE_COLUMNS] {

@@ -1,14 +1,19 @@
 //! Phrases for a policy's versions and each office's evidence, shared by the text and HTML reports.
 
-use fasti_core::command::{EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
+use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
+use fasti_core::policy::Standing;
 
 use super::wording::{signer, utc};
 
-pub(super) fn heading(version: &VersionReport) -> String {
+pub(super) fn heading(version: &VersionReport, compliance: Option<&Compliance>) -> String {
+    let label = match compliance.map(|compliance| compliance.standing) {
+        _ if !version.current => "",
+        Some(Standing::InForce) => " (in effect)",
+        _ => " (current)",
+    };
     format!(
-        "{}{}, {} by {} at {}",
+        "{}{label}, {} by {} at {}",
         version.version,
-        if version.current { " (in effect)" } else { "" },
         if version.approved { "approved" } else { "published" },
         signer(&version.by),
         utc(version.by.time)

@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::{EvidenceView, PolicyReport, ReportView, VersionReport};
+use fasti_core::command::{Compliance, DatedReport, EvidenceView, VersionReport};
 
+use super::compliance::{duties, notable_offices, sign_offs};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, as_of_words, changes, clean, content, dated, day, erased, field_names, missing,
-    pending, proposals, rejections, signer, state, times, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, facts,
+    field_names, missing, pending, proposals, rejections, sections, signer, state, utc,
 };
 
 /// What the page may load: nothing.
@@ -20,7 +21,7 @@ const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;pa
     .state{font-weight:400;color:#444}p{margin:.25rem 0}section{break-inside:avoid}td{min-width:6em}@page{margin:18mm}@media print{body{margin:0;padding:0}}";
 
 /// A page without scripts and without anything from elsewhere, to be printed.
-pub(super) fn html(report: &ReportView) -> String {
+pub(super) fn html(DatedReport { report, compliance, .. }: &DatedReport) -> String {
     let mut out = String::new();
     let _ = write!(
         out,
@@ -33,8 +34,8 @@ pub(super) fn html(report: &ReportView) -> String {
         name = escaped(&report.name),
         network = report.network,
     );
-    for policy in &report.policies {
-        html_policy(&mut out, policy);
+    for section in sections(report, compliance) {
+        html_policy(&mut out, section);
     }
     if report.policies.is_empty() {
         let _ = writeln!(out, "<p>{NO_POLICY}</p>");
@@ -55,21 +56,22 @@ pub(super) fn html(report: &ReportView) -> String {
     out
 }
 
-fn html_policy(out: &mut String, policy: &PolicyReport) {
+fn html_policy(out: &mut String, section: Section<'_>) {
+    let Section { policy, compliance } = section;
     let view = &policy.policy;
     let _ = writeln!(
         out,
         "<section><h2>{} · {} <span class=\"state\">{}</span></h2>",
         escaped(&view.policy),
-        escaped(content(policy, "title")),
+        escaped(content(section, "title")),
         state(policy)
     );
-    let (start, end) = (day(policy, "start"), day(policy, "end"));
+    let (start, end) = (day(section, "start"), day(section, "end"));
     if !start.is_empty() {
         let end = if end.is_empty() { String::new() } else { format!(" to {}", escaped(end)) };
         let _ = writeln!(out, "<p>{}{end}</p>", escaped(start));
     }
-    for (label, phrase) in times(policy) {
+    for (label, phrase) in facts(section) {
         let (initial, rest) = label.split_at(1);
         let _ = writeln!(out, "<p>{}{rest}: {}</p>", initial.to_uppercase(), escaped(&phrase));
     }
@@ -107,6 +109,9 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
         let (name, at) = (escaped(&signer(&written.by)), dated(&written.by));
         let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
     }
+    if let Some(compliance) = compliance {
+        html_duties(out, compliance);
+    }
     let held = policy.holders.len() - missing(policy).count();
     if policy.versions.iter().any(|version| version.current) {
         let _ = writeln!(out, "<p>Received by {held} of {} offices</p>", policy.holders.len());
@@ -130,19 +135,39 @@ fn html_policy(out: &mut String, policy: &PolicyReport) {
         }
         out.push_str("</tbody></table>");
     }
-    policy.versions.iter().rev().for_each(|version| html_version(out, version));
+    policy.versions.iter().rev().for_each(|version| html_version(out, version, compliance));
     if let Some(note) = omitted(policy.omitted_versions) {
         let _ = writeln!(out, "<p>{note}</p>");
     }
     out.push_str("</section>\n");
 }
 
-fn html_version(out: &mut String, version: &VersionReport) {
+fn html_duties(out: &mut String, compliance: &Compliance) {
+    if notable_offices(compliance).next().is_none() {
+        return;
+    }
+    out.push_str(
+        "<table><caption>Duties</caption><thead><tr><th>Office</th><th>Standing</th><th>Requests</th>\
+         <th>Sign-offs</th></tr></thead><tbody>\n",
+    );
+    for office in notable_offices(compliance) {
+        let [duties, sign_offs] = [duties(office), sign_offs(office)]
+            .map(|lines| lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>"));
+        let (name, standing) = (escaped(&office.name), office.standing);
+        let _ = writeln!(
+            out,
+            "<tr><td>{name}</td><td>{standing}</td><td>{duties}</td><td>{sign_offs}</td></tr>"
+        );
+    }
+    out.push_str("</tbody></table>");
+}
+
+fn html_version(out: &mut String, version: &VersionReport, compliance: Option<&Compliance>) {
     let _ = writeln!(
         out,
         "<table><caption>Version {}<br><span class=\"state\">{}</span></caption><thead><tr><th>Office</th>\
          <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
-        escaped(&heading(version)),
+        escaped(&heading(version, compliance)),
         escaped(&summary(version))
     );
     let cell = |evidence: Option<&EvidenceView>, warning: Option<&str>| match (evidence, warning) {

@@ -1,20 +1,26 @@
 //! A compact, paged summary of the report: one row for each policy, with each office's progress.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
+use fasti_calendar::Zone;
 use fasti_core::command::{
-    AsOf, EvidenceView, OfficeEvidence, PolicyRange, PolicyReport, PolicyState, ReadScope,
+    AsOf, EvidenceView, OfficeDuties, OfficeEvidence, PolicyRange, PolicyState, ReadScope,
+    ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
+use fasti_core::policy::{DutyState, Standing};
 use fasti_core::{EntryHash, OfficeId};
+use jiff::Timestamp;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::wording::{content, reported};
+use super::compliance::has_duty;
+use super::wording::{Section, reported, sections};
 use super::{ENTRIES_MAX, as_of};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
@@ -55,12 +61,14 @@ pub(crate) struct OverviewOffice {
     auditor: bool,
 }
 
-/// The version in effect, or else the newest one. The lists of offices contain indexes into the page's `offices`.
+/// A policy on the report's day. The lists of offices contain indexes into the page's `offices`.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct OverviewPolicy {
     policy: String,
     title: String,
     state: PolicyState,
+    /// The standing at the office that the policy binds most.
+    standing: Standing,
     /// Whether a change is pending.
     changed: bool,
     disputed: bool,
@@ -69,15 +77,30 @@ pub(crate) struct OverviewPolicy {
     start: Option<String>,
     /// The last day.
     end: Option<String>,
-    /// The day by which offices must sign off.
+    /// The earliest due date of an unanswered sign-off request, or else that of the last request.
     implement_by: Option<String>,
     /// Days by name.
     deadlines: BTreeMap<String, String>,
     applies_to: Vec<usize>,
     received: Vec<usize>,
     confirmed: Vec<usize>,
+    /// The offices that have signed off and owe no further sign-off.
     signed_off: Vec<usize>,
     overdue: Vec<usize>,
+    /// The offices with an unanswered request that is not yet overdue.
+    open: Vec<usize>,
+    /// The offices that answered a request after its due date.
+    late: Vec<usize>,
+    /// The offices that were overdue when the policy stopped binding them.
+    missed: Vec<usize>,
+    /// The standing at each office of `applies_to`, in the same order.
+    standings: Vec<Standing>,
+    /// The day of the latest sign-off by each office of `applies_to`, in the same order.
+    signed_on: Vec<Option<String>>,
+    /// The number of edits that an auditor should review.
+    flags: usize,
+    /// The number of fields whose concurrent values await a decision.
+    conflicts: usize,
 }
 
 pub(crate) const OVERVIEW: Doc =
@@ -102,9 +125,9 @@ pub(crate) async fn overview(
             PolicyRange { after, limit: limit - page.policies.len(), ..PolicyRange::default() };
         let as_of = as_of.clone();
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            let batch = plan.report(disk, as_of, heads.as_deref())?;
-            batch.policies.iter().for_each(|policy| page.push(policy));
-            Ok((page, batch.heads, batch.next))
+            let batch = plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Overview)?;
+            sections(&batch.report, &batch.compliance).for_each(|section| page.push(section));
+            Ok((page, batch.report.heads, batch.report.next))
         });
         let (report_heads, next);
         (page, report_heads, next) = reading.await?;
@@ -119,18 +142,44 @@ pub(crate) async fn overview(
 }
 
 impl Overview {
-    fn push(&mut self, report: &PolicyReport) {
+    fn push(&mut self, section: Section<'_>) {
+        let Section { policy: report, compliance: Some(compliance) } = section else { return };
         let versions = &report.versions;
         let version = versions.iter().find(|version| version.current).or(versions.last());
-        let members = version.iter().flat_map(|version| &version.offices);
-        let members: Vec<(usize, &OfficeEvidence)> = members
-            .filter(|office| !office.removed)
+        let evidence: BTreeMap<OfficeId, &OfficeEvidence> = version
+            .iter()
+            .flat_map(|version| &version.offices)
+            .map(|office| (office.office, office))
+            .collect();
+        let evidence = |office: &OfficeDuties| evidence.get(&office.office).copied();
+        // An office that has left the audience stays listed only for an unanswered request.
+        let members: Vec<(usize, &OfficeDuties)> = (compliance.offices.iter())
+            .filter(|office| office.standing != Standing::NotApplicable || owes(office))
             .map(|office| (self.index_of(office), office))
             .collect();
-        let select = |has: fn(&OfficeEvidence) -> bool| {
+        let select = |has: &dyn Fn(&OfficeDuties) -> bool| {
             members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
         };
-        let (view, event) = (&report.policy, reported(report));
+        let zone = Zone::iana(&compliance.time_zone).unwrap_or_else(Zone::utc);
+        let signed_on = |office: &OfficeDuties| {
+            let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none())?;
+            Some(zone.to_local(Timestamp::from_millisecond(last.by.time).ok()?).date().to_string())
+        };
+        let duties = compliance.offices.iter().flat_map(|office| &office.duties);
+        let unanswered = duties
+            .clone()
+            .filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
+        let next_due = unanswered.map(|duty| &duty.due).min();
+        let next_due = next_due
+            .or_else(|| {
+                duties
+                    .max_by_key(|duty| {
+                        (duty.request != "original", &duty.request, Reverse(&duty.due))
+                    })
+                    .map(|duty| &duty.due)
+            })
+            .cloned();
+        let (view, event) = (&report.policy, reported(section));
         let terms = Policy::of(event);
         let day = |pick: fn(&Policy) -> Option<Date>| Some(pick(terms.as_ref()?)?.to_string());
         let deadlines = event.get("fasti:policy").and_then(|terms| terms["deadlines"].as_object());
@@ -139,25 +188,37 @@ impl Overview {
         };
         self.policies.push(OverviewPolicy {
             policy: view.policy.clone(),
-            title: content(report, "title").to_owned(),
+            title: compliance.title.clone(),
             state: view.state,
+            standing: compliance.standing,
             changed: view.changed,
             disputed: view.disputed,
             canceled: Status::of(event) == Status::Canceled,
             start: day(Policy::start),
             end: day(Policy::end),
-            implement_by: day(Policy::implement_by),
+            implement_by: next_due.or_else(|| day(Policy::implement_by)),
             deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
-            applies_to: select(|_| true),
-            received: select(|office| is_valid(office.received.as_ref())),
-            confirmed: select(|office| is_valid(office.confirmed.as_ref())),
-            signed_off: select(|office| is_valid(office.signed_off.as_ref())),
-            overdue: select(|office| office.overdue),
+            applies_to: select(&|_| true),
+            received: select(&|office| {
+                evidence(office).is_some_and(|found| is_valid(found.received.as_ref()))
+            }),
+            confirmed: select(&|office| {
+                evidence(office).is_some_and(|found| is_valid(found.confirmed.as_ref()))
+            }),
+            signed_off: select(&|office| !owes(office) && signed_on(office).is_some()),
+            overdue: select(&|office| has_duty(office, DutyState::Overdue)),
+            open: select(&|office| has_duty(office, DutyState::Open)),
+            late: select(&|office| has_duty(office, DutyState::Late)),
+            missed: select(&|office| has_duty(office, DutyState::Missed)),
+            standings: members.iter().map(|(_, office)| office.standing).collect(),
+            signed_on: members.iter().map(|(_, office)| signed_on(office)).collect(),
+            flags: compliance.flags.len(),
+            conflicts: compliance.conflicts.len(),
         });
     }
 
-    fn index_of(&mut self, evidence: &OfficeEvidence) -> usize {
-        let OfficeEvidence { office, name, auditor, .. } = evidence;
+    fn index_of(&mut self, duties: &OfficeDuties) -> usize {
+        let OfficeDuties { office, name, auditor, .. } = duties;
         self.offices.iter().position(|known| known.office == *office).unwrap_or_else(|| {
             self.offices.push(OverviewOffice {
                 office: *office,
@@ -167,6 +228,12 @@ impl Overview {
             self.offices.len() - 1
         })
     }
+}
+
+fn owes(office: &OfficeDuties) -> bool {
+    [DutyState::Overdue, DutyState::Missed, DutyState::Open]
+        .into_iter()
+        .any(|state| has_duty(office, state))
 }
 
 fn is_valid(evidence: Option<&EvidenceView>) -> bool {

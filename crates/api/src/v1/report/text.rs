@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::{PolicyReport, ReportView};
+use fasti_core::command::{Compliance, DatedReport, PolicyReport, ReportView};
 
+use super::compliance::{duties, notable_offices, sign_offs};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, as_of_words, changes, clean, content, dated, day, erased, field_names, missing,
-    pending, proposals, rejections, signer, state, times, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, facts,
+    field_names, missing, pending, proposals, rejections, sections, signer, state, utc,
 };
 
 /// As wide as the narrowest terminal that people use.
@@ -18,23 +19,32 @@ const INDENT: &str = "            ";
 
 const NO_RECEIPT: &str = "RECEIPT NOT CONFIRMED";
 
-/// The report for the terminal.
+/// The report for the terminal, without standings and duties.
 pub fn text(report: &ReportView) -> String {
+    render(report, &[])
+}
+
+/// The report for the terminal.
+pub fn dated_text(report: &DatedReport) -> String {
+    render(&report.report, &report.compliance)
+}
+
+fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "Policies of network\n  {}", report.network);
     wrap(&mut out, "", &format!("as of {}", as_of_words(report)));
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
-    for policy in &report.policies {
+    for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
-        let title = format!("{}  {}  ({})", view.policy, content(policy, "title"), state(policy));
+        let title = format!("{}  {}  ({})", view.policy, content(section, "title"), state(policy));
         out.push('\n');
         wrap(&mut out, "", &title);
-        let (start, end) = (day(policy, "start"), day(policy, "end"));
+        let (start, end) = (day(section, "start"), day(section, "end"));
         if !start.is_empty() {
             let end = if end.is_empty() { String::new() } else { format!(" to {end}") };
             wrap(&mut out, "  when      ", &format!("{start}{end}"));
         }
-        for (label, phrase) in times(policy) {
+        for (label, phrase) in facts(section) {
             wrap(&mut out, &format!("  {label:10}"), &phrase);
         }
         for version in &view.approved {
@@ -70,8 +80,14 @@ pub fn text(report: &ReportView) -> String {
             let line = format!("by {} at {}: {fields}", signer(by), dated(by));
             wrap(&mut out, "  written   ", &line);
         }
+        for office in compliance.into_iter().flat_map(notable_offices) {
+            wrap(&mut out, "  office    ", &format!("{}: {}", office.name, office.standing));
+            for line in duties(office).into_iter().chain(sign_offs(office)) {
+                wrap(&mut out, INDENT, &line);
+            }
+        }
         holders(&mut out, policy);
-        versions(&mut out, policy);
+        versions(&mut out, section);
     }
     if report.policies.is_empty() {
         let _ = writeln!(out, "\n{NO_POLICY}");
@@ -112,9 +128,9 @@ fn holders(out: &mut String, policy: &PolicyReport) {
 }
 
 /// Newest first.
-fn versions(out: &mut String, policy: &PolicyReport) {
+fn versions(out: &mut String, Section { policy, compliance }: Section<'_>) {
     for version in policy.versions.iter().rev() {
-        wrap(out, "  version   ", &heading(version));
+        wrap(out, "  version   ", &heading(version, compliance));
         wrap(out, INDENT, &summary(version));
         for office in &version.offices {
             let received =

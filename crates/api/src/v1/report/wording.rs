@@ -1,16 +1,36 @@
 //! Phrases and values that the text, CSV and HTML reports share.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use fasti_core::command::{
-    AsOf, ErasedView, HolderView, Object, PolicyReport, RejectionView, ReportView, SignatureView,
+    AsOf, Compliance, ErasedView, HolderView, Object, PolicyReport, RejectionView, ReportView,
+    SignatureView,
 };
-use fasti_core::domain::describe_term;
-use fasti_core::policy::comparable;
+use fasti_core::policy::differences;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::schedule;
+use super::{compliance, schedule};
+
+/// A policy in a report.
+#[derive(Clone, Copy)]
+pub(super) struct Section<'a> {
+    pub(super) policy: &'a PolicyReport,
+    /// `None` in a bundle from release 0.1 or 0.2.
+    pub(super) compliance: Option<&'a Compliance>,
+}
+
+pub(super) fn sections<'a>(
+    report: &'a ReportView,
+    compliance: &'a [Option<Compliance>],
+) -> impl Iterator<Item = Section<'a>> {
+    let compliance = compliance.iter().map(Option::as_ref).chain(std::iter::repeat(None));
+    report
+        .policies
+        .iter()
+        .zip(compliance)
+        .map(|(policy, compliance)| Section { policy, compliance })
+}
 
 /// A time (milliseconds since 1970) in UTC.
 pub(super) fn utc(millis: i64) -> String {
@@ -49,27 +69,28 @@ pub(super) fn state(policy: &PolicyReport) -> String {
     words
 }
 
-/// What is reported of a policy: the version that was approved, or as it stands where none was.
-pub(super) fn content<'a>(policy: &'a PolicyReport, name: &str) -> &'a str {
-    let content = reported(policy);
+/// A string member of the reported content.
+pub(super) fn content<'a>(section: Section<'a>, name: &str) -> &'a str {
+    let content = reported(section);
     content.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
 /// The days of a policy: as its publisher said them.
-pub(super) fn day<'a>(policy: &'a PolicyReport, name: &str) -> &'a str {
-    let content = reported(policy);
+pub(super) fn day<'a>(section: Section<'a>, name: &str) -> &'a str {
+    let content = reported(section);
     let said = content.get("fasti:policy").and_then(|it| it.get(name)).and_then(Value::as_str);
     said.unwrap_or_default()
 }
 
-/// The approved content, or the working copy if none is approved.
-pub(super) fn reported(policy: &PolicyReport) -> &Object {
-    policy.policy.approved.first().map_or(&policy.policy.content, |approval| &approval.content)
+/// The terms on the report's day. An older bundle has only the approved content or the working copy.
+pub(super) fn reported(Section { policy, compliance }: Section<'_>) -> &Object {
+    let approved = policy.policy.approved.first().map(|approval| &approval.content);
+    compliance.map(|compliance| &compliance.content).or(approved).unwrap_or(&policy.policy.content)
 }
 
-/// The reported content's times, each with a label.
-pub(super) fn times(policy: &PolicyReport) -> Vec<(&'static str, String)> {
-    let content = reported(policy);
+/// The reported times, standing and terms, each with a label.
+pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
+    let content = reported(section);
     let labeled = [
         ("time", Vec::from_iter(schedule::event_time(content))),
         ("repeats", schedule::recurrence(content)),
@@ -78,7 +99,8 @@ pub(super) fn times(policy: &PolicyReport) -> Vec<(&'static str, String)> {
     ];
     let phrases =
         |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
-    labeled.into_iter().flat_map(phrases).collect()
+    let dated = section.compliance.into_iter().flat_map(compliance::facts);
+    labeled.into_iter().flat_map(phrases).chain(dated).collect()
 }
 
 /// The authors of the pending change.
@@ -104,8 +126,10 @@ fn field_name(path: &str) -> Option<&str> {
             | "fasti:calendar"
             | "fasti:policy/id"
             | "fasti:policy/type"
+            | "fasti:policy/request"
             | "fasti:name"
-    ) || path.starts_with("fasti:policy/verbatim/");
+    ) || path.starts_with("fasti:policy/verbatim/")
+        || path.ends_with("/fasti:request");
     (!is_form).then(|| name.unwrap_or(path))
 }
 
@@ -119,49 +143,10 @@ pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> String {
 
 /// What else the event says now than what was approved, field by field.
 pub(super) fn changes(policy: &PolicyReport) -> Vec<String> {
-    fn all(content: &Object) -> BTreeMap<String, &Value> {
-        let mut found = BTreeMap::new();
-        content.iter().for_each(|(name, value)| leaves(name, value, &mut found));
-        found
-    }
-    fn leaves<'a>(path: &str, value: &'a Value, found: &mut BTreeMap<String, &'a Value>) {
-        match value {
-            Value::Object(members) if !members.is_empty() => {
-                for (name, value) in members {
-                    let path =
-                        if path.is_empty() { name.clone() } else { format!("{path}/{name}") };
-                    leaves(&path, value, found);
-                }
-            }
-            leaf => drop(found.insert(path.to_owned(), leaf)),
-        }
-    }
     let view = &policy.policy;
     let Some(approved) = view.approved.first().filter(|_| view.changed) else { return Vec::new() };
-    let contents = [&approved.content, &view.content].map(comparable);
-    let [then, now] = contents.each_ref().map(all);
-    let said = |value: Option<&&Value>| match value {
-        Some(Value::String(text)) => text.clone(),
-        Some(value) => value.to_string(),
-        None => "nothing".into(),
-    };
-    let paths: BTreeSet<&String> = then.keys().chain(now.keys()).collect();
-    let mut differ: Vec<&String> =
-        paths.into_iter().filter(|path| then.get(*path) != now.get(*path)).collect();
-    if differ.iter().any(|path| field_name(path).is_some()) {
-        differ.retain(|path| field_name(path).is_some());
-    }
-    differ
-        .into_iter()
-        .map(|path| {
-            let name = field_name(path).unwrap_or(path);
-            format!(
-                "{name}: {} was approved, and it is now {}",
-                describe_term(&approved.content, path).unwrap_or_else(|| said(then.get(path))),
-                describe_term(&view.content, path).unwrap_or_else(|| said(now.get(path)))
-            )
-        })
-        .collect()
+    let describe = |(label, old, new)| format!("{label}: {old} was approved, and it is now {new}");
+    differences(&approved.content, &view.content).into_iter().map(describe).collect()
 }
 
 /// An office, and who of its people.

@@ -1,19 +1,18 @@
 //! `fasti policy`
 
-use std::collections::BTreeSet;
-
 use fasti_api::path_segment;
-use fasti_core::command::{Object, PolicyState, PolicyView, SignatureView};
-use fasti_core::domain::describe_term;
-use fasti_core::event::{Flat, Leaf, flatten};
-use fasti_core::policy::comparable;
+use fasti_core::command::{
+    DatedPolicy, PolicySettingsView, PolicyState, PolicyView, SignatureView, TermsView,
+};
+use fasti_core::policy::{Standing, differences};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use crate::args::{PolicyCall, PublishArgs, Switch};
+use crate::args::{ApprovalArgs, PolicyCall, PublishArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
-    Cell, GREEN, RED, YELLOW, card, cell, plain, pretty, signer, styled, table, time, word, written,
+    Cell, GREEN, RED, YELLOW, card, cell, pretty, signer, styled, table, time, warning, word,
+    written,
 };
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
@@ -34,14 +33,20 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         PolicyCall::Propose(args) => {
             say("propose", &args.policy, args.if_match.as_deref(), json!({}))
         }
-        PolicyCall::Approve { args, supersedes } => {
-            let body = json!({ "supersedes": supersedes });
-            say("approve", &args.policy, args.if_match.as_deref(), body)
-        }
+        PolicyCall::Approve { args, supersedes } => approve(client, &args, &supersedes, json),
         PolicyCall::Reject { args, reason } => {
             say("reject", &args.policy, args.if_match.as_deref(), json!({ "reason": reason }))
         }
         PolicyCall::Withdraw { policy } => say("withdraw", &policy, None, json!({})),
+        PolicyCall::Retract { policy } => say("retract", &policy, None, json!({})),
+        PolicyCall::Revoke { policy } => say("revoke", &policy, None, json!({})),
+        PolicyCall::Terms(args) => terms(client, args, json),
+        PolicyCall::TimeZone { zone } => {
+            settings(client, zone.map(|zone| json!({ "time_zone": zone.as_str() })), json)
+        }
+        PolicyCall::RequireApproval { on } => {
+            settings(client, on.map(|on| json!({ "require_approval": on == Switch::On })), json)
+        }
         PolicyCall::SignOff(args) => super::sign_off::sign_off(client, &args, json),
         PolicyCall::FourEyes { on } => {
             let on = on == Switch::On;
@@ -58,6 +63,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
 fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<String> {
     let mut payload = args.data.unwrap_or_default();
     payload.extend(args.terms.fields());
+    payload.extend(args.timeline.fields());
     payload.insert("policy_id".into(), json!(args.policy));
     let day = |day: Date| Value::from(day.to_string());
     let named = [
@@ -75,23 +81,89 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
     written(&answer, json)
 }
 
+fn approve(
+    client: &Client,
+    args: &ApprovalArgs,
+    supersedes: &[String],
+    json: bool,
+) -> anyhow::Result<String> {
+    let path = format!("/v1/policies/{}", path_segment(&args.policy));
+    let before: PolicyView = read(&client.get(&path)?)?;
+    let body = json!({ "supersedes": supersedes });
+    let (answer, _) =
+        client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(&body))?;
+    let approved: PolicyView = read(&answer)?;
+    let edits = since_proposal(&PolicyView { proposed: before.proposed, ..approved });
+    if json {
+        edits.iter().for_each(|edit| warning(&format!("edited since the proposal: {edit}")));
+    }
+    let mut text = shown(&answer, json)?;
+    if !json && !edits.is_empty() {
+        let facts = edits.into_iter().map(|edit| ("edited", styled(edit, YELLOW)));
+        text += &card("The approval includes edits made since the proposal", facts.collect());
+    }
+    Ok(text)
+}
+
+fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<String> {
+    let parameters = [
+        ("on", args.on.map(|day| day.to_string())),
+        ("office", args.office),
+        ("as_of", args.as_of.map(|moment| moment.as_str().to_owned()).filter(|text| text != "now")),
+    ];
+    let pair =
+        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", path_segment(&value?)));
+    let query = parameters.into_iter().filter_map(pair).collect::<Vec<_>>().join("&");
+    let answer =
+        client.get(&format!("/v1/policies/{}/terms?{query}", path_segment(&args.policy)))?;
+    if json {
+        return Ok(pretty(&answer));
+    }
+    let terms: TermsView = read(&answer)?;
+    Ok(card(&terms.policy, term_facts(&terms)))
+}
+
+fn settings(client: &Client, patch: Option<Value>, json: bool) -> anyhow::Result<String> {
+    const PATH: &str = "/v1/policy-settings";
+    let answer = match patch {
+        Some(patch) => client.ask("PATCH", PATH, None, Some(&patch))?.0,
+        None => client.get(PATH)?,
+    };
+    if json {
+        return Ok(pretty(&answer));
+    }
+    let PolicySettingsView { time_zone, today, require_approval, .. } = read(&answer)?;
+    let approval = if require_approval { "required" } else { "optional" };
+    let facts =
+        vec![("time zone", cell(time_zone)), ("today", cell(today)), ("approval", cell(approval))];
+    Ok(card("Policy settings", facts))
+}
+
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     let answer = client.get("/v1/policies")?;
     if json {
         return Ok(pretty(&answer));
     }
-    let policies: Vec<PolicyView> = read(&answer["policies"])?;
+    let policies: Vec<DatedPolicy> = read(&answer["policies"])?;
     if policies.is_empty() {
         return Ok(
             "no policies; publish one: fasti policy publish policy_start --policy ID --start DATE\n"
                 .into(),
         );
     }
-    let row = |policy: &PolicyView| {
+    let row = |DatedPolicy { policy, terms, .. }: &DatedPolicy| {
         let (by, when) = signatures(policy).into_iter().next().unwrap_or_default();
-        [cell(&policy.policy), state(policy), cell(&policy.title), cell(by), cell(when)]
+        let standing = terms.as_ref().map(|terms| terms.standing.to_string()).unwrap_or_default();
+        [
+            cell(&policy.policy),
+            state(policy),
+            cell(title(policy, terms.as_ref())),
+            cell(by),
+            cell(when),
+            cell(standing),
+        ]
     };
-    let names = ["POLICY", "STATE", "TITLE", "SIGNED BY", "SIGNED AT"];
+    let names = ["POLICY", "STATE", "TITLE", "SIGNED BY", "SIGNED AT", "STANDING"];
     Ok(table(names, policies.iter().map(row).collect()))
 }
 
@@ -99,13 +171,12 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(answer));
     }
-    let policy: PolicyView = read(answer)?;
+    let DatedPolicy { policy, terms, adopted, .. } = read(answer)?;
     let mut facts = vec![("state", state(&policy))];
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
     }
-    facts
-        .extend(terms(policy.approved.first().map_or(&policy.content, |version| &version.content)));
+    facts.extend(terms.iter().flat_map(term_facts));
     let user = |by: &SignatureView| {
         format!("{} at {}", signer(&by.name, by.person.as_deref()), time(by.time))
     };
@@ -115,17 +186,19 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     for rejection in &policy.rejected {
         facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
     }
-    if policy.changed {
-        for (field, was, is) in changes(&policy) {
-            facts.push(("changed", cell(format!("{field}: approved {was}, now {is}"))));
+    if let Some(base) = policy.approved.first().or(adopted.as_ref()).filter(|_| policy.changed) {
+        let verb = if policy.approved.is_empty() { "adopted" } else { "approved" };
+        for (field, old, new) in differences(&base.content, &policy.content) {
+            facts.push(("changed", cell(format!("{field}: {verb} {old}, now {new}"))));
         }
     }
+    facts.extend(since_proposal(&policy).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
     if let Some(by) = &policy.superseded_by {
         facts.push(("superseded by", cell(by)));
     }
     facts.push(("policy", cell(&policy.policy)));
     facts.push(("etag", cell(&policy.etag)));
-    Ok(card(&policy.title, facts))
+    Ok(card(title(&policy, terms.as_ref()), facts))
 }
 
 fn state(policy: &PolicyView) -> Cell {
@@ -155,36 +228,30 @@ fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
     by.map(|it| (signer(&it.name, it.person.as_deref()), time(it.time))).collect()
 }
 
-/// The days, audience, meeting and deadlines of one version.
-fn terms(content: &Object) -> Vec<(&'static str, Cell)> {
-    let Some(terms) = content.get("fasti:policy") else { return Vec::new() };
-    let members = [
-        ("first day", "start"),
-        ("last day", "end"),
-        ("offices", "offices"),
-        ("meeting", "meetings"),
-        ("sign off by", "implementBy"),
-    ];
-    let member = |(label, name): (&'static str, &str)| {
-        let text = describe_term(content, &format!("fasti:policy/{name}"));
-        Some((label, cell(text.or_else(|| terms.get(name).map(plain))?)))
-    };
-    let deadlines = terms["deadlines"].as_object().into_iter().flatten();
-    let deadlines =
-        deadlines.map(|(name, day)| ("deadline", cell(format!("{} {name}", plain(day)))));
-    members.into_iter().filter_map(member).chain(deadlines).collect()
+/// Today's title, or that of the working copy while a change is pending.
+fn title<'a>(policy: &'a PolicyView, terms: Option<&'a TermsView>) -> &'a str {
+    let today =
+        terms.filter(|_| !policy.changed).and_then(|terms| terms.payload.get("title")?.as_str());
+    today.unwrap_or(&policy.title)
 }
 
-/// The fields in which the working copy differs from the approved version, with both values.
-fn changes(policy: &PolicyView) -> Vec<(String, String, String)> {
-    let Some(approved) = policy.approved.first() else { return Vec::new() };
-    let [was, is] = [&approved.content, &policy.content]
-        .map(|content| (content, flatten(&comparable(content)).unwrap_or_default()));
-    let paths: BTreeSet<&String> = was.1.keys().chain(is.1.keys()).collect();
-    let differs = paths.into_iter().filter(|path| was.1.get(*path) != is.1.get(*path));
-    let value = |(content, fields): &(&Object, Flat), path: &str| {
-        describe_term(content, path)
-            .unwrap_or_else(|| plain(&fields.get(path).map_or(Value::Null, Leaf::to_json)))
-    };
-    differs.map(|path| (path.clone(), value(&was, path), value(&is, path))).collect()
+/// The standing, the fields and the timeline.
+fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
+    let TermsView { standing, office, on, fields, timeline, .. } = terms;
+    let style = if *standing == Standing::InForce { GREEN } else { YELLOW };
+    let mut facts = vec![("standing", styled(format!("{standing} at {office} on {on}"), style))];
+    facts.extend(fields.iter().map(|field| (field.label.as_str(), cell(&field.text))));
+    facts.extend(timeline.iter().map(|period| ("timeline", cell(period.to_string()))));
+    facts
+}
+
+/// The differences between the working copy and the proposal that is closest to it.
+fn since_proposal(policy: &PolicyView) -> Vec<String> {
+    let all =
+        policy.proposed.iter().map(|proposal| differences(&proposal.content, &policy.content));
+    let closest = all.min_by_key(Vec::len).unwrap_or_default();
+    closest
+        .into_iter()
+        .map(|(field, old, new)| format!("{field}: proposed {old}, now {new}"))
+        .collect()
 }

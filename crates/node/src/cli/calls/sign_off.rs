@@ -1,7 +1,7 @@
 //! `fasti policy sign-off`
 
 use fasti_api::path_segment;
-use fasti_core::command::SignOffView;
+use fasti_core::command::{AnsweredRequests, SignOffView};
 use serde_json::json;
 
 use crate::args::SignOffArgs;
@@ -10,15 +10,32 @@ use crate::cli::print::{card, cell, pretty, signer, time};
 
 pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}/sign-off", path_segment(&args.policy));
-    let body = json!({ "version": args.version, "note": args.note });
+    let (path, mut body) = match args.retract {
+        true => (format!("{path}/retract"), json!({ "note": args.note })),
+        false => (path, json!({ "version": args.version, "note": args.note })),
+    };
+    if !args.requests.is_empty() {
+        body["requests"] = json!(args.requests);
+    }
     let (answer, _) = client.ask("POST", &path, None, Some(&body))?;
     if json {
         return Ok(pretty(&answer));
     }
-    let SignOffView { policy, version, by, note, repeated, .. } = read(&answer)?;
+    let AnsweredRequests { sign_off, answered, open, .. } = read(&answer)?;
+    let SignOffView { policy, version, by, note, repeated, .. } = sign_off;
     let signed = format!("by {} at {}", signer(&by.name, by.person.as_deref()), time(by.time));
     let mut facts = vec![("version", cell(version)), ("signed", cell(signed))];
     facts.extend(note.map(|note| ("note", cell(note))));
+    if args.retract {
+        return Ok(card(&format!("This sign-off of {policy} is retracted"), facts));
+    }
+    for (label, requests) in [("answers", answered), ("still open", open)] {
+        facts.extend(
+            requests
+                .iter()
+                .map(|view| (label, cell(format!("request {}, due {}", view.request, view.due)))),
+        );
+    }
     let outcome =
         if repeated { "was already signed off; nothing changed" } else { "is signed off" };
     Ok(card(&format!("{policy} {outcome}"), facts))

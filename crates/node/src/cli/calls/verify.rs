@@ -5,7 +5,7 @@ use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use fasti_api::report_text;
+use fasti_api::dated_report_text;
 use fasti_core::NetworkId;
 use fasti_core::command::AsOf;
 use fasti_core::proof::{ReceiptProof, Verified};
@@ -62,7 +62,7 @@ fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::R
 
 /// For programs.
 fn facts(verified: &Verified) -> serde_json::Value {
-    let Verified { question, report, entries, left_out, rejected, deferred, .. } = verified;
+    let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     json!({
         "network": question.network,
         "made_by": { "office": question.office, "name": question.name, "version": question.program_version() },
@@ -70,14 +70,14 @@ fn facts(verified: &Verified) -> serde_json::Value {
         "left_out": left_out,
         "rejected": rejected,
         "deferred": deferred,
-        "report": report,
+        "report": verified.dated_report().to_json(),
         "not_proven": NOT_PROVEN,
     })
 }
 
 /// For people.
 fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
-    let Verified { question, report, entries, left_out, rejected, deferred, .. } = verified;
+    let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     let mut cells = vec![("network", cell(question.network.to_string()))];
     if args.network.is_none() {
         cells.push((
@@ -114,5 +114,7 @@ fn told(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         cells.push(("", cell(vouched)));
     }
     cells.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
-    print::card(&format!("{name} is valid"), cells) + "\n" + &report_text(report)
+    print::card(&format!("{name} is valid"), cells)
+        + "\n"
+        + &dated_report_text(&verified.dated_report())
 }

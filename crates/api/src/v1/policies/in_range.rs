@@ -1,0 +1,93 @@
+//! Lists the policies that are in force or scheduled in a range of days.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::Json;
+use fasti_core::command::{
+    AgendaQuery, DatedPolicy, PeriodView, PolicyRange, ReadPlan, ReadScope, Version,
+};
+use fasti_core::domain::Policy;
+use fasti_core::policy::Standing;
+use fasti_core::query::{Page, Reader};
+use fasti_core::{CommandError, Disk};
+use serde_json::json;
+
+use super::PolicyList;
+use crate::http::paging::Next;
+use crate::http::problem::Problem;
+use crate::http::response::Rendered;
+use crate::state::AppState;
+
+pub(super) async fn list(
+    app: &AppState,
+    range: AgendaQuery,
+    after: String,
+    limit: Option<usize>,
+) -> Result<Rendered<Json<PolicyList>>, Problem> {
+    let read = move |reader: Reader<'_>| {
+        let agenda = reader.agenda(&range, Version::Working)?;
+        let scheduled = agenda.events.into_iter().map(|view| view.uid).collect();
+        Ok::<_, Problem>((Arc::new(Filter { range, scheduled }), agenda.more))
+    };
+    let (filter, more) = app.handle.read(read).await?;
+    let scope = |after| {
+        ReadScope::Range(PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() })
+    };
+    let Some(limit) = limit else {
+        let body = app.handle.stream_policies(scope(after), move |plan, disk| {
+            Ok((filter.batch(plan, disk)?, json!({ "policies": [], "more": more })))
+        });
+        return Ok(Rendered::streamed(body.await?));
+    };
+    let (mut policies, mut next) = (Vec::new(), Some(after));
+    while let Some(after) = next.filter(|_| policies.len() <= limit) {
+        let filter = Arc::clone(&filter);
+        let batch = app
+            .handle
+            .read_planned(scope(after), move |plan, disk| filter.batch(plan, disk))
+            .await?;
+        policies.extend(batch.items);
+        next = batch.next;
+    }
+    let next = Next::at((policies.len() > limit).then(|| &policies[limit - 1].policy.uid));
+    policies.truncate(limit);
+    let list = PolicyList { policies, more: Some(more), next };
+    Ok(app.handle.aside(move || Rendered::new(Json(list))).await?)
+}
+
+struct Filter {
+    range: AgendaQuery,
+    /// The UIDs of the events whose working copy takes place in the range.
+    scheduled: BTreeSet<String>,
+}
+
+impl Filter {
+    fn batch(
+        &self,
+        plan: &ReadPlan,
+        disk: &Arc<dyn Disk>,
+    ) -> Result<Page<DatedPolicy>, CommandError> {
+        let (mut items, next) = plan.dated_policies(disk)?;
+        items.retain(|item| Policy::of(&item.policy.content).is_some() && self.matches(item));
+        Ok(Page { items, next })
+    }
+
+    fn matches(&self, item: &DatedPolicy) -> bool {
+        let periods = item.terms.iter().flat_map(|terms| &terms.timeline);
+        let standings: Vec<Standing> =
+            periods.filter(|period| self.overlaps(period)).map(|period| period.standing).collect();
+        // A working copy's dates reflect none of these.
+        let is_stopped = [Standing::Suspended, Standing::Superseded, Standing::Cancelled]
+            .iter()
+            .any(|standing| standings.contains(standing));
+        standings.contains(&Standing::InForce)
+            || self.scheduled.contains(&item.policy.uid) && !is_stopped
+    }
+
+    /// Local date-times sort as text.
+    fn overlaps(&self, period: &PeriodView) -> bool {
+        format!("{}T00:00:00", period.from) < self.range.to
+            && period.until.as_ref().is_none_or(|day| self.range.from < format!("{day}T24:00:00"))
+    }
+}

@@ -1,0 +1,90 @@
+//! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
+
+use fasti_core::command::{Compliance, DutyView, FlagView, OfficeDuties, SignOffRecord};
+use fasti_core::policy::DutyState;
+
+use super::wording::{dated, signer};
+
+/// The fields that have their own line or column, and the text, which can be many pages long.
+const NOT_LISTED: [&str; 6] =
+    ["title", "start_date", "end_date", "fasti:meeting", "fasti:deadlines", "description"];
+
+/// The phrases about the whole policy, each with a label.
+pub(super) fn facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
+    let Compliance { standing, day, time_zone, fields, conflicts, .. } = compliance;
+    let mut facts = vec![("standing", format!("{standing} on {day} ({time_zone})"))];
+    let fields = fields.iter().filter(|field| !NOT_LISTED.contains(&field.name.as_str()));
+    facts.extend(fields.map(|field| ("term", format!("{}: {}", field.label, field.text))));
+    facts.extend(timeline(compliance).into_iter().map(|period| ("timeline", period)));
+    facts.extend(flags(compliance).into_iter().map(|flag| ("review", flag)));
+    facts.extend(
+        conflicts
+            .iter()
+            .map(|field| ("conflict", format!("{field}: concurrent values await a decision"))),
+    );
+    facts
+}
+
+pub(super) fn timeline(compliance: &Compliance) -> Vec<String> {
+    compliance.timeline.iter().map(ToString::to_string).collect()
+}
+
+pub(super) fn flags(compliance: &Compliance) -> Vec<String> {
+    let describe = |FlagView { by, fields, concurrent, .. }: &FlagView| {
+        let reason = match concurrent {
+            true => "before it learned that approval is required",
+            false => "but neither created the policy nor approves policies",
+        };
+        format!("{} changed {} at {}, {reason}", signer(by), fields.join(", "), dated(by))
+    };
+    compliance.flags.iter().map(describe).collect()
+}
+
+pub(super) fn duties(office: &OfficeDuties) -> Vec<String> {
+    let describe = |DutyView { request, due, state, signed, .. }: &DutyView| {
+        let state = match state {
+            DutyState::Overdue | DutyState::Missed | DutyState::Late => {
+                state.to_string().to_uppercase()
+            }
+            _ => state.to_string(),
+        };
+        let signed = signed.as_ref().map(|day| format!(" ({day})")).unwrap_or_default();
+        format!("request {request}, due {due}: {state}{signed}")
+    };
+    office.duties.iter().map(describe).collect()
+}
+
+/// Each sign-off with the wording that it covers, and its retraction.
+pub(super) fn sign_offs(office: &OfficeDuties) -> Vec<String> {
+    let note = |note: &String| format!("with the note {note:?}");
+    let describe = |record: &SignOffRecord| {
+        let version = record.version.as_ref().map(|version| format!("version {version}"));
+        let parts = [
+            Some(format!("signed {}", version.as_deref().unwrap_or("an unlisted version"))),
+            (!record.requests.is_empty())
+                .then(|| format!("for request {}", record.requests.join(", "))),
+            Some(format!("by {} at {}", signer(&record.by), dated(&record.by))),
+            record.note.as_ref().map(note),
+            record
+                .retracted
+                .as_ref()
+                .map(|by| format!("and RETRACTED by {} at {}", signer(by), dated(by))),
+            record.retraction_note.as_ref().map(note),
+        ];
+        parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    };
+    office.sign_offs.iter().map(describe).collect()
+}
+
+/// The offices that have a duty or a sign-off, or whose standing differs from the policy's.
+pub(super) fn notable_offices(compliance: &Compliance) -> impl Iterator<Item = &OfficeDuties> {
+    compliance.offices.iter().filter(|office| {
+        office.standing != compliance.standing
+            || !office.duties.is_empty()
+            || !office.sign_offs.is_empty()
+    })
+}
+
+pub(super) fn has_duty(office: &OfficeDuties, state: DutyState) -> bool {
+    office.duties.iter().any(|duty| duty.state == state)
+}

@@ -1,0 +1,90 @@
+//! A policy's terms on a day, and the network's settings for policies.
+
+use axum::{Extension, Json};
+use fasti_core::command::{
+    AsOf, EditPolicySettings, PolicySettings, PolicySettingsView, ReadScope, TermsView,
+};
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::policies::POLICY;
+use super::report;
+use crate::guard::audit::{self, Did};
+use crate::http::extract::{Id, Query};
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TermsQuery {
+    /// The day. The default is today in the network's time zone, or the day of `as_of`.
+    #[schemars(example = &"2024-07-01")]
+    on: Option<String>,
+    /// An office's name or key. The default is this office.
+    office: Option<String>,
+    /// Answer as known then: the end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes.
+    as_of: Option<String>,
+}
+
+pub(crate) const TERMS: Doc =
+    Doc::new("readPolicyTerms", "Get the terms that bind an office on a day")
+        .details("Uses the adopted version, without changes that await approval.")
+        .path(POLICY)
+        .errors(&[404, 422]);
+
+pub(crate) async fn terms(
+    app: AppState,
+    Id(policy): Id,
+    Query(TermsQuery { on, office, as_of }): Query<TermsQuery>,
+) -> Result<Json<TermsView>, Problem> {
+    let parse = |text: String| {
+        let day = text.parse::<Date>().ok().filter(|_| text.len() == 10);
+        day.ok_or_else(|| {
+            Problem::malformed(format!("on is {text:?}, but must be a day such as 2024-04-01"))
+        })
+    };
+    let on = on.map(parse).transpose()?;
+    let as_of = as_of.as_deref().map_or(Ok(AsOf::Now), report::as_of)?;
+    let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
+        plan.terms(disk, on, office.as_deref(), as_of)
+    });
+    Ok(Json(reading.await?))
+}
+
+pub(crate) const SETTINGS: Doc =
+    Doc::new("readPolicySettings", "Get the network's time zone and whether approval is required");
+
+pub(crate) async fn settings(app: AppState) -> Result<Json<PolicySettingsView>, Problem> {
+    Ok(Json(app.handle.ask(PolicySettings {}).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EditPolicySettingsBody {
+    /// The IANA time zone in which policies' days begin.
+    time_zone: Option<String>,
+    /// Whether every later policy edit awaits approval.
+    require_approval: Option<bool>,
+}
+
+pub(crate) const EDIT_SETTINGS: Doc =
+    Doc::new("editPolicySettings", "Set the network's time zone or require approval")
+        .details(
+            "Requires an admin's node and feature level 3. An omitted setting keeps its value.",
+        )
+        .errors(&[409, 422]);
+
+pub(crate) async fn edit_settings(
+    app: AppState,
+    JsonBody(body): JsonBody<EditPolicySettingsBody>,
+) -> Result<(Extension<Did>, Json<PolicySettingsView>), Problem> {
+    let EditPolicySettingsBody { time_zone, require_approval } = body;
+    let settings = app.handle.ask(EditPolicySettings { time_zone, require_approval }).await?;
+    let approval = if settings.require_approval { "required" } else { "optional" };
+    let done =
+        format!("set the policy settings: time zone {}, approval {approval}", settings.time_zone);
+    Ok((audit::did(done), Json(settings)))
+}

@@ -1,0 +1,283 @@
+//! Dated terms, sign-off requests, drafts and required approval over HTTP.
+
+use data_encoding::BASE64;
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use crate::common::{self, Got};
+
+fn start() -> TestNode {
+    let node = TestNode::start();
+    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
+    send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    node
+}
+
+#[track_caller]
+fn send(node: &TestNode, request: &str, body: &Value) -> Got {
+    let body = if body.is_null() { String::new() } else { body.to_string() };
+    let got = common::json(node, request, &body);
+    assert!(got.status < 300, "{request}: {}", got.text);
+    got
+}
+
+#[track_caller]
+fn get(node: &TestNode, path: &str) -> Got {
+    send(node, &format!("GET {path}"), &Value::Null)
+}
+
+#[track_caller]
+fn decide(node: &TestNode, path: &str) -> Value {
+    send(node, &format!("POST /v1/policies/{path}"), &Value::Null).json()
+}
+
+#[track_caller]
+fn publish(node: &TestNode, id: &str, mut payload: Value) -> Value {
+    let kind = if payload["start_date"].is_null() { "policy_update" } else { "policy_start" };
+    payload["policy_id"] = json!(id);
+    send(node, "POST /v1/publish", &json!({ "type": kind, "payload": payload })).json()
+}
+
+/// Returns the user's `Authorization` header.
+fn add_user(node: &TestNode, role: &str) -> String {
+    let user = send(node, "POST /v1/users", &json!({ "name": role, "role": role })).json();
+    let credentials = format!("{role}:{}", user["password"].as_str().unwrap());
+    format!("Basic {}", BASE64.encode(credentials.as_bytes()))
+}
+
+fn column(list: &Value, name: &str) -> Value {
+    list.as_array().unwrap().iter().map(|item| item[name].clone()).collect()
+}
+
+#[track_caller]
+fn assert_reported(node: &TestNode, phrases: &[&str]) {
+    for format in ["text", "html", "csv"] {
+        let text = get(node, &format!("/v1/report?format={format}")).text;
+        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        for phrase in phrases {
+            assert!(words.contains(phrase), "{phrase:?} is not in {text}");
+        }
+    }
+}
+
+#[test]
+fn terms_depend_on_the_day_the_office_and_the_known_entries() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
+    let heads: Vec<String> =
+        serde_json::from_value(get(&node, "/v1/report").json()["heads"].take()).unwrap();
+    publish(&node, "A", json!({ "fasti:from": "2021-01-01", "limit": 75, "title": "Meals" }));
+    publish(&node, "A", json!({ "fasti:from": "2090-01-01", "fasti:suspended": ["Boston"] }));
+    for (query, standing, limit) in [
+        ("on=2019-12-31", "upcoming", 50),
+        ("on=2020-12-31", "in_force", 50),
+        ("", "in_force", 75),
+        ("on=2090-01-01", "in_force", 75),
+        ("on=2090-01-01&office=Boston", "suspended", 75),
+        (&format!("on=2021-01-01&as_of={}", heads.join(",")), "in_force", 50),
+    ] {
+        let terms = get(&node, &format!("/v1/policies/A/terms?{query}")).json();
+        assert_eq!(
+            json!([terms["standing"], terms["payload"]["limit"]]),
+            json!([standing, limit]),
+            "{query}"
+        );
+    }
+    let today = get(&node, "/v1/policies/A/terms").json();
+    assert_eq!(get(&node, "/v1/policies/A").json()["terms"]["payload"], today["payload"]);
+    assert_eq!(get(&node, "/v1/report/overview").json()["policies"][0]["title"], "Meals");
+    assert_reported(&node, &["2020-01-01 to 2020-12-31: in force", "limit: 75"]);
+    for (path, status, word) in [
+        ("A/terms?on=2021-02-30", 400, "2021-02-30"),
+        ("A/terms?on=2021-02-03T10:00", 400, "a day"),
+        ("A/terms?office=Bostn", 422, "Bostn"),
+        ("B/terms", 404, "B"),
+    ] {
+        let got = common::json(&node, &format!("GET /v1/policies/{path}"), "");
+        assert!(got.status == status && got.text.contains(word), "{path}: {}", got.text);
+    }
+}
+
+#[test]
+fn a_range_lists_the_policies_in_force_on_its_days() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "end_date": "2095-12-31" }));
+    publish(&node, "B", json!({ "start_date": "2090-01-01" }));
+    publish(&node, "B", json!({ "fasti:from": "2091-01-01", "fasti:suspended": true }));
+    publish(&node, "C", json!({ "start_date": "2021-01-01" }));
+    decide(&node, "A/approve");
+    send(&node, "POST /v1/policies/B/approve", &json!({ "supersedes": ["A"] }));
+    for (from, to, expected) in [
+        ("2019-01-01", "2019-12-31", json!([])),
+        ("2089-12-31", "2089-12-31", json!(["A", "C"])),
+        ("2089-12-31T23:00:00", "2090-01-01T01:00:00", json!(["A", "B", "C"])),
+        ("2090-01-01", "2090-12-31", json!(["B", "C"])),
+        ("2091-01-01", "2091-01-01", json!(["A", "C"])),
+        ("2096-01-01", "2096-01-01", json!(["C"])),
+    ] {
+        let list = get(&node, &format!("/v1/policies?from={from}&to={to}")).json();
+        assert_eq!(column(&list["policies"], "policy"), expected, "{from}");
+    }
+    assert_eq!(get(&node, "/v1/report?format=text").text.matches("(in effect)").count(), 2);
+}
+
+#[test]
+fn reports_show_late_retracted_and_missed_sign_offs() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01" }));
+    publish(
+        &node,
+        "A",
+        json!({ "fasti:from": "2090-01-01", "limit": 75, "fasti:implement_by": "2089-12-01" }),
+    );
+    let signed = decide(&node, "A/sign-off");
+    assert_eq!(column(&signed["answered"], "request"), json!(["original"]));
+    assert_eq!(column(&signed["open"], "request"), json!(["2090-01-01"]));
+    let name = signed["by"]["name"].as_str().unwrap();
+    let metrics = (0..100)
+        .map(|_| get(&node, "/metrics").text)
+        .find(|text| text.contains("policies_overdue"))
+        .unwrap();
+    for (office, count) in [(name, 0), ("Boston", 1)] {
+        assert!(
+            metrics.contains(&format!("fasti_policies_overdue{{office=\"{office}\"}} {count}\n")),
+            "{metrics}"
+        );
+    }
+    let counts = || {
+        let page = get(&node, "/v1/report/overview").json();
+        ["signed_off", "late", "open", "overdue", "missed"]
+            .map(|list| page["policies"][0][list].as_array().unwrap().len())
+    };
+    assert_eq!(counts(), [0, 1, 2, 1, 0]);
+    let unknown =
+        common::json(&node, "POST /v1/policies/A/sign-off", r#"{"requests": ["2091-01-01"]}"#);
+    unknown.assert_problem(422, "invalid", "2090-01-01");
+    send(&node, "POST /v1/policies/A/sign-off", &json!({ "requests": ["2090-01-01"] }));
+    publish(&node, "A", json!({ "title": "Meals" }));
+    assert_eq!(counts(), [1, 1, 1, 1, 0]);
+    send(&node, "POST /v1/policies/A/sign-off/retract", &json!({ "note": "Too early" }));
+    assert_eq!(counts(), [0, 1, 2, 1, 0]);
+    publish(&node, "A", json!({ "end_date": "2020-12-31" }));
+    assert_eq!(counts(), [1, 1, 0, 0, 1]);
+    let wording = format!("signed version {}", signed["version"].as_str().unwrap());
+    assert_reported(&node, &["LATE", "MISSED", "RETRACTED", "Too early", &wording]);
+    assert_eq!(get(&node, "/v1/report").json()["policies"][0]["compliance"]["standing"], "ended");
+}
+
+#[test]
+fn reports_show_flags_and_open_conflicts() {
+    let node = TestNode::start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01" }));
+    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
+    let mut boston = node.boston();
+    publish(&node, "A", json!({ "title": "Meals" }));
+    boston.patch("policy-A", &json!({ "title": "Food", "fasti:policy": { "end": "2020-12-31" } }));
+    let page = get(&node, "/v1/report/overview").json();
+    assert_eq!(
+        json!([page["policies"][0]["flags"], page["policies"][0]["conflicts"]]),
+        json!([1, 1])
+    );
+    assert_reported(&node, &["Boston changed Last day", "Title"]);
+}
+
+#[test]
+fn required_approval_keeps_the_terms_until_an_approver_decides() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
+    let is_recommended = || get(&node, "/v1/doctor").text.contains("require-approval on");
+    assert!(is_recommended());
+    common::json(&node, "PATCH /v1/policy-settings", r#"{"time_zone": "Mars"}"#)
+        .assert_problem(422, "invalid", "Mars");
+    send(&node, "PATCH /v1/policy-settings", &json!({ "require_approval": true }));
+    assert!(!is_recommended());
+    assert_eq!(publish(&node, "A", json!({ "limit": 75, "title": "Meals" }))["pending"], true);
+    assert_eq!(get(&node, "/v1/report/overview").json()["policies"][0]["title"], "A");
+    for (action, standing, limit) in
+        [("retract", "in_force", 50), ("approve", "in_force", 75), ("revoke", "cancelled", 75)]
+    {
+        let terms = &decide(&node, &format!("A/{action}"))["terms"];
+        assert_eq!(
+            json!([terms["standing"], terms["payload"]["limit"]]),
+            json!([standing, limit]),
+            "{action}"
+        );
+    }
+    assert_eq!(get(&node, "/v1/policies/A/terms?on=2021-01-01").json()["standing"], "in_force");
+}
+
+#[test]
+fn readers_see_a_draft_only_after_its_approval() {
+    let node = start();
+    let [reader, editor] = ["reader", "editor"].map(|role| add_user(&node, role));
+    let read = |user: &str, path: &str| {
+        common::send(&node, &format!("GET /v1/{path}"), &[("authorization", user)], "")
+    };
+    let draft = json!({ "start_date": "2090-01-01", "fasti:deadlines": { "Notices": "2090-01-02" }, "fasti:review": "draft" });
+    publish(&node, "LAYOFFS", draft);
+    decide(&node, "LAYOFFS/propose");
+    let lists = [
+        "events",
+        "events?from=2090-01-01&to=2090-01-03&expand=true",
+        "search?words=layoffs",
+        "changes",
+        "policies",
+        "policies?proposed=true",
+        "policies?from=2090-01-01&to=2090-01-03",
+    ];
+    let items = [
+        "events/policy-LAYOFFS",
+        "events/policy-LAYOFFS/history",
+        "policies/LAYOFFS",
+        "policies/LAYOFFS/terms",
+    ];
+    for path in lists.iter().chain(&["report", "report/overview", "conflicts", "deliveries"]) {
+        let got = read(&reader, path);
+        assert!(got.status == 200 && !got.text.contains("LAYOFFS"), "{path}: {}", got.text);
+    }
+    let reports = [
+        "report?policy=LAYOFFS",
+        "report?policy=LAYOFFS&format=bundle",
+        "report?policy=LAYOFFS&format=receipts",
+        "status?policy=LAYOFFS",
+    ];
+    for path in items.iter().chain(&reports) {
+        assert_eq!(read(&reader, path).status, 404, "{path}");
+    }
+    read(&reader, "report?format=bundle").assert_problem(403, "editor-only", "draft");
+    let assert_visible = |user: &str| {
+        lists.iter().for_each(|path| {
+            assert!(
+                read(user, path).text.contains("LAYOFFS")
+                    || user == reader && path.contains("proposed"),
+                "{path}"
+            )
+        });
+        items.iter().for_each(|path| assert_eq!(read(user, path).status, 200, "{path}"));
+    };
+    assert_visible(&editor);
+    decide(&node, "LAYOFFS/approve");
+    assert_visible(&reader);
+}
+
+/// Without TRANSP, an event is opaque (RFC 5545, section 3.8.2.7).
+#[test]
+fn a_policy_is_transparent_and_saving_it_changes_nothing() {
+    const PATH: &str = "/dav/calendars/policies/policy-A.ics";
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2090-01-01", "end_date": "2090-12-31" }));
+    decide(&node, "A/approve");
+    let user = add_user(&node, "editor");
+    let headers = [("authorization", &*user), ("content-type", "text/calendar")];
+    let text = common::send(&node, &format!("GET {PATH}"), &headers, "").text;
+    assert!(text.contains("TRANSP:TRANSPARENT\r\n"), "{text}");
+    // An app can still have the copy that an earlier release sent.
+    for copy in [text.clone(), text.replace("TRANSP:TRANSPARENT\r\n", "")] {
+        assert!(common::send(&node, &format!("PUT {PATH}"), &headers, &copy).status < 300);
+        assert_eq!(get(&node, "/v1/policies/A").json()["changed"], false);
+    }
+    let query = r#"<free-busy-query xmlns="urn:ietf:params:xml:ns:caldav"><time-range start="20900301T000000Z" end="20900302T000000Z"/></free-busy-query>"#;
+    let headers = [headers[0], ("content-type", "application/xml"), ("depth", "1")];
+    let busy = common::send(&node, "REPORT /dav/calendars/policies/", &headers, query).text;
+    assert!(busy.contains("BEGIN:VFREEBUSY") && !busy.contains("\nFREEBUSY"), "{busy}");
+}

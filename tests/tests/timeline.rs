@@ -1,0 +1,170 @@
+//! Policy timelines through the command line, on real nodes.
+#![allow(clippy::unwrap_used)]
+
+use std::fs;
+use std::process::Command;
+use std::sync::mpsc;
+use std::time::Duration;
+
+use axum::{Json, Router, routing};
+use fasti_tests::{Cluster, Node, fasti, refuses, says, tests_dir};
+use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
+use serde_json::{Value, json};
+
+use crate::publish_subscribe::{code_blocks, isolated};
+
+/// Runs a command whose arguments contain no spaces.
+#[track_caller]
+fn run(node: &Node, command: &str) -> String {
+    says(node.dir(), &command.split(' ').collect::<Vec<_>>())
+}
+
+#[track_caller]
+fn assert_prints(node: &Node, command: &str, phrase: &str) {
+    let text = run(node, command);
+    assert!(text.contains(phrase), "{command}: {phrase:?} is not in {text}");
+}
+
+/// The weekly thresholds that are in force at an office on four days of the manual's example.
+fn thresholds(node: &Node, office: &str) -> Value {
+    let on = |day| {
+        ["OT-2019", "OT-2024"]
+            .map(|id| run(node, &format!("policy terms {id} --on {day} --office {office} --json")))
+    };
+    (["2024-06-30", "2024-07-01", "2024-11-15", "2025-01-01"].into_iter().flat_map(on))
+        .map(|text| serde_json::from_str::<Value>(&text).unwrap())
+        .filter(|terms| terms["standing"] == "in_force")
+        .map(|terms| terms["payload"]["weekly"].clone())
+        .collect()
+}
+
+#[test]
+fn the_overtime_example_gives_the_documented_thresholds() {
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let (ohio, texas) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let page = fs::read_to_string(tests_dir().join("../docs/timelines.md")).unwrap();
+    let steps =
+        [("Ohio", [684, 844, 844, 1128]), ("Texas", [684; 4]), ("Ohio", [684, 844, 684, 684])];
+    for (step, (office, expected)) in steps.into_iter().enumerate() {
+        let script = format!(
+            "fasti() {{ \"$0\" --dir \"$DIR\" \"$@\"; }}\n{}",
+            code_blocks(&page, "sh")[step]
+        );
+        let output = isolated(&mut Command::new("bash"))
+            .args(["-ec", &script, env!("CARGO_BIN_EXE_fasti")])
+            .env("DIR", ohio.dir())
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        cluster.wait_until_equal().unwrap();
+        assert_eq!(thresholds(texas, office), json!(expected), "step {step}");
+    }
+    for line in code_blocks(&page, "text")[0].lines() {
+        assert_prints(ohio, "policy show OT-2024", line.trim_start_matches("timeline").trim());
+    }
+    assert_prints(ohio, "policy list", "suspended");
+    refuses(ohio.dir(), &["policy", "terms", "OT-2024", "--office", "Utah"], "Utah");
+    let bundle = cluster.root().join("report.fasti");
+    fs::write(&bundle, texas.api().bytes("/v1/report?policy=OT-2019&format=bundle").unwrap())
+        .unwrap();
+    let verified = says(ohio.dir(), &["report", "verify", bundle.to_str().unwrap()]);
+    assert!(verified.contains("standing  in force on"), "{verified}");
+}
+
+#[test]
+fn commands_take_a_policy_from_draft_to_revocation() {
+    let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
+    let node = &cluster.nodes[0];
+    let update =
+        |options: &str| run(node, &format!("policy publish policy_update --policy A {options}"));
+    run(node, "policy four-eyes off");
+    run(node, "policy time-zone America/Denver");
+    assert_prints(node, "policy time-zone", "America/Denver");
+    run(
+        node,
+        "policy publish policy_start --policy A --start 2020-01-01 --title Meels --implement-by 2020-02-01 --draft",
+    );
+    assert_prints(node, "policy terms A", "draft at Ohio");
+    run(node, "policy propose A");
+    update("--title Meals");
+    run(node, "event edit policy-A locations/1/name=Canteen");
+    let approved = run(node, "policy approve A");
+    assert!(
+        approved.contains("proposed Meels, now Meals") && approved.contains("now Canteen"),
+        "{approved}"
+    );
+    assert_prints(node, "policy sign-off A --request original", "due 2020-02-01");
+    assert_prints(node, "policy sign-off A --retract --note Mistake", "is retracted");
+    assert_prints(node, "report", "OVERDUE");
+
+    update("--from 2090-01-01 --suspend --propose");
+    assert_prints(node, "policy retract A", "in force at Ohio");
+    update("--from 2091-01-01 --resume");
+    assert_prints(node, "policy approve A", "2090-01-01 to 2090-12-31: suspended");
+    update(
+        "--remove-amendment 2091-01-01 --meeting FREQ=WEEKLY;BYDAY=MO --meeting-time 09:00 --meeting-zone Etc/UTC",
+    );
+    update("--move-meeting 2027-03-08=2027-03-09T10:00");
+    assert_prints(node, "policy approve A", "from 2090-01-01: suspended");
+    let week = node
+        .api()
+        .get("/v1/events?from=2027-03-08&to=2027-03-14&expand=true&version=effective")
+        .unwrap();
+    assert!(
+        week["occurrences"].to_string().contains("\"start\":\"2027-03-09T10:00:00\""),
+        "{week}"
+    );
+    assert_prints(node, "policy require-approval on", "required");
+    assert_prints(node, "policy revoke A --json", "\"standing\": \"cancelled\"");
+}
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn an_amendment_arrives_although_the_node_was_off_on_its_day() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let address = listener.local_addr().unwrap();
+    let (sender, bodies) = mpsc::channel();
+    let receive = move |Json(body): Json<Value>| async move { drop(sender.send(body)) };
+    runtime.spawn(
+        axum::serve(listener, Router::new().route("/", routing::post(receive))).into_future(),
+    );
+    let next = || bodies.recv_timeout(Duration::from_secs(60)).unwrap();
+
+    let mut cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let [ohio, texas] = &mut cluster.nodes[..] else { unreachable!() };
+    run(
+        texas,
+        &format!(
+            "system add Payroll http://{address}/ --kind webhook --format plain --option effective=true"
+        ),
+    );
+    run(
+        ohio,
+        r#"policy publish policy_start --policy OT --start 2024-07-01 --data {"weekly":844}"#,
+    );
+    assert_eq!(next().get("amendments"), None);
+    let day = (TimeZone::UTC.to_datetime(Timestamp::now()).date() + 3.days()).to_string();
+    run(
+        ohio,
+        &format!(
+            r#"policy publish policy_update --policy OT --from {day} --data {{"weekly":1128}}"#
+        ),
+    );
+    let announced = next();
+    assert_eq!(announced["payload"]["weekly"], 844);
+    assert_eq!(announced["amendments"], json!({ day: { "weekly": 1128 } }));
+
+    ohio.stop().unwrap();
+    texas.stop().unwrap();
+    let later = fasti()
+        .with_env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+        .with_env("FAKETIME", "+5d")
+        .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    texas.upgrade_to(&later);
+    texas.start().unwrap();
+    // A delivery can be repeated after a restart.
+    let arrived = std::iter::repeat_with(next).find(|body| body["id"] != announced["id"]).unwrap();
+    assert_eq!(arrived["payload"]["weekly"], 1128);
+    assert_eq!(texas.api().get("/v1/policies/OT/terms").unwrap()["payload"]["weekly"], 1128);
+}
