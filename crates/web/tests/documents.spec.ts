@@ -87,8 +87,9 @@ test('an HTML document is saved as a file, and never shown as a page', async ({ 
   await expect(core.button('Remove: form.html')).toBeVisible();
   await core.button('Save and request approval').click();
   await core.doItNow();
-  const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').click()]);
+  const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').first().click()]);
   expect(readFileSync(await download.path())).toEqual(html);
+  expect(await core.get('/v1/events/policy-FORM?version=effective'), 'the document awaits approval').not.toHaveProperty('links');
 
   // Its address also downloads when it is opened in a tab.
   const again = page.waitForEvent('download');

@@ -29,7 +29,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await denver.post('/v1/policies/SAFE/sign-off', {});
   await core.go('policies');
   await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Boston', 'Core', 'Denver']);
-  await expect(cells(/Safety/)).toHaveText(['Overdue Received', 'Overdue Received', 'Signed off Confirmed by integrations']);
+  await expect(cells(/Safety/)).toHaveText(['Overdue Received', 'Overdue Received', 'Signed off late Confirmed by integrations']);
 
   await Promise.all([core.cut(boston), denver.cut(boston)]);
   await core.post('/v1/publish', publication('PARK', { title: '=Parks, "new"', start_date: dayFromToday(20), 'fasti:offices': ['Boston', 'Core'] }));
@@ -43,7 +43,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await core.button('Export CSV').click();
   expect(readFileSync(await (await download).path(), 'utf8').split('\r\n')).toEqual([
     '\uFEFF"Number","Title","Status","Effective date","End date","Sign-off due","Boston","Core","Denver"',
-    `"PARK","'=Parks, ""new""","Pending approval","${dayFromToday(20)}","","","No receipt","Received","Does not apply"`,
+    `"PARK","'=Parks, ""new""","Draft, Pending approval","${dayFromToday(20)}","","","No receipt","Received","Does not apply"`,
     '',
   ]);
   await tile('Overdue').click();
@@ -94,7 +94,7 @@ test('5,000 policies and 40 offices are searched, paged and printed', async () =
       const late = number % 80 === 0 ? [number % 7] : [];
       const dates = { start: dayFromToday(-20), end: null, implement_by: dayFromToday(-5), deadlines: {} };
       const progress = { applies_to: all, received: all.filter((office) => office !== number % 900), confirmed: [], signed_off: all.filter((office) => !late.includes(office) && office !== number % 900), overdue: late };
-      return { policy: `P-${number}`, title: `Policy ${number}`, state: 'approved', changed: false, disputed: false, canceled: false, ...dates, ...progress };
+      return { policy: `P-${number}`, title: `Policy ${number}`, state: 'approved', standing: 'in_force', changed: false, disputed: false, canceled: false, ...dates, ...progress };
     });
     return route.fulfill({ json: { offices, policies, next: first < 4500 ? String(first + 500) : null } });
   });

@@ -2,6 +2,7 @@
 
 import { expect, test, type Locator } from '@playwright/test';
 import { lineTo } from './line';
+import { look } from './look';
 import { Office, at, dayFromToday, event, nodes } from './office';
 
 /** March 3, 2031 is a Monday. */
@@ -372,6 +373,7 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await core.patch('policy-POOL', { title: 'Pools' });
   await core.post('/v1/policies/POOL/propose', {});
   await expect(changesAt(core)).toContainText('Pools');
+  await expect(core.page.getByRole('button', { name: /^Withdraw/ })).toHaveText(['Withdraw request', 'Withdraw policy']);
   await button(core, 'Withdraw request').click();
   await core.doItNow();
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
@@ -388,14 +390,14 @@ test('an office signs off, and the report lists evidence by version and office',
   await policyAt(denver, 'SAFETY').toMatchObject({ state: 'approved' });
   await denver.go('policies/SAFETY');
   const card = denver.page.getByRole('region', { name: 'Sign-off' });
-  await expect(card).toContainText(/0 of 3 · Due May 1, 2024\s*Overdue Boston, Core, Denver/);
+  await expect(card).toContainText(/0 of 3\s*Overdue Boston, Core, Denver.*Due May 1, 2024/);
   await card.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
   await denver.doItNow();
-  await expect(card).toContainText(/1 of 3.*✓ Denver signed off/);
+  await expect(card).toContainText(/1 of 3.*Signed off late Denver.*✓ Denver signed off/);
   await expect(button(denver, 'Sign off')).toBeHidden();
 
-  await publish('SAFETY', { title: 'Safety, revised', 'fasti:offices': ['Denver'] });
+  await publish('SAFETY', { title: 'Safety, revised', 'fasti:offices': ['Denver'], 'fasti:implement_by': '2024-06-01' });
   await core.approve('SAFETY');
   await expect(button(denver, 'Sign off')).toBeVisible();
   await core.go('policies/SAFETY');
@@ -410,6 +412,63 @@ test('an office signs off, and the report lists evidence by version and office',
   await expect(cells(/: SAFETY/, 'Core')).toHaveText([TIME, /no record/, /no record/]);
   const proof = await core.api.get((await core.page.getByRole('link', { name: 'Proof of receipt' }).getAttribute('href'))!);
   expect([proof.status(), proof.headers()['content-type']]).toEqual([200, 'application/octet-stream']);
+});
+
+test('the page, the form and the table follow amendments and stays', async () => {
+  const { page } = denver;
+  const update = (fields: object) => core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'WAGE', ...fields } });
+  const termsOn = async (day: string) => (await core.get(`/v1/policies/WAGE/terms?on=${day}`)).payload;
+  const save = async () => {
+    await button(denver, 'Save and request approval').click();
+    await denver.doItNow();
+    await policyAt(core, 'WAGE').toMatchObject({ changed: true });
+  };
+  const approve = async () => {
+    await core.approve('WAGE');
+    await expect(changesAt(denver)).toBeHidden();
+  };
+  await publish('WAGE', { title: 'Overtime', start_date: '2020-01-01', end_date: '', description: 'Old rule.', weekly: 684, 'fasti:meeting': MEETING });
+  await update({ 'fasti:from': '2024-07-01', description: 'New rul.', weekly: 844, 'fasti:implement_by': '2024-06-20' });
+  await update({ 'fasti:from': '2090-01-01', weekly: 1128 });
+  await policyAt(denver, 'WAGE').toMatchObject({ terms: { timeline: [{}, {}, {}] } });
+  await denver.go('policies/WAGE');
+  await expect(detail(denver, 'Weekly')).toHaveText('844');
+  const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
+  await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Weekly: 1128/]);
+  await button(denver, 'Sign off').click();
+  await denver.doItNow();
+
+  // A correction awaits approval, changes only the current period, and keeps the sign-off.
+  await button(denver, 'Propose a change').click();
+  await expect(page.getByLabel('Text', { exact: true })).toHaveValue('New rul.');
+  await page.getByLabel('Text', { exact: true }).fill('New rule.');
+  await save();
+  await expect(changesAt(denver).locator('del, ins')).toHaveText(['rul', 'rule']);
+  expect(await termsOn('2024-07-01')).toMatchObject({ description: 'New rul.' });
+  await approve();
+  expect([await termsOn('2024-06-30'), await termsOn('2024-07-01')]).toMatchObject([{ description: 'Old rule.' }, { description: 'New rule.' }]);
+
+  const { today } = await core.get('/v1/policy-settings');
+  await button(denver, 'Propose a change').click();
+  await page.getByLabel('Start time').fill('10:00');
+  await expect(page.getByLabel('Changes apply from')).toHaveValue(today);
+  await save();
+  await expect(changesAt(denver)).toContainText(/From \w+ \d+, \d+: Recurring meeting\s+Mondays, 10 to 11.AM Mountain Time/);
+  await look(page, 'policy-timeline', true);
+  await approve();
+  expect([await termsOn('2024-07-01'), await termsOn(today)]).toMatchObject([{ 'fasti:meeting': { time: '09:00' } }, { 'fasti:meeting': { time: '10:00' } }]);
+
+  await update({ 'fasti:suspended': ['Boston'] });
+  await approve();
+  await core.go('policies');
+  const cells = core.page.getByRole('row', { name: /Overtime In effect/ }).getByRole('cell');
+  await expect(cells).toHaveText([/^Missed.*Suspended/, /^Overdue/, /^Signed off late/]);
+  await button(denver, 'Retract sign-off').click();
+  await denver.doItNow();
+  await expect(cells.last()).toHaveText(/^Overdue/);
+  await core.go('report/now/WAGE');
+  await expect(core.page.getByRole('article')).toContainText('Retracted by Denver');
+  await look(core.page, 'report-timeline');
 });
 
 // Last, because it removes Boston from the network.

@@ -4,8 +4,7 @@ import { directory } from '../lib/directory.svelte';
 import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay } from '../lib/time';
-import type { Agenda, ApprovalStatus, CalendarEvent } from '../lib/types';
-import { appliesHere } from '../policies/audience';
+import type { Agenda, ApprovalStatus, CalendarEvent, Policy } from '../lib/types';
 import { datesOf } from '../policies/text';
 import { contentOf, isPolicy, labelOf } from './effective';
 
@@ -33,14 +32,24 @@ function spanOf(uid: string, event: CalendarEvent, approval?: ApprovalStatus): P
   return [{ ...datesOf(event), isApproved, title, href: href('policies', event['fasti:policy']?.id ?? uid) }];
 }
 
+/** One span for each run of days on which the node reports that the policy is in force here. */
+function spansInForce(policy: Policy): PolicySpan[] {
+  const { timeline = [], payload = {} } = policy.terms ?? {};
+  const title = labelOf({ event: {}, approval: policy }) + String(payload.title ?? policy.policy);
+  const spans: PolicySpan[] = [];
+  for (const [index, { from, until, standing }] of timeline.entries()) {
+    if (standing !== 'in_force') continue;
+    if (timeline[index - 1]?.standing === 'in_force') spans.at(-1)!.end = until ?? '';
+    else spans.push({ start: from, end: until ?? '', isApproved: true, title, href: href('policies', policy.policy) });
+  }
+  return spans;
+}
+
 /** The effective versions at this office. An agenda lists a policy without a last day only on its first day. */
 export function policySpans(events: Agenda['events']): PolicySpan[] {
-  const listed = new Map(events.filter((view) => isPolicy(view.event)).map((view) => [view.uid, view]));
-  const others = directory.approved.flatMap((policy) => {
-    const content = policy.approved[0]?.content;
-    return content && !listed.has(policy.uid) && appliesHere(content) ? spanOf(policy.uid, content, policy) : [];
-  });
-  return [...[...listed.values()].flatMap((view) => spanOf(view.uid, contentOf(view), view.approval)), ...others];
+  const approved = new Set(directory.approved.map(({ uid }) => uid));
+  const others = events.filter((view) => isPolicy(view.event) && !approved.has(view.uid));
+  return [...others.flatMap((view) => spanOf(view.uid, contentOf(view), view.approval)), ...directory.approved.flatMap(spansInForce)];
 }
 
 export const flagsOf = (policies: PolicySpan[]): Flag[] =>

@@ -42,6 +42,8 @@ class Directory {
 
   /** Audiences, meetings, deadlines, rejections and sign-offs need feature level 2. */
   hasLevel2 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 2);
+  /** Amendments and sign-off requests need feature level 3. */
+  hasLevel3 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 3);
 
   /** Those that events can be in. */
   calendars = $derived.by(() => {

@@ -30,16 +30,17 @@
           {#each page as row, index (index)}
             <tr>
               <th scope="row">
-                <a href={asOf ? href('report', asOf, row.policy) : href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} />
+                <a href={asOf ? href('report', asOf, row.policy) : href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), row.implement_by && t.signOff.due(atWall(row.implement_by, true))].filter(Boolean).join(' · ')}</span>
               </th>
               {#each offices as { office, name } (office)}
-                {@const [stage, detail] = stagesOf(row.progress[office])}
+                {@const [stage] = stagesOf(row.progress[office])}
+                {@const words = describeProgress(row, office)}
                 {#if isDense}
-                  {@const text = describeProgress(row.progress[office])}
+                  {@const text = words.join(', ')}
                   <td data-stage={stage} title="{name}: {text}"><span class="hidden">{text}</span></td>
                 {:else}
-                  <td data-stage={stage}>{t.overview.stages[stage]} {#if detail}<span class="quiet">{t.overview.stages[detail]}</span>{/if}</td>
+                  <td data-stage={stage}>{words[0]} {#if words.length > 1}<span class="quiet">{words.slice(1).join(', ')}</span>{/if}</td>
                 {/if}
               {/each}
             </tr>

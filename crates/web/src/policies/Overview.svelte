@@ -24,12 +24,12 @@
   const setAsOf = (value: string) => route.replace(isTimeline ? 'timeline' : value ? 'compliance' : 'policies', ...(value ? [value] : []));
 
   const columns = $derived(overview.offices.filter(({ office }) => chosen.office === '' || office === chosen.office));
-  const sorted = $derived(byUrgency(overview.rows, chosen.office, day));
+  const sorted = $derived(byUrgency(overview.rows, chosen.office));
   const found = $derived.by(() => {
     const words = chosen.words.toLowerCase().split(/\s+/);
     return sorted.filter(({ policy, title }) => words.every((word) => `${policy} ${title}`.toLowerCase().includes(word)));
   });
-  const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office, day)) })));
+  const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
   const caption = $derived([t.overview.count(rows.length, atWall(day, true)), chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
 

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import { isPolicy } from '../calendar/effective';
-  import { Contested, change, type Seen } from '../calendar/writes';
+  import { Contested, change } from '../calendar/writes';
   import { Problem, ask, get, inTurn, segment, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import Linked from '../lib/Linked.svelte';
@@ -16,18 +16,21 @@
   import { typed } from '../lib/typed.svelte';
   import type { Edit, JsonObject, Member, Policy, Status } from '../lib/types';
   import { signer } from '../views/said';
+  import { adoptedOf, todaysContent } from './amendments';
   import { appliesTo } from './audience';
   import Differences from './Differences.svelte';
   import Download from './Download.svelte';
-  import { changes as patchOf, completed, formOf, type Form } from './form';
+  import { completed, formOf } from './form';
+  import Periods from './Periods.svelte';
   import PolicyFields from './PolicyFields.svelte';
   import PolicyState from './PolicyState.svelte';
+  import { canAmend, firstDayOf, proposeChange, type Draft } from './proposal';
   import RejectDialog from './RejectDialog.svelte';
   import Rejections from './Rejections.svelte';
   import { listOf } from './schedule';
   import SignOff from './SignOff.svelte';
   import { daysOf, detailsOf, differences, newValues, textOf } from './text';
-  import { withdrawalOf, type Withdrawal } from './withdrawal';
+  import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
 
   let { id }: { id: string } = $props();
 
@@ -39,18 +42,16 @@
   );
   const status = reading(() => withQuery('/v1/status', { policy: id }), (it: Status) => it, () => true, 2000);
 
-  const approved = $derived(policy.value?.approved[0]);
+  const approved = $derived(policy.value && adoptedOf(policy.value));
   const changes = $derived(policy.value && approved && policy.value.changed ? differences(approved.content, policy.value.content) : []);
   /** Who else is asked: what is signed already waits for nobody. */
   const approvers = $derived((status.value?.members ?? []).filter((it: Member) => it.roles.includes('approver')).map((it) => it.name));
   const officeApproves = $derived(status.value?.members.some((it) => it.self && it.roles.includes('approver')));
   /** A request is over once its change is dropped. */
   const asked = $derived(policy.value?.state === 'approved' && !policy.value.changed ? [] : (policy.value?.proposed ?? []));
-  const withdrawal = $derived(policy.value ? withdrawalOf(policy.value) : null);
   const isCancellation = $derived(policy.value?.content.status === 'cancelled' && approved?.content.status !== 'cancelled');
   let isBusy = $state(false);
-  /** A change that is being written: of which version, and what somebody else has made of the same since. */
-  const draft = typed<{ seen: Seen; form: Form; theirs?: string; over?: Seen } | null>(path, null);
+  const draft = typed<Draft | null>(path, null);
   if (draft.now) draft.now.form = completed(draft.now.form, draft.now.seen.event);
   const isEditing = $derived(draft.now !== null);
 
@@ -81,9 +82,9 @@
   function withdraw(kind: Withdrawal, { title }: Policy) {
     if (kind === 'policy' && !confirm(t.policies.sure(title))) return;
     const act = async () => {
-      // If the proposal was approved meanwhile, the same request would end the approval.
-      if (withdrawalOf(await get<Policy>(path)) !== kind) throw new Error(t.policies.stale);
-      await decide('withdraw');
+      // The proposal may have been approved meanwhile.
+      if (!withdrawalsOf(await get<Policy>(path)).includes(kind)) throw new Error(t.policies.stale);
+      await decide(verbOf(kind));
     };
     void hold(t.withdrawal[kind].about(title), act, t.withdrawal[kind].done(title));
   }
@@ -98,14 +99,14 @@
   }
 
   /** Saves what was changed, and asks approvers about it. */
-  async function send(uid: string) {
-    const { seen, form, over } = $state.snapshot(draft.now)!;
+  async function send(current: Policy) {
+    const wanted = $state.snapshot(draft.now)!;
+    const { seen, form } = wanted;
     const write = async () => {
-      const done = await change(uid, over ?? seen, patchOf(form, formOf(seen.event))).catch((error: unknown) => {
+      await proposeChange(current, wanted).catch((error: unknown) => {
         if (error instanceof Contested && draft.now) Object.assign(draft.now, { theirs: newValues(seen.event, error.now.event), over: error.now });
-        throw error;
+        throw error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error;
       });
-      await decide('propose', done.seen.etag);
       // The next edit must start from this version.
       await policy.fresh();
       if (isSame(draft.now?.form, form)) draft.now = null;
@@ -130,6 +131,7 @@
     'fasti:policy/meetings': t.terms.meeting,
     'fasti:policy/deadlines': t.terms.deadlines,
     'fasti:policy/implementBy': t.terms.due,
+    'fasti:policy/amendments': t.policies.timeline,
   };
   const wrote = ({ fields, decision }: Edit) => {
     if (decision !== undefined) return t.policies.decisions[decision];
@@ -143,14 +145,18 @@
 {#if policy.problem}<h1>{id}</h1><p class="problem" role="alert">{policy.problem}</p>{/if}
 {#if policy.value}
   {@const now = policy.value}
-  {@const content = now.content}
+  {@const content = todaysContent(now)}
   <div class="document">
     <article aria-labelledby="title">
       {#if draft.now}
         <h1 id="title">{t.policies.change}</h1>
         {#if approved}<p class="quiet">{t.policies.staysInForce}</p>{/if}
-        <form class="policy-form" onsubmit={(event) => (event.preventDefault(), send(now.uid))} {@attach (form) => form.querySelector('input')?.focus()}>
+        <form class="policy-form" onsubmit={(event) => (event.preventDefault(), send(now))} {@attach (form) => form.querySelector('input')?.focus()}>
           <PolicyFields bind:form={draft.now.form} hasTerms={isPolicy(content)} />
+          {#if canAmend(now)}
+            <label>{t.timeline.appliesFrom} <input type="date" aria-describedby="correction" bind:value={() => firstDayOf(draft.now!, now), (day) => (draft.now!.from = day)} /></label>
+            <p id="correction" class="quiet">{t.timeline.orCorrects}</p>
+          {/if}
           {#if draft.now.theirs !== undefined}<p class="note warn" role="alert">{t.event.theirs(t.needs.somebody, draft.now.theirs)}</p>{/if}
           <div class="buttons">
             <button class="primary" disabled={isBusy}>{draft.now.theirs === undefined ? t.policies.send : t.event.useMine}</button>
@@ -159,7 +165,7 @@
         </form>
       {:else}
         <p class="quiet">{now.policy}{now.changed ? ` · ${t.policies.asProposed}` : ''}</p>
-        <h1 id="title" tabindex="-1" {@attach (it) => it.focus()}>{now.title}</h1>
+        <h1 id="title" tabindex="-1" {@attach (it) => it.focus()}>{content.title ?? now.title}</h1>
         <p class="days">{daysOf(content)}</p>
         {#if now.changed}
           <section class="changes" aria-labelledby="changes">
@@ -171,7 +177,7 @@
             <p class="quiet">{t.policies.staysInForce}</p>
           </section>
         {/if}
-        <Rejections policy={now} />
+        <Rejections policy={now} isCanceled={(now.terms?.standing ?? 'cancelled') === 'cancelled'} />
         <div class="text">
           {#each textOf(content).split(/\n{2,}/).filter((it) => it !== '') as paragraph, place (place)}<p><Linked text={paragraph} /></p>
           {:else}<p class="quiet">{t.policies.noText}</p>{/each}
@@ -181,13 +187,14 @@
             <div><dt>{name}</dt><dd>{#if file}<Download {file} text={value} />{:else}<Linked text={value} />{/if}</dd></div>
           {/each}
         </dl>
+        {#if now.terms}<Periods periods={now.terms.timeline} content={(approved ?? now).content} day={now.terms.on} />{/if}
       {/if}
     </article>
     <aside>
       <section class="card" aria-labelledby="signatures">
         <h2 id="signatures">{t.policies.signatures}</h2>
-        <p><PolicyState policy={now} /></p>
-        {#if now.superseded_by}<p>{t.policies.replacedBy} <a href={href('policies', now.superseded_by)}>{now.superseded_by}</a></p>{/if}
+        <p><PolicyState policy={now} standing={now.terms?.standing} /></p>
+        {#if now.superseded_by}<p>{now.terms?.standing === 'superseded' ? t.policies.replacedBy : t.timeline.successor} <a href={href('policies', now.superseded_by)}>{now.superseded_by}</a></p>{/if}
         <ul class="signed">
           {#each now.approved.flatMap((it) => it.by) as by, index (index)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}
           {#each asked.flatMap((it) => it.by) as by, index (index)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
@@ -211,13 +218,14 @@
             {#if now.may?.includes('reject') && (now.changed || !approved)}
               <button type="button" class="danger" disabled={isBusy || read !== now.version} onclick={() => (rejecting = now)}>{t.rejection.reject}…</button>
             {:else if now.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(now)}>{t.policies.drop}</button>{/if}
-            {#if withdrawal}<button type="button" class="danger" disabled={isBusy} onclick={() => withdraw(withdrawal, now)}>{t.withdrawal[withdrawal].button}</button>{/if}
+            {#each withdrawalsOf(now) as withdrawal (withdrawal)}<button type="button" class="danger" disabled={isBusy} onclick={() => withdraw(withdrawal, now)}>{t.withdrawal[withdrawal].button}</button>{/each}
           </div>
         {/if}
       </section>
       {#if directory.hasLevel2 && !isEditing}<SignOff policy={now} />{/if}
       {#if status.value?.policy}
-        {@const offices = status.value.policy.offices.filter((it) => appliesTo(approved?.content ?? content, it.office))}
+        {@const adopted = todaysContent({ ...now, content: (approved ?? now).content, changed: false })}
+        {@const offices = status.value.policy.offices.filter((it) => appliesTo(adopted, it.office))}
         {@const systems = offices.flatMap((it) => it.systems)}
         {@const lacks = [...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
         <section class="card" aria-labelledby="reach">
@@ -238,4 +246,4 @@
     </aside>
   </div>
 {/if}
-{#if rejecting}<RejectDialog bind:reason={reason.now} isChange={rejecting.approved.length > 0} {reject} close={() => (rejecting = null)} />{/if}
+{#if rejecting}<RejectDialog bind:reason={reason.now} isChange={adoptedOf(rejecting) !== undefined || (rejecting.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = null)} />{/if}

@@ -1,14 +1,16 @@
-<!-- A policy's approval status, as badges. -->
+<!-- A policy's standing and approval status, as badges. -->
 <script lang="ts">
+  import type { Standing } from '../lib/answers';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
-  import type { Row } from './overview.svelte';
+  import { approvalOf } from './progress';
+  import StandingBadge from './StandingBadge.svelte';
 
-  let { policy }: { policy: Policy | Row } = $props();
-  const isCanceled = $derived('canceled' in policy ? policy.canceled : (policy.approved[0]?.content ?? policy.content).status === 'cancelled');
+  let { policy, standing }: { policy: Pick<Policy, 'state' | 'changed' | 'disputed'>; standing: Standing | undefined } = $props();
+  const approval = $derived(approvalOf(policy.state, standing));
 </script>
 
-<span class="badge" class:good={policy.state === 'approved'} class:warning={policy.state === 'proposed'} class:bad={policy.state === 'withdrawn' || policy.state === 'rejected'}>{t.policies.states[policy.state]}</span>
-{#if isCanceled}<span class="badge bad">{t.policies.statuses.cancelled}</span>{/if}
+{#if standing}<StandingBadge {standing} />{/if}
+{#if approval}<span class="badge" class:good={policy.state === 'approved'} class:warning={policy.state === 'proposed'} class:bad={standing === 'cancelled' && (policy.state === 'withdrawn' || policy.state === 'rejected')}>{approval}</span>{/if}
 {#if policy.changed}<span class="badge warning">{t.policies.changed}</span>{/if}
 {#if policy.disputed}<span class="badge bad">{t.policies.disputed}</span>{/if}

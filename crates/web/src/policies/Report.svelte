@@ -9,8 +9,12 @@
   import { atMoment, endOf, isDay, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
+  import { amendmentsOf } from './amendments';
+  import Duties from './Duties.svelte';
+  import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
   import Rejections from './Rejections.svelte';
+  import StandingBadge from './StandingBadge.svelte';
   import { daysOf, detailsOf, textOf } from './text';
   import VersionEvidence from './VersionEvidence.svelte';
 
@@ -27,6 +31,9 @@
   const download = (format: string) => withQuery('/v1/report', { ...query, format });
 
   const content = (it: PolicyReport) => it.approved[0]?.content ?? it.content;
+  const titleOf = (report: PolicyReport) => report.compliance?.title ?? content(report).title ?? report.title;
+  /** Whether the report's content is the adopted version. */
+  const isAdopted = (report: PolicyReport) => !report.changed || report.approved.length > 0;
   const dated = (by: PolicyReport['approved'][0]['by'][0]) =>
     `${signer(by)}, ${atMoment(by.time)}${by.impossible ? ` (${t.report.impossible})` : ''}`;
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);
@@ -66,20 +73,45 @@
       <h2>{t.report.contents}{isApprovedOnly ? ` (${t.systems.approved})` : ''}</h2>
       <ol>
         {#each listed.slice(0, rows) as it (it.uid)}
-          <li><a href={href('policies', it.policy)}>{content(it).title ?? it.title}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} /></li>
+          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} standing={it.compliance?.standing} /></li>
         {/each}
       </ol>
     </nav>
   {/if}
   {#each listed.slice(0, rows) as it (it.uid)}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
-      <p class="quiet">{it.policy} <PolicyState policy={it} /></p>
-      <h2 id="r-{it.uid}">{content(it).title ?? it.title}</h2>
-      <p>{daysOf(content(it))}</p>
-      <p class="text"><Linked text={textOf(content(it))} /></p>
-      <dl class="facts">
-        {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd><Linked text={value} /></dd></div>{/each}
-      </dl>
+      <p class="quiet">{it.policy} <PolicyState policy={it} standing={it.compliance?.standing} /></p>
+      <h2 id="r-{it.uid}">{titleOf(it)}</h2>
+      {#if it.compliance && (!isAdopted(it) || amendmentsOf(content(it)).length > 0)}
+        <dl class="facts">
+          {#each it.compliance.fields as { name, label, text } (name)}<div><dt>{label}</dt><dd><Linked {text} /></dd></div>{/each}
+        </dl>
+      {:else}
+        <p>{daysOf(content(it))}</p>
+        <p class="text"><Linked text={textOf(content(it))} /></p>
+        <dl class="facts">
+          {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd><Linked text={value} /></dd></div>{/each}
+        </dl>
+      {/if}
+      {#if it.compliance}
+        {@const { timeline, day, offices, conflicts, flags } = it.compliance}
+        <Periods periods={timeline} content={isAdopted(it) ? content(it) : {}} {day} />
+        {#if conflicts.length > 0}<p class="note warn">{t.timeline.conflicts(conflicts.join(', '))}</p>{/if}
+        {#each flags as { by, fields }, place (place)}<p class="note warn">{t.timeline.flag(dated(by), fields.join(', '))}</p>{/each}
+        <dl class="facts">
+          {#each offices as { office, name, standing, duties, sign_offs } (office)}
+            <div>
+              <dt>{name}</dt>
+              <dd>
+                <StandingBadge {standing} /><Duties {duties} />
+                {#each sign_offs as { by, retracted, retraction_note } (by.entry)}
+                  {#if retracted}<p class="duty">{t.signOff.signedBy(signer(by), atMoment(by.time))} · {t.timeline.retractedBy(dated(retracted))} {retraction_note}</p>{/if}
+                {/each}
+              </dd>
+            </div>
+          {/each}
+        </dl>
+      {/if}
       <dl class="facts">
         {#if it.approved[0]}<div><dt>{t.report.approvedBy}</dt><dd>{it.approved[0].by.map(dated).join('; ')}</dd></div>{/if}
         <div><dt>{t.report.writtenBy}</dt><dd>{[...new Set(it.written.map(signer))].join(', ') || '–'}</dd></div>
@@ -88,7 +120,7 @@
           {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
         {/if}
       </dl>
-      <Rejections policy={it} />
+      <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} />
       {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} />{/each}
       {#if !policy && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>

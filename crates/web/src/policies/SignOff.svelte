@@ -1,60 +1,87 @@
-<!-- Shows who has implemented the version in effect, and records this office's sign-off. -->
+<!-- Shows the offices' sign-off duties, and records or retracts this office's sign-off. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
   import { post, segment, withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { forGood } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { atMoment, atWall } from '../lib/time';
+  import { atMoment, atWall, isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
-  import type { Policy, Report } from '../lib/types';
+  import type { Report } from '../lib/types';
   import { signer } from '../views/said';
-  import { appliesHere } from './audience';
+  import { adoptedOf } from './amendments';
+  import Duties from './Duties.svelte';
 
   let { policy }: { policy: Policy } = $props();
   const id = $props.id();
 
+  const has = (office: OfficeDuties, ...states: DutyState[]) => office.duties.some(({ state }) => states.includes(state));
+  const latestOf = (office?: OfficeDuties) => office?.sign_offs.filter(({ retracted }) => !retracted).at(-1);
+
   const report = reading(() => withQuery('/v1/report', { policy: policy.uid }), (answer: Report) => answer.policies[0]);
-  const current = $derived(report.value?.versions?.find((version) => version.current));
-  const own = $derived(current?.offices.find(({ office }) => office === login.now?.office));
-  const expected = $derived(current?.offices.filter(({ auditor, removed }) => !auditor && !removed) ?? []);
-  const overdue = $derived(expected.filter((office) => office.overdue).map(({ name }) => name));
-  const shown = $derived(policy.approved[0] ?? policy);
+  const compliance = $derived(report.value?.compliance);
+  const offices = $derived(compliance?.offices ?? []);
+  const auditors = $derived(report.value?.versions?.flatMap((version) => version.offices).filter(({ auditor }) => auditor).map(({ office }) => office) ?? []);
+  const expected = $derived(offices.filter((office) => (office.standing !== 'not_applicable' || has(office, 'open', 'overdue')) && !auditors.includes(office.office)));
+  const done = $derived(expected.filter((office) => latestOf(office) && !has(office, 'open', 'overdue', 'missed')));
+  const own = $derived(offices.find(({ office }) => office === login.now?.office));
+  const latest = $derived(latestOf(own));
+  /** A sign-off answers one request, the earliest. */
+  const next = $derived(own?.duties.find(({ state }) => state === 'open' || state === 'overdue')?.request);
+  const shown = $derived(adoptedOf(policy) ?? policy);
+  const title = $derived(compliance?.title ?? policy.title);
   const note = typed(`sign-off/${untrack(() => policy.uid)}`, '');
+  const path = `/v1/policies/${segment(untrack(() => policy.uid))}/sign-off`;
   let isBusy = $state(false);
   let heading = $state<HTMLElement>();
 
-  async function signOff(event: SubmitEvent) {
-    event.preventDefault();
-    // The version on the screen, even if another is approved before the request is sent.
-    const [path, body, title] = [`/v1/policies/${segment(policy.uid)}/sign-off`, { version: shown.version, note: note.now }, shown.content.title ?? policy.title];
+  async function hold(about: string, act: () => Promise<unknown>, done: string) {
     heading?.focus();
     isBusy = true;
-    if (await forGood(t.signOff.signing(title), () => post(path, body), t.signOff.signed(title))) note.now = '';
+    if (await forGood(about, act, done)) note.now = '';
+    await report.fresh();
     isBusy = false;
   }
+
+  function signOff(event: SubmitEvent) {
+    event.preventDefault();
+    // The version on the screen, even if another is approved before the request is sent.
+    const body = { version: shown.version, note: note.now, requests: next && directory.hasLevel3 ? [next] : undefined };
+    void hold(t.signOff.signing(title), () => post(path, body), t.signOff.signed(title));
+  }
+
+  const retract = () => hold(t.timeline.retracting(title), () => post(`${path}/retract`, {}), t.timeline.retracted(title));
 </script>
 
-{#if current || report.problem}
+{#if (compliance && compliance.standing !== 'draft') || report.problem}
   <section class="card" aria-labelledby={id}>
     <h2 {id} tabindex="-1" bind:this={heading}>{t.signOff.title}</h2>
     {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
-    {#if current}
-      <p>{t.signOff.total(current.totals.signed_off, expected.length)}{current.implement_by ? ` · ${t.signOff.due(atWall(current.implement_by, true))}` : ''}</p>
-      {#if overdue.length > 0}<p><span class="badge bad">{t.signOff.overdue}</span> {overdue.join(', ')}</p>{/if}
-      {#if own?.signed_off}
-        <p>✓ {t.signOff.signedBy(signer({ ...own.signed_off, name: own.name }), atMoment(own.signed_off.time))}</p>
-        {#if own.signed_off.note}<blockquote>{own.signed_off.note}</blockquote>{/if}
-      {:else if policy.may?.includes('sign-off')}
+    {#if compliance}
+      <p>{t.signOff.total(done.length, expected.length)}</p>
+      {#each ['overdue', 'missed', 'late'] as const as state (state)}
+        {@const names = offices.filter((office) => has(office, state)).map(({ name }) => name)}
+        {#if names.length > 0}<p><span class="badge {state === 'late' ? 'warning' : 'bad'}">{t.timeline.duties[state]}</span> {names.join(', ')}</p>{/if}
+      {/each}
+      {#if own?.duties.length}<h3>{own.name}</h3><Duties duties={own.duties} />{/if}
+      {#if latest}
+        <p>✓ {t.signOff.signedBy(signer(latest.by), atMoment(latest.by.time))}</p>
+        {#if latest.note}<blockquote>{latest.note}</blockquote>{/if}
+        {#if latest.version !== shown.version}<p class="quiet">{t.timeline.earlierWording}</p>{/if}
+        {#if directory.hasLevel3 && login.mayEdit}<button type="button" class="small" disabled={isBusy} onclick={retract}>{t.timeline.retract}</button>{/if}
+      {/if}
+      {#if (next || !latest) && policy.may?.includes('sign-off')}
         <form class="policy-form" onsubmit={signOff}>
-          <p class="quiet">{t.signOff.explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
+          <p class="quiet">{isDay(next) ? t.timeline.signAmendment(atWall(next, true)) : t.signOff.explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
           <label for="{id}-note">{t.signOff.note}</label>
           <textarea id="{id}-note" rows="2" bind:value={note.now} readonly={isBusy}></textarea>
           <button disabled={isBusy}>{t.signOff.signOff}</button>
         </form>
-      {:else if !appliesHere(shown.content)}
+      {:else if policy.terms?.standing === 'not_applicable'}
         <p class="quiet">{t.signOff.notHere}</p>
       {/if}
       <p><a href={href('report', 'now', policy.policy)}>{t.signOff.report}</a></p>

@@ -63,7 +63,7 @@
         <ul>
           {#each page as { row, dates, left, right }, place (place)}
             <li class="line">
-              <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} /></span>
+              <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} /></span>
               <div>
                 <div class="track" style:--now="{isInRange(day) ? percent(wall(day)) : -10}%">
                   {#if right > left}<span class="bar-of {row.state}" style:left="{left}%" style:width="{right - left}%"></span>{/if}

@@ -48,7 +48,7 @@ const daysByName = ({ deadlines }: Form) => Object.fromEntries(deadlines.map(({ 
 /** The payload that publishes a new policy. */
 export const payloadOf = (number: string, form: Form): JsonObject => ({
   policy_id: number,
-  title: form.title,
+  title: form.title.trim(),
   start_date: form.first,
   end_date: form.last || undefined,
   description: form.text || undefined,
@@ -57,6 +57,18 @@ export const payloadOf = (number: string, form: Form): JsonObject => ({
   'fasti:deadlines': form.deadlines.length > 0 ? daysByName(form) : undefined,
   'fasti:implement_by': form.due || undefined,
 });
+
+/** The payload fields that the form changes. */
+export function changedFields(form: Form, before: Form): JsonObject {
+  const [old, now] = [payloadOf('', before), payloadOf('', form)];
+  const fields = difference(old, now);
+  // A publication replaces the whole meeting, and ignores a null date.
+  if (fields['fasti:meeting']) fields['fasti:meeting'] = now['fasti:meeting'];
+  if (fields.end_date === null) fields.end_date = '';
+  // Null would also remove a deadline that another user has just added.
+  if (fields['fasti:deadlines'] === null) fields['fasti:deadlines'] = difference(daysByName(before), {});
+  return fields;
+}
 
 export function changes(form: Form, before: Form): JsonObject {
   const deadlines = difference(daysByName(before), daysByName(form));

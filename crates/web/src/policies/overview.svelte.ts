@@ -1,18 +1,24 @@
 // Loads the policy-by-office overview. The first page appears at once, and the others are appended as they arrive.
 
-import type { Overview, OverviewOffice, OverviewPolicy } from '../lib/answers';
+import type { Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
 import { explain, get, withQuery } from '../lib/api';
 import { onePage, reading, type Fetch } from '../lib/read.svelte';
 import { endOf } from '../lib/time';
 
 /** The bits of an office's progress on one policy. */
-export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, AUDITS] = [1, 2, 4, 8, 16, 32];
+export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, OPEN, LATE, MISSED] = [1, 2, 4, 8, 16, 32, 64, 128];
 
-type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue';
+type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on';
+
+export interface Progress {
+  bits: number;
+  standing: Standing | undefined;
+  signedOn: string | null | undefined;
+}
 
 export interface Row extends Omit<OverviewPolicy, Lists> {
   /** By office key. */
-  progress: Record<string, number>;
+  progress: Record<string, Progress>;
 }
 
 interface Page {
@@ -22,12 +28,14 @@ interface Page {
 }
 
 function pageOf({ offices, policies, next }: Overview): Page {
-  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, ...policy }) => {
-    const bits = offices.map(({ auditor }): number => (auditor ? AUDITS : 0));
-    for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue]] as const) {
+  // The defaults are for a response that the browser cached from an earlier release.
+  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open = [], late = [], missed = [], standings = [], signed_on = [], ...policy }) => {
+    const bits = offices.map(() => 0);
+    for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue], [OPEN, open], [LATE, late], [MISSED, missed]] as const) {
       for (const index of indexes) bits[index]! |= bit;
     }
-    return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(applies_to.map((index) => [offices[index]!.office, bits[index]!])) };
+    const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place] }] as const);
+    return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
   });
   return { rows, offices, next };
 }

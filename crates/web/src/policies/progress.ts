@@ -1,46 +1,60 @@
 // Describes, filters and exports offices' progress on policies.
 
-import type { OverviewOffice } from '../lib/answers';
+import type { OverviewOffice, Standing } from '../lib/answers';
 import { t } from '../lib/texts';
-import { APPLIES, AUDITS, CONFIRMED, OVERDUE, RECEIVED, SIGNED_OFF, type Row } from './overview.svelte';
+import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
 
-export const STAGES = ['signed', 'confirmed', 'received', 'missing', 'overdue', 'exempt'] as const;
+export const STAGES = ['signed', 'late', 'confirmed', 'received', 'missing', 'overdue', 'missed', 'exempt'] as const;
 export type Stage = (typeof STAGES)[number];
 
 /** The stages that apply, most important first. */
-export function stagesOf(bits = 0): [Stage, ...Stage[]] {
+export function stagesOf(progress?: Progress): [Stage, ...Stage[]] {
+  const bits = progress?.bits ?? 0;
   if (!(bits & APPLIES)) return ['exempt'];
-  const receipt = bits & CONFIRMED ? 'confirmed' : bits & RECEIVED ? 'received' : 'missing';
-  return bits & OVERDUE ? ['overdue', receipt] : bits & SIGNED_OFF ? ['signed', receipt] : [receipt];
+  const receipt = progress?.standing === 'not_applicable' ? 'exempt' : bits & CONFIRMED ? 'confirmed' : bits & RECEIVED ? 'received' : 'missing';
+  if (bits & (OVERDUE | MISSED)) return [bits & OVERDUE ? 'overdue' : 'missed', receipt];
+  return bits & SIGNED_OFF ? [bits & LATE ? 'late' : 'signed', receipt] : [receipt];
 }
 
-export const describeProgress = (bits: number | undefined): string => stagesOf(bits).map((stage) => t.overview.stages[stage]).join(', ');
+/** An office's stages in words, then its standing if that differs from the row's. */
+export function describeProgress(row: Row, office: string): string[] {
+  const standing = row.progress[office]?.standing;
+  const stages = stagesOf(row.progress[office]).map((stage) => t.overview.stages[stage]);
+  return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, t.timeline.standings[standing]] : stages;
+}
+
+/** The approval state in words that fit the standing. Empty if it would repeat the standing. */
+export function approvalOf(state: Row['state'], standing: Standing | undefined): string {
+  if (!standing || standing === 'draft') return t.policies.states[state]!;
+  if (state === 'superseded') return standing === 'superseded' ? '' : t.timeline.hasSuccessor;
+  // A published policy outlasts a withdrawn or rejected proposal.
+  const isPublished = state === 'draft' || (standing !== 'cancelled' && standing !== 'not_applicable' && (state === 'withdrawn' || state === 'rejected'));
+  return isPublished ? t.timeline.published : t.policies.states[state]!;
+}
 
 export const FILTERS = ['all', 'current', 'overdue', 'missing', 'unsigned', 'pending'] as const;
 export type Filter = (typeof FILTERS)[number];
 
-const isActive = ({ state, canceled }: Row) => !canceled && state !== 'withdrawn' && state !== 'rejected' && state !== 'superseded';
-const hasEnded = (row: Row, day: string) => !isActive(row) || (row.end !== null && row.end < day);
+const standingOf = (row: Row, office: string) => row.progress[office]?.standing ?? row.standing;
+const OVER: Standing[] = ['ended', 'cancelled', 'superseded'];
 
 /** With an office's key, only that office's progress counts. */
-export function matches(row: Row, filter: Filter, office: string, day: string): boolean {
+export function matches(row: Row, filter: Filter, office: string): boolean {
   if (office !== '' && !row.progress[office]) return false;
-  const some = (test: (bits: number) => boolean) => (office === '' ? Object.values(row.progress).some(test) : test(row.progress[office]!));
-  // A policy that was published without a proposal is in effect too.
-  const isBinding = !hasEnded(row, day) && row.state !== 'proposed';
+  const some = (test: (progress: Progress) => boolean) => (office === '' ? Object.values(row.progress).some(test) : test(row.progress[office]!));
   switch (filter) {
     case 'all': return true;
-    case 'current': return isBinding && row.start !== null && row.start <= day;
-    case 'overdue': return some((bits) => (bits & OVERDUE) !== 0);
-    case 'missing': return some((bits) => !(bits & RECEIVED));
-    case 'unsigned': return isBinding && some((bits) => !(bits & (SIGNED_OFF | AUDITS)));
+    case 'current': return standingOf(row, office) === 'in_force';
+    case 'overdue': return some(({ bits }) => (bits & OVERDUE) !== 0);
+    case 'missing': return some(({ bits, standing }) => !(bits & RECEIVED) && standing !== 'not_applicable');
+    case 'unsigned': return some(({ bits }) => (bits & (OPEN | OVERDUE)) !== 0);
     case 'pending': return row.state === 'proposed' || row.changed;
   }
 }
 
 /** Overdue policies first and ended ones last; otherwise the latest effective date first. */
-export function byUrgency(rows: Row[], office: string, day: string): Row[] {
-  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office, day) ? 0 : hasEnded(row, day) ? 2 : 1, start: row.start ?? '' }));
+export function byUrgency(rows: Row[], office: string): Row[] {
+  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office) ? 0 : OVER.includes(standingOf(row, office)) ? 2 : 1, start: row.start ?? '' }));
   return ranked.sort((a, b) => a.rank - b.rank || Number(a.start < b.start) - Number(a.start > b.start)).map(({ row }) => row);
 }
 
@@ -50,8 +64,12 @@ const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replac
 export function csvOf(rows: Row[], offices: OverviewOffice[]): string {
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
   const line = (row: Row) => {
-    const state = [t.policies.states[row.state], row.canceled && t.policies.statuses.cancelled, row.changed && t.policies.changed, row.disputed && t.policies.disputed];
-    return [row.policy, row.title, state.filter(Boolean).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => describeProgress(row.progress[office]))];
+    const state = [t.timeline.standings[row.standing], approvalOf(row.state, row.standing), row.changed && t.policies.changed, row.disputed && t.policies.disputed];
+    const cell = (office: string) => {
+      const signedOn = row.progress[office]?.signedOn;
+      return [...describeProgress(row, office), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
+    };
+    return [row.policy, row.title, state.filter(Boolean).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
   };
   // Excel needs the byte order mark to read UTF-8.
   return `\uFEFF${[head, ...rows.map(line)].map((cells) => `${cells.map(quoted).join(',')}\r\n`).join('')}`;

@@ -6,6 +6,7 @@ import { t } from '../lib/texts';
 import { atWall, dayAfter, duration, isDay, readersLocale, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { said } from '../views/said';
+import { amendmentsOf, withFields } from './amendments';
 import { audienceOf, isOffice } from './audience';
 import { describeFile, documentsOf, type Attachment } from './documents';
 import { describeMeeting, isTime, meetingOf, roomOf } from './meeting';
@@ -73,7 +74,7 @@ export function deadlinesOf(content: CalendarEvent): { name: string; day: string
 
 /** The audience, meeting, deadlines and due date, by member. A member that is missing here is malformed, and is listed as it is. */
 function termsOf(content: CalendarEvent): Record<string, Part[]> {
-  const { offices, deadlines, implementBy } = content['fasti:policy'] ?? {};
+  const { offices, deadlines, implementBy, suspended } = content['fasti:policy'] ?? {};
   const terms: Record<string, Part[]> = {};
   const part = (key: string, name: string, value: string | undefined, exact?: string) => (value ? [{ key, name, value, exact }] : []);
   if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(({ name }) => name).sort()));
@@ -91,6 +92,8 @@ function termsOf(content: CalendarEvent): Record<string, Part[]> {
     terms.deadlines = days.flatMap(({ name, day }) => part(`deadline/${name}`, t.terms.deadline(name), atWall(day, true)));
   }
   if (isDay(implementBy)) terms.implementBy = part('due', t.terms.due, atWall(implementBy, true));
+  if (typeof suspended === 'boolean') terms.suspended = part('stay', t.timeline.suspendedAt, suspended ? t.terms.allOffices : '');
+  if (Array.isArray(suspended) && suspended.every(isOffice)) terms.suspended = part('stay', t.timeline.suspendedAt, listOf(suspended.map(({ name }) => name).sort()));
   return terms;
 }
 
@@ -113,7 +116,7 @@ export function detailsOf(content: CalendarEvent): Part[] {
     const others = Object.entries(event.links).filter(([id]) => !Object.hasOwn(documents, id));
     event.links = others.length > 0 ? Object.fromEntries(others) : undefined;
   }
-  const { id, payload, verbatim: _verbatim, type, ...more } = policy;
+  const { id, payload, verbatim: _verbatim, amendments: _amendments, request: _request, type, ...more } = policy;
   const { start, end } = datesOf(content);
   const [terms, schedule] = [termsOf(content), scheduleOf(content)];
   const days = start && { start: `${start}T00:00:00`, duration: duration(wall(dayAfter(end || start)) - wall(start), true) };
@@ -151,7 +154,36 @@ function partsOf(content: CalendarEvent): Part[] {
     { key: 'event/status', name: fieldName('status'), value: t.policies.statuses.confirmed },
     // The publication type alone is not a change.
     ...detailsOf(content).filter(({ key }) => key !== 'type'),
+    ...amendmentsOf(content).flatMap(([day, fields]) =>
+      amendmentParts(content, fields).map((part) => ({ ...part, key: `${day}/${part.key}`, name: `${t.timeline.from(atWall(day, true))}: ${part.name}` })),
+    ),
   ];
+}
+
+/** The terms that an amendment sets or clears. */
+export function amendmentParts(content: CalendarEvent, { 'fasti:request': _request, ...fields }: JsonObject): Part[] {
+  const blank = { 'fasti:policy': { start: datesOf(content).start } };
+  const known: Record<string, [key: string, name: string, cleared?: string]> = {
+    title: ['title', t.policies.name],
+    description: ['text', t.policies.text],
+    'fasti:offices': ['offices', t.terms.audience, t.terms.allOffices],
+    'fasti:meeting': ['meeting', t.terms.meeting],
+    'fasti:implement_by': ['due', t.terms.due],
+    'fasti:suspended': ['stay', t.timeline.suspendedAt, t.timeline.noOffice],
+  };
+  return Object.entries(fields).flatMap(([field, value]) => {
+    const [key, name, cleared = t.policies.unset] = Object.hasOwn(known, field) ? known[field]! : [`payload/${field}`, spoken(field)];
+    const parts = detailsOf(withFields(blank, { [field]: value }));
+    // The details have neither the title nor the text, and omit the members that an object clears.
+    if (parts.length > 0 && Object.hasOwn(known, field)) return parts;
+    return { key, name, value: value === null || (Object.hasOwn(known, field) && typeof value !== 'string') ? cleared : worded(value) };
+  });
+}
+
+/** The original values of the terms that any amendment sets. */
+export function originalParts(content: CalendarEvent): Part[] {
+  const amended = new Set(amendmentsOf(content).flatMap(([, fields]) => amendmentParts(content, fields).map(({ key }) => key)));
+  return partsOf(content).filter(({ key, value }) => amended.has(key) && value !== '');
 }
 
 /** The payload's copy of the text. It can be outdated, and counts only if the event has no description. */
@@ -188,6 +220,8 @@ export function differences(before: CalendarEvent, after: CalendarEvent): { name
     // Half of a date or of a sum says nothing.
     const whole: Piece[] = [{ text: was || t.policies.unset, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
     const byWords = () => diffWordsWithSpace(was, is).map((it): Piece => ({ text: it.value, is: it.added ? 'added' : it.removed ? 'removed' : 'same' }));
-    return { name, pieces: key === 'text' || key === 'title' ? byWords() : whole };
+    // A new amendment replaces no earlier value of its own day.
+    if (isDay(key.slice(0, 10)) && !(was && is)) return { name, pieces: [whole[is ? 2 : 0]!] };
+    return { name, pieces: /^([\d-]+\/)?(text|title)$/.test(key) ? byWords() : whole };
   });
 }

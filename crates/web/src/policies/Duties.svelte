@@ -1,0 +1,16 @@
+<!-- The state of each sign-off request at one office. -->
+<script lang="ts">
+  import type { Duty } from '../lib/answers';
+  import { t } from '../lib/texts';
+  import { atWall, isDay } from '../lib/time';
+
+  let { duties }: { duties: Duty[] } = $props();
+</script>
+
+{#each duties as { request, due, state, signed } (request)}
+  <p class="duty">
+    {isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original} · {t.signOff.due(atWall(due, true))}
+    <span class="badge" class:good={state === 'signed'} class:warning={state === 'late'} class:bad={state === 'overdue' || state === 'missed'}>{t.timeline.duties[state]}</span>
+    {signed ? atWall(signed, true) : ''}
+  </p>
+{/each}

@@ -1,0 +1,38 @@
+<!-- One policy's timeline: each day on which its terms or its standing change. -->
+<script lang="ts">
+  import type { Period } from '../lib/answers';
+  import { href } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import { atWall } from '../lib/time';
+  import type { CalendarEvent } from '../lib/types';
+  import { amendmentsOf } from './amendments';
+  import StandingBadge from './StandingBadge.svelte';
+  import { amendmentParts, originalParts } from './text';
+
+  /** `content` is the adopted version. */
+  let { periods, content, day }: { periods: Period[]; content: CalendarEvent; day: string } = $props();
+  const id = $props.id();
+
+  function partsOf({ amendments }: Period, index: number) {
+    const amended = amendmentsOf(content).flatMap(([from, fields]) => (amendments.includes(from) ? amendmentParts(content, fields) : []));
+    return [...new Map([...(index === 0 ? originalParts(content) : []), ...amended].map((part) => [part.key, part])).values()];
+  }
+</script>
+
+{#if periods.some(({ amendments, standing }) => amendments.length > 0 || (periods.length > 1 && standing !== 'in_force' && standing !== 'ended'))}
+  <h2 {id}>{t.policies.timeline}</h2>
+  <ol class="periods" aria-labelledby={id}>
+    {#each periods as period, index (period.from)}
+      {@const { from, until, standing, superseded_by } = period}
+      {@const isNow = from <= day && day <= (until ?? day)}
+      <li aria-current={isNow ? 'date' : undefined}>
+        <strong>{until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}</strong>
+        {#if isNow || standing !== 'in_force'}<StandingBadge {standing} />{/if}
+        {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
+        {#each partsOf(period, index) as { key, name, value } (key)}
+          {#if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
+        {/each}
+      </li>
+    {/each}
+  </ol>
+{/if}
