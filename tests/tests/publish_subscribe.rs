@@ -84,6 +84,16 @@ fn the_python_client_passes_its_tests() {
     assert!(status.unwrap().success());
 }
 
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_python_client_amends_stays_and_signs_off() {
+    let mut test = python_test("test_timeline.py");
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    // One token both writes and approves here.
+    cluster.nodes[0].call(&["policy", "four-eyes", "off"]).unwrap();
+    assert!(test.env("FASTI_DIR", cluster.nodes[0].dir()).status().unwrap().success());
+}
+
 fn post(node: &Node, path: &str, key: Option<&str>, body: &Value) -> Value {
     let mut headers = vec![("content-type", "application/json")];
     headers.extend(key.map(|key| ("idempotency-key", key)));

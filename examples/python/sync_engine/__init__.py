@@ -20,14 +20,18 @@ from .policies import (
     VersionReport,
 )
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
+from .timeline import Duty, OfficeDuties, Period, SignOffRequest, Terms
 
 __all__ = [
     "DeliveryStatus",
     "DeliveryTimeoutError",
+    "Duty",
     "Evidence",
     "Meeting",
     "NodeUnavailableError",
+    "OfficeDuties",
     "OfficeEvidence",
+    "Period",
     "Policy",
     "PolicyReport",
     "Publication",
@@ -35,10 +39,12 @@ __all__ = [
     "Rejection",
     "RequestError",
     "SignOff",
+    "SignOffRequest",
     "Signature",
     "Subscription",
     "SyncEngine",
     "SyncEngineError",
     "SystemStatus",
+    "Terms",
     "VersionReport",
 ]

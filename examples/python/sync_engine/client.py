@@ -6,16 +6,33 @@ import warnings
 from collections.abc import Mapping, Sequence
 from datetime import date
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, TypedDict, Unpack
 from urllib.parse import quote, urlencode
 
 from .discovery import Locator
 from .errors import DeliveryTimeoutError, PublishWarning, RequestError
-from .policies import Meeting, Policy, PolicyReport, Signature, SignOff
+from .policies import Meeting, Policy, PolicyReport, SignOff
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
+from .timeline import Terms
 from .transport import Transport
 
 POLL_SECONDS = 0.2
+
+
+class WriteOptions(TypedDict, total=False):
+    """The arguments of `publish_event` for retries and concurrent changes."""
+
+    idempotency_key: str | None
+    if_match: str | None
+
+
+class TermOptions(WriteOptions, total=False):
+    """Those, and the arguments that set terms."""
+
+    offices: Sequence[str] | None
+    meeting: Meeting | None
+    deadlines: Mapping[str, date | None] | None
+    implement_by: date | None
 
 
 class SyncEngine:
@@ -154,6 +171,82 @@ class SyncEngine:
                 return None
             raise
 
+    def terms(
+        self,
+        policy_id: str,
+        *,
+        on: date | None = None,
+        office: str | None = None,
+        as_of: date | None = None,
+    ) -> Terms:
+        """Returns the terms and standing, by default for today and this office.
+
+        With `as_of`, it answers as known at that time, like `report`.
+        """
+        query = _query(on=on, office=office, as_of=as_of)
+        path = f"{_path(policy_id)}/terms?{query}"
+        return Terms.from_json(self._transport.request("GET", path))
+
+    def amend(
+        self,
+        policy_id: str,
+        from_day: date,
+        fields: Mapping[str, Any] | None = None,
+        **options: Unpack[TermOptions],
+    ) -> Publication:
+        """Changes terms from a past or future day on. Earlier days keep theirs."""
+        return self._update(policy_id, fields or {}, from_day, options)
+
+    def remove_amendment(
+        self, policy_id: str, day: date, **options: Unpack[WriteOptions]
+    ) -> Publication:
+        """Removes the amendment or stay that begins on `day`."""
+        fields = {"fasti:amendments": {day.isoformat(): None}}
+        return self._update(policy_id, fields, None, options)
+
+    def suspend(
+        self,
+        policy_id: str,
+        from_day: date | None = None,
+        *,
+        offices: Sequence[str] | None = None,
+        **options: Unpack[WriteOptions],
+    ) -> Publication:
+        """Stays a policy, by default from today and at all offices.
+
+        `offices` replaces the list of an earlier stay.
+        """
+        if offices is not None and not offices:
+            raise ValueError("offices is empty; omit it to suspend at all offices")
+        fields = {"fasti:suspended": offices or True}
+        return self._update(policy_id, fields, from_day, options)
+
+    def resume(
+        self,
+        policy_id: str,
+        from_day: date | None = None,
+        **options: Unpack[WriteOptions],
+    ) -> Publication:
+        """Ends a stay at all offices, by default from today."""
+        return self._update(policy_id, {"fasti:suspended": False}, from_day, options)
+
+    def draft(
+        self, payload: Mapping[str, Any], **options: Unpack[TermOptions]
+    ) -> Publication:
+        """Creates a policy that reaches no calendar or subscriber until approved."""
+        draft = {**payload, "fasti:review": "draft"}
+        return self.publish_event("policy_start", draft, **options)
+
+    def propose_event(
+        self,
+        event_type: str,
+        payload: Mapping[str, Any],
+        **options: Unpack[TermOptions],
+    ) -> Publication:
+        """Like `publish_event`, but the preceding terms apply until it is approved."""
+        proposal = {**payload, "fasti:review": "proposal"}
+        return self.publish_event(event_type, proposal, **options)
+
     def propose(self, policy_id: str, *, if_match: str | None = None) -> Policy:
         """Requests approval of the working copy."""
         return self._decide(policy_id, "propose", {}, if_match)
@@ -181,18 +274,45 @@ class SyncEngine:
         """
         return self._decide(policy_id, "withdraw", {}, None)
 
+    def retract(self, policy_id: str) -> Policy:
+        """Ends this office's proposal. It never ends the policy."""
+        return self._decide(policy_id, "retract", {}, None)
+
+    def revoke(self, policy_id: str) -> Policy:
+        """Withdraws the policy at every office from today on."""
+        return self._decide(policy_id, "revoke", {}, None)
+
     def sign_off(
-        self, policy_id: str, *, version: str | None = None, note: str = ""
+        self,
+        policy_id: str,
+        *,
+        version: str | None = None,
+        note: str = "",
+        requests: Sequence[str | date] = (),
     ) -> SignOff:
-        """Records that this office has implemented a version, by default the current one."""
+        """Records that this office has implemented a version, by default the current one.
+
+        Each of `requests` is "original" or an amendment's day. By default, it answers
+        those whose period has begun or that are due within 30 days.
+        """
         if version is None:
             # A retry must not sign off a version that was approved in between.
-            policy = self.policy(policy_id)
-            version = policy.approved_version or policy.version
-        body = {"version": version, "note": note}
-        signed = self._transport.request("POST", f"{_path(policy_id)}/sign-off", body)
-        by = Signature.from_json(signed["by"])
-        return SignOff(signed["version"], by, signed["note"], signed["repeated"])
+            policy = self._transport.request("GET", _path(policy_id))
+            adopted = next(iter(policy["approved"]), policy.get("adopted", policy))
+            version = adopted["version"]
+        body: dict[str, Any] = {"version": version, "note": note}
+        if requests:
+            body["requests"] = requests
+        path = f"{_path(policy_id)}/sign-off"
+        return SignOff.from_json(self._transport.request("POST", path, body))
+
+    def retract_sign_off(self, policy_id: str, *, note: str = "") -> SignOff:
+        """Retracts and returns this office's latest sign-off. Reports keep both acts."""
+        # A retry would retract the sign-off before it too.
+        path = f"{_path(policy_id)}/sign-off/retract"
+        return SignOff.from_json(
+            self._transport.request("POST", path, {"note": note}, repeatable=False)
+        )
 
     def report(
         self, policy_id: str | None = None, *, as_of: date | None = None
@@ -201,10 +321,7 @@ class SyncEngine:
 
         `as_of` is a datetime with a time zone, or a date, which ends in UTC.
         """
-        given = {"policy": policy_id, "as_of": as_of and as_of.isoformat()}
-        query = urlencode(
-            {name: value for name, value in given.items() if value is not None}
-        )
+        query = _query(policy=policy_id, as_of=as_of)
         report = self._transport.request("GET", f"/v1/report?{query}")
         return tuple(map(PolicyReport.from_json, report["policies"]))
 
@@ -248,6 +365,18 @@ class SyncEngine:
                 raise DeliveryTimeoutError(f"{policy_id}: {status}{missing}", status)
             time.sleep(POLL_SECONDS)
 
+    def _update(
+        self,
+        policy_id: str,
+        fields: Mapping[str, Any],
+        from_day: date | None,
+        options: Mapping[str, Any],
+    ) -> Publication:
+        payload = {**fields, "policy_id": policy_id}
+        if from_day is not None:
+            payload["fasti:from"] = from_day
+        return self.publish_event("policy_update", payload, **options)
+
     def _decide(
         self, policy_id: str, action: str, body: Mapping[str, Any], if_match: str | None
     ) -> Policy:
@@ -260,6 +389,16 @@ class SyncEngine:
 
 def _path(policy_id: str) -> str:
     return f"/v1/policies/{quote(policy_id, safe='')}"
+
+
+def _query(**parameters: str | date | None) -> str:
+    return urlencode(
+        {
+            name: value.isoformat() if isinstance(value, date) else value
+            for name, value in parameters.items()
+            if value is not None
+        }
+    )
 
 
 def _precondition(if_match: str | None) -> dict[str, str]:

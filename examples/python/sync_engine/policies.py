@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Literal, Self
 
+from .timeline import OfficeDuties, SignOffRequest, Standing
+
 Json = Mapping[str, Any]
 
 
@@ -82,7 +84,7 @@ class Policy:
     """The working copy in JSCalendar format, including any pending change."""
     approved_version: str | None
     pending: bool
-    """Whether the working copy differs from the approved version."""
+    """Whether the working copy has a change that awaits approval."""
     changed_by: tuple[Signature, ...]
     disputed: bool
     rejections: tuple[Rejection, ...]
@@ -118,6 +120,20 @@ class SignOff:
     note: str | None
     repeated: bool
     """Whether the office had already signed off. The first sign-off is returned."""
+    answered: tuple[SignOffRequest, ...] = ()
+    open: tuple[SignOffRequest, ...] = ()
+    """The requests that this office has yet to answer."""
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        return cls(
+            version=json["version"],
+            by=Signature.from_json(json["by"]),
+            note=json["note"],
+            repeated=json["repeated"],
+            answered=tuple(map(SignOffRequest.from_json, json.get("answered", ()))),
+            open=tuple(map(SignOffRequest.from_json, json.get("open", ()))),
+        )
 
 
 @dataclass(frozen=True)
@@ -192,16 +208,26 @@ class PolicyReport:
     versions: tuple[VersionReport, ...]
     omitted_versions: int
     """The number of older unapproved versions, which an earlier report lists."""
+    standing: Standing | None = None
+    """The standing at the office that it binds most. None from Fasti 0.2."""
+    offices: tuple[OfficeDuties, ...] = ()
 
     @property
     def current(self) -> VersionReport | None:
-        """The version in effect at the time of the report."""
+        """The adopted version. `standing` says whether it is in force."""
         return next((version for version in self.versions if version.current), None)
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
         versions = tuple(map(VersionReport.from_json, json["versions"]))
-        return cls(Policy.from_json(json), versions, json["omitted_versions"])
+        compliance = json.get("compliance") or {}
+        return cls(
+            policy=Policy.from_json(json),
+            versions=versions,
+            omitted_versions=json["omitted_versions"],
+            standing=compliance.get("standing"),
+            offices=tuple(map(OfficeDuties.from_json, compliance.get("offices", ()))),
+        )
 
 
 def _evidence(json: Json | None) -> Evidence | None:

@@ -318,7 +318,8 @@ class PolicyTest(NodeTest):
         self.assertEqual((before.office, before.overdue), ("Core", False))
         self.assertEqual(before.signed_off.note, "Staff trained")
         self.assertEqual(before.signed_off.time, signed.by.time)
-        self.assertEqual((after.signed_off, after.overdue), (None, True))
+        self.assertEqual((after.signed_off, after.overdue), (None, False))
+        self.assertEqual([duty.state for duty in report.offices[0].duties], ["late"])
         self.assertIn("R 1", [item.policy.policy_id for item in engine.report()])
         for as_of in [date(2020, 1, 1), datetime(2020, 1, 1, tzinfo=UTC)]:
             self.assertEqual(engine.report(as_of=as_of), ())
