@@ -9,6 +9,7 @@
 //! Figures depend on the machine, so each run measures the machine as well: what a sync of its disk and
 //! an HTTP request cost.
 
+mod amendments;
 mod browsers;
 mod caldav;
 mod decades;
@@ -56,6 +57,9 @@ struct Args {
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
     edits: u64,
+    /// Policies in the overview of amendments
+    #[arg(long, value_name = "N", default_value = "5000")]
+    policies: usize,
     /// The binary that runs the nodes [default: the one built into this benchmark]
     #[arg(long, value_name = "FASTI")]
     node: Option<PathBuf>,
@@ -106,6 +110,8 @@ enum What {
     Growth,
     /// Status, and memory with 20 browsers, with 5,000 policies
     Policies,
+    /// The overview of 5,000 policies with 10 amendments each, beside 5,000 without
+    Amendments,
     /// Startup and memory with 50,000 and 500,000 bookings
     Startup,
     /// One core by itself: applying and opening
@@ -221,6 +227,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Policies) {
         note("policies", growth::policies(fasti).context("policies")?);
+    }
+    if wants(What::Amendments) {
+        note("amendments", amendments::measure(fasti, args.policies).context("amendments")?);
     }
     if wants(What::Startup) {
         note("startup", growth::startup(fasti).context("startup")?);

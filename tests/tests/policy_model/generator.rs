@@ -122,7 +122,7 @@ impl Generator {
         let policy = &model.policies[&id];
         let client = self.pick(&[Client::Api, Client::Api, Client::Cli]);
         let (row, is_approver) = (table::row(policy), APPROVERS.contains(&office));
-        let is_open = matches!(row, Row::Proposed | Row::ChangePending);
+        let is_open = matches!(row, Row::UnderReview | Row::Proposed | Row::ChangePending);
         let needs_approval = row == Row::ChangePending
             || !matches!(row, Row::Approved | Row::ChangeRejected) && !policy.working.canceled;
         let (action, is_valid) = match self.below(9) {
@@ -132,7 +132,11 @@ impl Generator {
                 (Action::Propose(client), is_valid)
             }
             3..=5 => {
-                let is_wanted = row != Row::Superseded || self.chance(20);
+                let is_wanted = policy.successors.is_empty()
+                    || !policy.disputed && policy.has_pending_change()
+                    || !policy.disputed
+                        && policy.decision == Decision::Superseded
+                        && self.chance(20);
                 let superseded = self.predecessor(model, id);
                 (Action::Approve(client, superseded), is_approver && needs_approval && is_wanted)
             }
@@ -189,7 +193,7 @@ impl Generator {
                 vec![if self.chance(60) { self.title(id) } else { self.text() }]
             }
             // Calendars show a superseded policy with an end that is not its own.
-            _ if input.is_calendar() && matches!(policy.decision, Decision::Superseded(_)) => {
+            _ if input.is_calendar() && !policy.successors.is_empty() => {
                 return None;
             }
             _ => self.days(id, &seen),

@@ -1,11 +1,12 @@
 //! Random policy changes enter three real nodes through every input, with partitions. Every output at
 //! every office must then match an independent model of the effective version.
 //!
-//! A failure prints its seed and steps. `FASTI_POLICY_SEED=N` runs the short test with another seed. A replay
+//! A failure prints its seed and steps. `FASTI_POLICY_SEED=N` runs the short tests with another seed. A replay
 //! can diverge after a partition, because the winner of concurrent edits depends on the nodes' random keys.
 #![allow(clippy::unwrap_used)]
 
 mod content;
+mod dated;
 mod events;
 mod generator;
 mod inputs;
@@ -32,8 +33,11 @@ const PARTITIONED_STEPS: usize = 12;
 
 #[test]
 fn every_output_shows_the_effective_version() {
-    let seed = std::env::var("FASTI_POLICY_SEED").map_or(1, |seed| seed.parse().unwrap());
-    run(seed, 2);
+    run(seed(), 2);
+}
+
+fn seed() -> u64 {
+    std::env::var("FASTI_POLICY_SEED").map_or(1, |seed| seed.parse().unwrap())
 }
 
 /// Several tests, so that each stays within the test runner's time limit.

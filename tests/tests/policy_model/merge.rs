@@ -21,11 +21,12 @@ pub(super) fn merge(base: &Model, sides: &[Model; 2], network: &Network) -> anyh
     for (&id, base) in base.policies.iter().rev() {
         let sides = [&left.policies[&id], &right.policies[&id]];
         let working = working_copy(id, sides, network.working_copy(0, id)?)?;
-        let proposers = proposers(base, sides);
+        let (proposers, successors) = (proposers(base, sides), successors(base, sides));
         let outcomes = decisions(sides).into_iter();
         let outcomes = outcomes.map(|outcome| Policy {
             working: working.clone(),
             proposers: proposers.clone(),
+            successors: successors.clone(),
             proposal_was_withdrawn: sides.iter().any(|side| side.proposal_was_withdrawn),
             ..outcome
         });
@@ -65,6 +66,14 @@ fn proposers(base: &Policy, sides: [&Policy; 2]) -> Vec<usize> {
     base.proposers.iter().filter(kept).chain(new).copied().collect()
 }
 
+/// A successor stays unless a side that knew of it reinstated the policy.
+fn successors(base: &Policy, sides: [&Policy; 2]) -> Vec<PolicyId> {
+    let kept =
+        base.successors.iter().filter(|id| sides.iter().all(|side| side.successors.contains(id)));
+    let all = sides.iter().flat_map(|side| &side.successors);
+    kept.chain(all.filter(|id| !base.successors.contains(id))).copied().collect()
+}
+
 /// Every acceptable outcome of the two sides' decisions.
 fn decisions([left, right]: [&Policy; 2]) -> Vec<Policy> {
     match (left.since_fork.decided, right.since_fork.decided) {
@@ -85,7 +94,7 @@ fn decisions([left, right]: [&Policy; 2]) -> Vec<Policy> {
     let mut outcomes: Vec<_> = disputed.iter().flat_map(outcomes).collect();
     // A supersession and a cancellation do not contradict each other, so both may apply.
     for (side, other) in [(left, right), (right, left)] {
-        if matches!(side.decision, Decision::Superseded(_))
+        if side.decision == Decision::Superseded
             && matches!(other.decision, Decision::Withdrawn | Decision::ProposalRejected)
         {
             let approved =

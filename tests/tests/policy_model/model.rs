@@ -13,11 +13,14 @@ pub(super) struct Model {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Policy {
+    pub(super) creator: usize,
     pub(super) working: Content,
     /// The last approved content. It outlasts the approval.
     pub(super) approved: Option<Content>,
     pub(super) decision: Decision,
     pub(super) disputed: bool,
+    /// The policies that were approved to replace it.
+    pub(super) successors: Vec<PolicyId>,
     /// The offices with an open proposal. There are two only after a partition.
     pub(super) proposers: Vec<usize>,
     pub(super) proposal_was_withdrawn: bool,
@@ -34,8 +37,12 @@ pub(super) enum Decision {
     Approved,
     ChangeRejected,
     ProposalRejected,
+    /// Another office than its creator proposed it, so the rejection leaves it published.
+    LeftPublished,
     Withdrawn,
-    Superseded(PolicyId),
+    Superseded,
+    /// A correction was approved after a successor.
+    Corrected,
 }
 
 /// What one side of a partition did to a policy.
@@ -55,7 +62,8 @@ impl Model {
     }
 
     pub(super) fn apply(&mut self, step: &Step) {
-        let policy = self.policies.entry(step.policy).or_default();
+        let new = || Policy { creator: step.office, ..Policy::default() };
+        let policy = self.policies.entry(step.policy).or_insert_with(new);
         match &step.action {
             Action::Edit(_, fields) => fields.iter().for_each(|field| policy.write(field.clone())),
             Action::Propose(_) => {
@@ -63,10 +71,16 @@ impl Model {
                 policy.since_fork.proposed = true;
             }
             Action::Approve(_, superseded) => {
+                // Approving the superseded version again reinstates it. A correction does not.
+                if policy.approved.as_ref() == Some(&policy.working) {
+                    policy.successors.clear();
+                }
                 policy.approved = Some(policy.working.clone());
-                policy.decide(Decision::Approved);
+                let is_replaced = !policy.successors.is_empty();
+                policy.decide(if is_replaced { Decision::Corrected } else { Decision::Approved });
                 if let Some(old) = superseded.and_then(|id| self.policies.get_mut(&id)) {
-                    old.decide(Decision::Superseded(step.policy));
+                    old.successors.push(step.policy);
+                    old.decide(Decision::Superseded);
                 }
             }
             Action::Reject(_) => match policy.in_force().map(Content::fields) {
@@ -76,6 +90,7 @@ impl Model {
                     reverted.for_each(|field| policy.write(field));
                     policy.decide(Decision::ChangeRejected);
                 }
+                None if policy.is_published() => policy.decide(Decision::LeftPublished),
                 None => policy.decide(Decision::ProposalRejected),
             },
             Action::Withdraw(_) if policy.proposers.contains(&step.office) => {
@@ -94,8 +109,20 @@ impl Policy {
         self.approved.as_ref().filter(|_| stands)
     }
 
+    /// The approved content, unless it was withdrawn. Successors limit only its days.
+    pub(super) fn adopted(&self) -> Option<&Content> {
+        let is_superseded = matches!(self.decision, Decision::Superseded | Decision::Corrected);
+        self.in_force().or(self.approved.as_ref().filter(|_| is_superseded))
+    }
+
+    /// Only the creator's proposal takes a published policy out of force.
+    pub(super) fn is_published(&self) -> bool {
+        matches!(self.decision, Decision::None | Decision::LeftPublished)
+            && !self.proposers.contains(&self.creator)
+    }
+
     pub(super) fn has_pending_change(&self) -> bool {
-        self.in_force()
+        self.adopted()
             .is_some_and(|approved| *approved != self.working || self.differs_in_bookkeeping)
     }
 

@@ -170,7 +170,7 @@ fn compare_working_webhook(network: &Network, model: &Model, office: usize) -> a
 fn compare_approved_webhook(network: &Network, model: &Model, office: usize) -> anyhow::Result<()> {
     let deliveries = network.offices[office].approved_webhook.latest();
     for (&id, policy) in &model.policies {
-        let is_approved = policy.in_force().is_some() || table::row(policy) == Row::Superseded;
+        let is_approved = policy.adopted().is_some();
         let expected = table::effective(model, id, office).filter(|_| is_approved);
         // The terms still name a deadline that a successor cancels.
         let deadline = policy.approved.as_ref().and_then(|content| content.deadline);

@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use serde_json::{Value, json};
 
 use super::content::Content;
-use super::model::{Model, Policy};
+use super::model::{Decision, Model, Policy};
 use super::network::Network;
 use super::outputs::same;
 use super::step::{EVERY_OFFICE, OFFICES, PolicyId, Step};
@@ -75,8 +75,9 @@ pub(super) fn compare_standing(id: PolicyId, policy: &Policy, view: &Value) -> a
         {
             "withdrawn"
         }
+        Row::Published if policy.decision == Decision::LeftPublished => "rejected",
         Row::Published => "draft",
-        Row::Proposed => "proposed",
+        Row::UnderReview | Row::Proposed => "proposed",
         Row::Approved | Row::ChangePending | Row::ChangeRejected => "approved",
         Row::ProposalRejected => "rejected",
         Row::Withdrawn => "withdrawn",
@@ -90,10 +91,9 @@ pub(super) fn compare_standing(id: PolicyId, policy: &Policy, view: &Value) -> a
 /// The version in force has the expected title and counts exactly its audience.
 fn compare_current_version(id: PolicyId, policy: &Policy, item: &Value) -> anyhow::Result<()> {
     let expected = match table::row(policy) {
-        Row::Published => Some(&policy.working),
-        // The table does not say whether a version that is about to be replaced is in force.
-        Row::Superseded => return Ok(()),
-        _ => policy.in_force(),
+        Row::Published | Row::UnderReview => Some(&policy.working),
+        // No successor has started yet.
+        _ => policy.adopted(),
     };
     let expected = expected.filter(|content| !content.canceled).map(|content| {
         let audience = EVERY_OFFICE.into_iter().filter(|&office| content.is_active_at(office));

@@ -13,6 +13,8 @@ use super::step::PolicyId;
 pub(super) enum Row {
     /// The working copy, confirmed.
     Published,
+    /// Another office proposed a published policy. Calendars do not change.
+    UnderReview,
     /// The working copy, tentative and labeled.
     Proposed,
     /// The approved content.
@@ -25,15 +27,16 @@ pub(super) enum Row {
     ProposalRejected,
     /// Canceled.
     Withdrawn,
-    /// Ends when its successor takes effect, and names the successor.
+    /// Ends when a successor takes effect at the office, and names the successor.
     Superseded,
     /// One of the decisions, the same at every office, labeled.
     Disputed,
 }
 
 impl Row {
-    pub(super) const ALL: [Self; 9] = [
+    pub(super) const ALL: [Self; 10] = [
         Self::Published,
+        Self::UnderReview,
         Self::Proposed,
         Self::Approved,
         Self::ChangePending,
@@ -51,12 +54,13 @@ pub(super) fn row(policy: &Policy) -> Row {
 
 fn undisputed_row(policy: &Policy) -> Row {
     match policy.decision {
+        Decision::Superseded | Decision::Corrected => Row::Superseded,
         _ if policy.has_pending_change() => Row::ChangePending,
         Decision::Approved => Row::Approved,
         Decision::ChangeRejected => Row::ChangeRejected,
-        Decision::Superseded(_) => Row::Superseded,
+        _ if !policy.proposers.is_empty() && policy.is_published() => Row::UnderReview,
         _ if !policy.proposers.is_empty() => Row::Proposed,
-        Decision::None => Row::Published,
+        Decision::None | Decision::LeftPublished => Row::Published,
         Decision::ProposalRejected => Row::ProposalRejected,
         Decision::Withdrawn => Row::Withdrawn,
     }
@@ -66,11 +70,11 @@ fn undisputed_row(policy: &Policy) -> Row {
 pub(super) fn effective(model: &Model, id: PolicyId, office: usize) -> Option<Content> {
     let policy = &model.policies[&id];
     let mut content = match undisputed_row(policy) {
-        Row::Published | Row::Proposed => policy.working.clone(),
+        Row::Published | Row::UnderReview | Row::Proposed => policy.working.clone(),
         Row::ProposalRejected | Row::Withdrawn => return None,
         _ => policy.approved.clone()?,
     };
-    if let Some((_, takeover)) = successor(model, policy) {
+    if let Some((_, takeover)) = successor(model, policy, office) {
         let eve = takeover - 1.day();
         content.last = Some(content.last.map_or(eve, |last| last.min(eve)));
         content.deadline = content.deadline.filter(|day| *day < takeover);
@@ -94,7 +98,7 @@ pub(super) fn calendar(model: &Model, id: PolicyId, office: usize) -> Facts {
         fact::text(&content.text),
     ];
     facts.extend(policy.has_pending_change().then(fact::pending));
-    facts.extend(successor(model, policy).map(|(successor, _)| fact::successor(successor)));
+    facts.extend(successor(model, policy, office).map(|(successor, _)| fact::successor(successor)));
     facts.extend(content.deadline.map(|day| fact::deadline(day, status)));
     if let Some(meeting) = content.meeting {
         let (zone, last) = (TimeZone::get(MEETING_ZONE).unwrap(), content.last.unwrap_or(HORIZON));
@@ -108,13 +112,22 @@ pub(super) fn calendar(model: &Model, id: PolicyId, office: usize) -> Facts {
     facts
 }
 
-/// The table leaves open whether these rows also mention a pending change.
+/// The table leaves open whether a dispute also mentions a pending change.
 pub(super) fn note_is_optional(policy: &Policy) -> bool {
-    matches!(row(policy), Row::Disputed | Row::Superseded)
+    row(policy) == Row::Disputed
 }
 
-/// The policy that replaces this one, and its approved first day.
-fn successor(model: &Model, policy: &Policy) -> Option<(PolicyId, Date)> {
-    let Decision::Superseded(id) = policy.decision else { return None };
-    Some((id, model.policies[&id].approved.as_ref()?.first))
+/// The policy that first replaces this one at an office before its end, and the day on which it does.
+fn successor(model: &Model, policy: &Policy, office: usize) -> Option<(PolicyId, Date)> {
+    let last = policy.adopted()?.last.unwrap_or(Date::MAX);
+    let (mut pending, mut starts) = (policy.successors.clone(), Vec::new());
+    while let Some(id) = pending.pop() {
+        let later = &model.policies[&id];
+        pending.extend(&later.successors);
+        // Every first day is in the future, so a withdrawn or canceled successor replaces nothing.
+        let content = later.adopted().filter(|content| content.is_active_at(office));
+        starts.extend(content.map(|content| (id, content.first)));
+    }
+    starts.retain(|(_, first)| *first <= last);
+    starts.into_iter().min_by_key(|(id, first)| (*first, std::cmp::Reverse(id.to_string())))
 }

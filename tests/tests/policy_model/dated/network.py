@@ -1,0 +1,71 @@
+"""The nodes that dated.rs runs, their clock, and one subscriber at each."""
+
+import json
+import threading
+import time
+from datetime import datetime
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+from urllib.error import HTTPError
+from urllib.request import ProxyHandler, Request, build_opener
+
+OPENER = build_opener(ProxyHandler({}))
+# Its days begin seven or six hours after those of UTC.
+ZONE = "America/Denver"
+
+
+class Network:
+    def __init__(self, clock: Path) -> None:
+        self.clock = clock
+        self.today = ""
+        self.offices: dict[str, list[str]] = {}
+        self.feeds: dict[str, str] = {}
+        self.deliveries: dict[tuple[str, str], Any] = {}  # The newest, by office and UID.
+        deliveries, lock = self.deliveries, threading.Lock()
+
+        class Subscriber(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                key = self.path[1:], body["uid"]
+                with lock:
+                    deliveries[key] = max(body, deliveries.get(key, body), key=lambda item: item["version"])
+                self.send_response_only(204)
+                self.end_headers()
+
+        class Server(ThreadingHTTPServer):
+            request_queue_size = 128
+
+        self.server = Server(("127.0.0.1", 0), Subscriber)
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        self.control("sync")
+
+    def control(self, command: str) -> None:
+        """Sends a command to dated.rs, which replies with each running node's address and token."""
+        print(command, flush=True)
+        self.offices = json.loads(input())
+
+    def advance(self, day: str) -> None:
+        """Moves all clocks to the evening of a day, when it is already the next day in UTC."""
+        offset = datetime.fromisoformat(f"{day}T20:00-07:00").timestamp() - time.time()
+        staged = self.clock.with_suffix(".new")
+        staged.write_text(f"{offset:+.0f}")
+        staged.replace(self.clock)
+        self.today = day
+
+    def subscribe(self, office: str) -> None:
+        url = f"http://127.0.0.1:{self.server.server_port}/{office}"
+        settings = {"kind": "webhook", "format": "plain", "start": "beginning", "options": {"effective": True}}
+        self.send(office, "POST /v1/subscriptions", {"name": "Payroll", "callback_url": url, **settings})
+        self.feeds[office] = self.send(office, "POST /v1/feeds", {"calendar": "policies"})["path"]
+
+    def send(self, office: str, request: str, body: object = None) -> Any:
+        (method, path), (url, token) = request.split(), self.offices[office]
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        data = None if body is None else json.dumps(body).encode()
+        try:
+            with OPENER.open(Request(url + path, data, headers, method=method), timeout=60) as response:
+                text = response.read().decode()
+                return json.loads(text) if "json" in response.headers.get("Content-Type", "") else text
+        except HTTPError as error:
+            raise RuntimeError(f"{request} {body} at {office}: {error.read().decode()}") from None

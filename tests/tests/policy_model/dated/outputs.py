@@ -1,0 +1,112 @@
+"""Reads every output of one office, and pairs it with the model's value."""
+
+from collections.abc import Iterator
+from functools import cache
+from typing import Any
+
+import calendars
+from calendars import DAYS, Check
+from history import OFFICES, STAY, History
+from model import Terms, after
+from network import ZONE, Network
+
+
+class Outputs:
+    """One office's outputs at one moment."""
+
+    def __init__(self, network: Network, office: str) -> None:
+        self.network, self.office, self.today = network, office, network.today
+        self.get = cache(lambda path: network.send(office, f"GET {path}"))
+        self.calendars = {read.__name__: list(read(network, office)) for read in (calendars.agenda, calendars.feed)}
+
+    def compare(self, history: History) -> Iterator[Check]:
+        for output in (self.terms, self.lists, self.report, self.overview):
+            yield from output(history)
+        for source, calendar in self.calendars.items():
+            for name, expected, actual in calendars.compare(history, self.office, calendar):
+                yield f"{source}: {name}", expected, actual
+
+    def terms(self, history: History) -> Iterator[Check]:
+        model, path = history.model, f"/v1/policies/{history.id}/terms"
+        queries = {path: (self.office, self.today)}
+        # Each node also answers for another office, around the latest amendment.
+        other, latest = min(self.network.offices.keys() - {self.office}), max(model.periods) or history.start
+        queries |= {f"{path}?office={other}&on={day}": (other, day) for day in (after(latest, -1), latest)}
+        for query, (office, day) in queries.items():
+            found = self.get(query)
+            yield (
+                query,
+                (model.standing(office, day), plain(model.terms(day))),
+                (found["standing"], plain(found["payload"])),
+            )
+        timeline = self.get(path)["timeline"]
+        actual = [
+            (day, item["standing"])
+            for item in timeline
+            for day in DAYS
+            if item["from"] <= day <= (item["until"] or day)
+        ]
+        yield "timeline", [(day, model.standing(self.office, day)) for day in DAYS if day >= history.start], actual
+
+    def lists(self, history: History) -> Iterator[Check]:
+        for day in (after(self.today, offset) for offset in (-11, 0, 20)):
+            listed = self.find(f"/v1/policies?from={day}&to={day}&zone={ZONE}", history)
+            standing = history.model.standing(self.office, day)
+            # The list has always included policies that are scheduled for other offices.
+            if standing != "not_applicable":
+                yield f"listed on {day}", standing == "in_force", listed is not None
+
+    def report(self, history: History) -> Iterator[Check]:
+        compliance = self.find("/v1/report", history)["compliance"]
+        yield "report", (self.today, history.model.terms(self.today)["title"]), (compliance["day"], compliance["title"])
+        rows = {row["name"]: row for row in compliance["offices"]}
+        yield "offices missing in the report", set(), set(history.audience()) - rows.keys()
+        for office, row in rows.items():
+            expected = history.model.standing(office, self.today), history.duties(office)
+            yield f"report on {office}", expected, (row["standing"], [duty["state"] for duty in row["duties"]])
+
+    def overview(self, history: History) -> Iterator[Check]:
+        path = "/v1/report/overview"
+        row, names = self.find(path, history), [office["name"] for office in self.get(path)["offices"]]
+        for state in ("overdue", "open", "missed"):
+            expected = {office for office in self.network.offices if state in history.duties(office)}
+            yield f"overview: {state}", expected, {names[index] for index in row[state]}
+        standings = [history.model.standing(names[index], self.today) for index in row["applies_to"]]
+        yield "overview: standings", standings, row["standings"]
+        is_in_force = any(history.model.standing(office, self.today) == "in_force" for office in self.network.offices)
+        yield "overview: in force", is_in_force, row["standing"] == "in_force"
+
+    def find(self, path: str, history: History) -> Any:
+        return next((item for item in self.get(path)["policies"] if item["policy"] == history.id), None)
+
+
+def delivery(history: History, office: str) -> Iterator[Check]:
+    """Checks the subscriber's last payload. It sends no request, which could wake the node."""
+    model, today = history.model, history.network.today
+    last = history.network.deliveries.get((office, f"policy-{history.id}"))
+    terms = model.terms(today)
+    # A subscriber reads from the dates that a policy is upcoming or has ended.
+    day = max(history.start, min(today, terms.get("end_date", today)))
+    standing = model.standing(office, day)
+    if day != today and model.is_canceled(day) != model.is_canceled(today):
+        if not model.is_canceled(today):
+            return  # The model does not cover a reinstatement after the last day.
+        standing = "cancelled" if model.covers(office, day) else standing
+    if standing == "in_force":
+        expected, actual = plain(terms), plain(last["payload"]) if last else {}
+        # A successor that is still to come shortens the term.
+        takeover = next((on for on in DAYS if on > day and model.standing(office, on) == "superseded"), None)
+        if takeover:
+            expected["end_date"] = after(takeover, -1)
+        yield "delivery", (False, expected), (last and last["type"] == "policy_cancel", actual)
+    elif last:
+        yield "delivery", ("policy_cancel", standing), (last["type"], last["payload"].get("fasti:status"))
+
+
+def plain(payload: Terms) -> Terms:
+    """A payload without its ID and empty fields, and with offices as sorted names."""
+    terms = {name: value for name, value in payload.items() if value and name != "policy_id"}
+    for name in (OFFICES, STAY):
+        if isinstance(terms.get(name), list):
+            terms[name] = sorted(office if isinstance(office, str) else office["name"] for office in terms[name])
+    return terms
