@@ -26,13 +26,13 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "import",
         &[
-            "dates item",
+            "dates item twins",
             "clock mapping reading",
             "error options report",
             "format summary",
             "archive output",
             "table",
-            "event_rows policy_rows",
+            "event_rows policy_rows revision",
             "spreadsheet workbook",
             "file",
             "groups",

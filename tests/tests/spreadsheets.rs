@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use fasti_tests::{Cluster, fasti, refuses, says, tests_dir, wait_for};
+use fasti_tests::{Cluster, fasti, has, refuses, says, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 fn case(name: &str) -> String {
@@ -167,4 +167,78 @@ fn an_outdated_workbook_keeps_a_later_audience() {
         said.err.contains("kept later edits of fasti:offices") && !said.out.contains("changed"),
         "{said:?}"
     );
+}
+
+/// Imports a revision of `list.csv` at one office, and returns the report.
+fn revise(cluster: &Cluster, office: usize, subject: &str, text: &str, flags: &[&str]) -> Value {
+    let file = path(cluster, "list.csv");
+    std::fs::write(&file, text).unwrap();
+    let args = [&[subject, "import", &file, "--json", "--cancel-missing"], flags].concat();
+    serde_json::from_str(&says(cluster.nodes[office].dir(), &args)).unwrap()
+}
+
+#[test]
+fn a_second_office_recognizes_a_list_with_short_uids() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let list = "UID,Title,Date\nMTG-1,Council,2031-01-15\n2,Board,2031-01-16";
+    revise(&cluster, 0, "event", list, &["--calendar", "town"]);
+    cluster.wait_until_equal().unwrap();
+    assert_eq!(revise(&cluster, 1, "event", list, &["--calendar", "Town"])["updated"], 2);
+    assert_eq!(
+        revise(&cluster, 1, "event", &list.replace("-01-", "-02-"), &["--overwrite"])["changed"],
+        2
+    );
+}
+
+#[test]
+fn the_cancellation_of_an_approved_policy_counts_as_pending() {
+    let cluster = exported();
+    revise(&cluster, 0, "policy", "ID,Title\n007,\nA-1,", &[]);
+    let report = revise(&cluster, 0, "policy", "ID,Title\n007,", &[]);
+    assert_eq!([&report["canceled"], &report["pending_cancellations"]], [0, 1]);
+}
+
+#[test]
+fn a_source_survives_a_restore_and_keeps_nothing_of_erased_rows() {
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (dir, backup) = (cluster.nodes[0].dir().to_owned(), path(&cluster, "backup"));
+    let policies = "Ref,Start,Title,Notes\nA,1/2/2031,Parks,Counsel\n";
+    let events = "Title,Date,Location,UID\nVote,2031-01-15,North,\nVote,2031-01-15,South,\n";
+    let flags = ["--column=Ref=id", "--column=Notes=skip", "--date-order=dmy"];
+    revise(
+        &cluster,
+        0,
+        "policy",
+        &format!("{policies}B,1/2/2031,Pools,\nC,1/2/2031,Zanzibar,"),
+        &flags,
+    );
+    revise(&cluster, 0, "event", &format!("{events}Zanzibar,2031-01-16,Zanzibar,trip-1"), &[]);
+    assert!(has(&dir, "Zanzibar"));
+    for uid in ["policy-C", "trip-1"] {
+        cluster.nodes[0].call(&["event", "erase", uid, "--yes"]).unwrap();
+    }
+    let node = &mut cluster.nodes[0];
+    node.call(&["backup", &backup]).unwrap();
+    node.stop().unwrap();
+    std::fs::remove_dir_all(&dir).unwrap();
+    node.call(&["restore", &backup]).unwrap();
+    node.start().unwrap();
+    for subject in ["events", "policies"] {
+        let source = node
+            .api()
+            .get(&format!("/v1/import/source?subject={subject}&source=list.csv"))
+            .unwrap();
+        assert_eq!(source["rows"].as_array().unwrap().len(), 2, "{source}");
+    }
+    for (subject, text) in
+        [("policy", policies), ("event", &events.replace("Vote,2031-01-15,North,\n", ""))]
+    {
+        let report = revise(&cluster, 0, subject, text, &[]);
+        assert_eq!(
+            [&report["created"], &report["changed"], &report["canceled"]],
+            [0, 0, 1],
+            "{report}"
+        );
+    }
+    assert!(has(&dir, "Parks") && !has(&dir, "Zanzibar") && !has(&dir, "Counsel"));
 }

@@ -2,6 +2,7 @@
 //! author's intent, and are in UTC.
 #![allow(clippy::unwrap_used)]
 
+mod revisions;
 mod sources;
 
 use fasti_api::testing::TestNode;

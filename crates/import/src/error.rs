@@ -94,8 +94,10 @@ impl Error {
                 )
             }
             Self::Columns { sheets, .. } => {
-                let fields =
-                    sheets.first().map(|sheet| sheet.meanings.join(", ")).unwrap_or_default();
+                let fields = sheets
+                    .first()
+                    .map(|sheet| sheet.meanings.join(", ").replace("fasti:", ""))
+                    .unwrap_or_default();
                 format!(
                     "{self}; assign them with {}, where FIELD is one of {fields}",
                     option("column")

@@ -77,13 +77,11 @@ impl<'a> Reader<'a> {
             .unwrap_or_else(Zone::utc)
     }
 
-    /// The UID of a row that is not imported.
-    pub(crate) fn key(&mut self, row: &Row<'_>) -> Option<String> {
-        if let Some(cell) = row.get("uid") {
-            return Some(cell.text.into());
-        }
-        let event = self.event(row, &mut |_, _| {}).ok()?;
-        self.uid(row, &event).ok()
+    /// Reads a row that is not imported, to identify it.
+    pub(crate) fn read_silently(&mut self, row: &Row<'_>) -> Result<Item, RowError> {
+        let mut event = self.event(row, &mut |_, _| {})?;
+        event.insert("uid".into(), json!(self.uid(row, &event)?));
+        Ok(Item { content: event, ..Item::default() })
     }
 
     pub(crate) fn read(

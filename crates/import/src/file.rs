@@ -11,9 +11,10 @@ use crate::archive::{self, Archive};
 use crate::error::Error;
 use crate::item::{Item, Subject};
 use crate::options::Options;
-use crate::output::Output;
+use crate::output::{Keys, Output};
 use crate::report::Message;
 use crate::summary::Summary;
+use crate::twins::Twins;
 use crate::{event_rows, format, policy_rows, spreadsheet, table};
 
 /// The most bytes in a spreadsheet. Its cells take several times as much memory.
@@ -42,10 +43,24 @@ pub(crate) fn read_items(
     options: &Options,
     mut take: impl FnMut(Item) -> bool,
 ) -> Result<Summary, Error> {
+    let (mut earlier, mut found) = (Twins::default(), Twins::default());
+    options.earlier_rows.iter().for_each(|[.., traits]| earlier.add(traits));
+    if !earlier.is_empty() {
+        read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true)?;
+    }
+    let keys = found.match_with(&earlier);
+    read_once(bytes, options, Keys::Replace { keys: &keys, earlier: &earlier }, &mut take)
+}
+
+fn read_once<'a>(
+    bytes: &[u8],
+    options: &Options,
+    keys: Keys<'a>,
+    take: &'a mut dyn FnMut(Item) -> bool,
+) -> Result<Summary, Error> {
     let mut summary = Summary::default();
     summary.mapping.clone_from(&options.remembered);
-    let mut output =
-        Output { take: &mut take, subject: options.subject, summary, is_stopped: false };
+    let mut output = Output { take, keys, subject: options.subject, summary, is_stopped: false };
     if format::is_zip(bytes) {
         let bytes = &*archive::with_consistent_times(bytes);
         let mut archive = Archive::open(bytes)?;

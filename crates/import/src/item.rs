@@ -1,6 +1,7 @@
 //! One event or policy from a file.
 
 use fasti_calendar::Object;
+use fasti_calendar::ical::{NO_UID, fingerprint};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -43,12 +44,31 @@ pub struct Item {
     /// The policy fields whose cells are empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub empty: Vec<String>,
+    /// The policy fields that would hold the links of cells that have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unlinked: Vec<String>,
     /// Whether the row comes from a status export, and so cannot create a policy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update_only: bool,
 }
 
 impl Item {
+    /// For an event without a UID of its own: its key, and hashes of its location, description and other details.
+    pub fn traits(&self) -> Option<String> {
+        let key = self.key(Subject::Events);
+        // An export names a generated UID as its own, and always has a modification time.
+        let is_generated =
+            key.ends_with(NO_UID) && (self.former_uid.is_some() || self.modified.is_none());
+        let hash = |names: &[&str]| {
+            let values = Vec::from_iter(names.iter().map(|name| self.content.get(*name)));
+            fingerprint(&[&serde_json::json!(values).to_string()])[..8].to_owned()
+        };
+        let details = ["duration", "timeZone", "keywords", "links", "privacy", "status"];
+        is_generated.then(|| {
+            [key.into(), hash(&["locations"]), hash(&["description"]), hash(&details)].join(" ")
+        })
+    }
+
     /// The event's UID or the policy's ID. Items with different keys never affect each other.
     pub fn key(&self, subject: Subject) -> &str {
         let name = if subject == Subject::Policies { "policy_id" } else { "uid" };

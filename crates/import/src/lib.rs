@@ -30,9 +30,11 @@ mod output;
 mod policy_rows;
 mod reading;
 mod report;
+mod revision;
 mod spreadsheet;
 mod summary;
 mod table;
+mod twins;
 mod workbook;
 
 pub use error::Error;

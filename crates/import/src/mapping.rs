@@ -29,6 +29,9 @@ pub struct Mapping {
     /// The IANA zone of times without one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_read: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl Mapping {
@@ -51,8 +54,9 @@ impl Mapping {
 
 /// Ignores case and spacing, such as the line breaks in a header.
 pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
-    fn plain(name: &str) -> impl Iterator<Item = char> {
-        name.chars().filter(|c| !c.is_whitespace()).flat_map(char::to_lowercase)
-    }
     plain(one).eq(plain(other))
+}
+
+pub(crate) fn plain(name: &str) -> impl Iterator<Item = char> {
+    name.chars().filter(|c| !c.is_whitespace()).flat_map(char::to_lowercase)
 }

@@ -24,6 +24,8 @@ pub struct Options {
     pub mapping: Mapping,
     /// The choices of earlier imports from the same source.
     pub remembered: Mapping,
+    /// The rows of those imports: the fingerprints of each key and sheet, and the [traits](crate::Item::traits).
+    pub earlier_rows: Vec<[String; 3]>,
     /// Whether to read hidden sheets, rows and columns.
     pub include_hidden: bool,
 }
@@ -40,6 +42,7 @@ impl Options {
             unpacked_bytes_max: 32 << 20,
             mapping: Mapping::default(),
             remembered: Mapping::default(),
+            earlier_rows: Vec::new(),
             include_hidden: false,
         }
     }

@@ -1,20 +1,47 @@
 //! Collects a file's items and messages.
 
+use std::collections::BTreeMap;
+
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
 
 use crate::item::{Item, Subject};
 use crate::report::Message;
 use crate::summary::Summary;
+use crate::twins::Twins;
 
 pub(crate) struct Output<'a> {
     pub(crate) take: &'a mut dyn FnMut(Item) -> bool,
     pub(crate) subject: Subject,
     pub(crate) summary: Summary,
     pub(crate) is_stopped: bool,
+    pub(crate) keys: Keys<'a>,
+}
+
+/// How one pass over a file treats generated keys.
+pub(crate) enum Keys<'a> {
+    Collect(&'a mut Twins),
+    Replace { keys: &'a BTreeMap<String, String>, earlier: &'a Twins },
 }
 
 impl Output<'_> {
+    /// Notes a hidden row. `None` if it cannot be identified.
+    pub(crate) fn note_hidden(&mut self, item: Option<Item>) {
+        let item = item.map(|item| self.identify(item));
+        self.summary.note_row(item.as_ref().map(|item| item.key(self.subject)));
+    }
+
+    /// Notes a row of a skipped sheet. It may be an old copy, so it takes no other row's key.
+    pub(crate) fn note_skipped(&mut self, item: Option<Item>) {
+        let Some(item) = item else { return self.summary.note_skipped(None) };
+        let Keys::Replace { earlier, .. } = self.keys else { return };
+        let similar = item.traits().and_then(|traits| earlier.resembling(&traits));
+        for key in similar.unwrap_or_else(|| vec![item.key(self.subject).into()]) {
+            self.summary.note_skipped(Some(&key));
+        }
+    }
+
     pub(crate) fn emit(&mut self, source: Option<&str>, item: Item) -> bool {
+        let item = self.identify(item);
         // A scheduling message is not a list of events.
         let is_listed =
             item.method.as_ref().is_none_or(|name| name.eq_ignore_ascii_case("PUBLISH"));
@@ -31,5 +58,18 @@ impl Output<'_> {
             findings = Vec::from_iter(findings.into_iter().find(|finding| finding.is_error));
         }
         messages.extend(findings.into_iter().map(|finding| Message::new(source, finding)));
+    }
+
+    fn identify(&mut self, mut item: Item) -> Item {
+        match (&mut self.keys, item.traits()) {
+            (_, None) => {}
+            (Keys::Collect(twins), Some(traits)) => twins.add(&traits),
+            (Keys::Replace { keys, .. }, Some(_)) => {
+                if let Some(key) = keys.get(item.key(self.subject)) {
+                    item.content.insert("uid".into(), key.as_str().into());
+                }
+            }
+        }
+        item
     }
 }

@@ -1,9 +1,10 @@
 //! Turns spreadsheet rows into the payloads of policies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
+use fasti_calendar::reader::Finding;
 use fasti_core::policy::TERMS;
 use serde_json::{Value, json};
 
@@ -62,11 +63,17 @@ pub(crate) fn id(row: &Row<'_>) -> Result<String, RowError> {
 pub(crate) struct Reader {
     /// The number and fingerprint of each ID's row.
     rows_by_id: BTreeMap<String, (usize, String)>,
+    /// The first spelling of each ID, by its lowercase form.
+    spellings: BTreeMap<String, String>,
 }
 
 impl Reader {
     /// `None` if an export repeats a policy for another office.
-    pub(crate) fn read(&mut self, row: &Row<'_>) -> Result<Option<Item>, RowError> {
+    pub(crate) fn read(
+        &mut self,
+        row: &Row<'_>,
+        findings: &mut Vec<Finding>,
+    ) -> Result<Option<Item>, RowError> {
         let (id, columns) = (id(row)?, &row.table.columns);
         let mut payload = Object::from_iter([("policy_id".to_owned(), json!(id))]);
         for cell in row.cells() {
@@ -82,6 +89,12 @@ impl Reader {
         {
             return Err(end.error(&format!("is before the start, {first}")));
         }
+        let first = self.spellings.entry(id.to_lowercase()).or_insert_with(|| id.clone());
+        if *first != id {
+            let reason =
+                format!("{id:?} and {first:?} differ only in letter case, and are two policies");
+            findings.push(Finding::warning(row.number(), reason));
+        }
         let hash = fingerprint(&[&json!(payload).to_string()]);
         match self.rows_by_id.get(&id) {
             Some((_, earlier)) if columns.is_export && *earlier == hash => return Ok(None),
@@ -94,11 +107,20 @@ impl Reader {
             None => self.rows_by_id.insert(id, (row.number(), hash)),
         };
         let names = columns.list.iter().filter(|column| column.meaning != SKIP).map(name);
+        let mut unlinked = BTreeSet::new();
+        if row.table.can_have_links() {
+            unlinked.extend(names.clone().take(EMPTY_MAX).map(|name| name + "_url"));
+            unlinked.retain(|name| !payload.contains_key(name));
+            for column in &columns.list {
+                unlinked.remove(&field_name(&column.name));
+            }
+        }
         let empty = names.filter(|name| !payload.contains_key(name)).take(EMPTY_MAX).collect();
         payload.retain(|_, value| value != OMITTED);
         Ok(Some(Item {
             content: payload,
             empty,
+            unlinked: unlinked.into_iter().collect(),
             update_only: columns.is_export,
             ..Item::default()
         }))

@@ -50,7 +50,13 @@ impl SheetReading {
             return;
         }
         let fields = content.iter().filter(|(name, _)| !["@type", "uid"].contains(&name.as_str()));
-        let short = |value| String::from_iter(text(value).chars().take(PREVIEW_CHARS));
+        let short = |value| {
+            let text = text(value);
+            match text.char_indices().nth(PREVIEW_CHARS) {
+                Some((end, _)) => format!("{}…", &text[..end]),
+                None => text,
+            }
+        };
         self.preview
             .push(fields.map(|(name, value)| (name.clone(), short(value).into())).collect());
     }

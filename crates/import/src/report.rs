@@ -34,6 +34,9 @@ pub struct Report {
     /// The number of missing items that were canceled.
     #[serde(default)]
     pub canceled: usize,
+    /// The number of missing policies whose cancellation awaits approval.
+    #[serde(default)]
+    pub pending_cancellations: usize,
     /// How each sheet of a spreadsheet was read.
     #[serde(default)]
     pub sheets: Vec<SheetReading>,
@@ -59,6 +62,10 @@ pub struct Message {
 }
 
 impl Message {
+    pub(crate) fn about_file(reason: String) -> Self {
+        Self { source: None, line: 0, item: None, reason, is_error: false }
+    }
+
     pub(crate) fn new(source: Option<&str>, finding: Finding) -> Self {
         let Finding { line, title, message, is_error } = finding;
         Self { source: source.map(str::to_owned), line, item: title, reason: message, is_error }
@@ -75,6 +82,7 @@ impl Report {
         self.skipped += other.skipped;
         self.kept += other.kept;
         self.canceled += other.canceled;
+        self.pending_cancellations += other.pending_cancellations;
         let lists = [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing];
         for (list, more) in
             lists.into_iter().zip([other.problems, other.warnings, other.changes, other.missing])
@@ -91,5 +99,7 @@ impl Report {
         for list in [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing] {
             list.sort();
         }
+        // Each batch repeats the warnings about its parameters.
+        self.warnings.dedup();
     }
 }

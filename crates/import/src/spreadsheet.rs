@@ -1,5 +1,6 @@
 //! Reads the sheets of one file with the user's choices, and records how they were read.
 
+use fasti_calendar::Object;
 use fasti_calendar::reader::{self, Finding};
 
 use crate::error::{Error, listed};
@@ -8,10 +9,13 @@ use crate::mapping::{AUTO, Mapping, SKIP, TEXT, is_same_name};
 use crate::options::Options;
 use crate::output::Output;
 use crate::reading::SheetReading;
-use crate::table::Table;
+use crate::revision::Revision;
 use crate::table::columns::{Column, Layout};
 use crate::table::sheet::Sheet;
+use crate::table::{Row, Table};
 use crate::{event_rows, policy_rows};
+
+const NEW_SHEET: &str = "it is new, and this source skips sheets; use --skip-sheet, or name all sheets to read with --sheet";
 
 pub(crate) fn read(
     mut sheets: Vec<Sheet>,
@@ -26,11 +30,14 @@ pub(crate) fn read(
     let mut mapping = choose_sheets(&sheets, options)?;
     sheets.retain(|sheet| sheet.is_hidden || !sheet.rows.is_empty());
     let (mut tables, mut readings, mut problem) = (Vec::new(), Vec::new(), None);
+    let mut revision = Revision::new(&sheets, options);
     for sheet in sheets {
-        let name = sheet.name.clone();
+        let (name, is_hidden, is_unreadable) =
+            (sheet.name.clone(), sheet.is_hidden, sheet.is_unreadable);
         let is_wanted = name.is_empty() || mapping.reads_sheet(&name);
         let is_assigned = !(options.mapping.columns.is_empty() && mapping.columns.is_empty());
         if is_wanted
+            && !is_hidden
             && !is_assigned
             && options.subject == Subject::Events
             && policy_rows::is_policy_list(&sheet, options)
@@ -40,11 +47,13 @@ pub(crate) fn read(
                 remedy: "use the policy import",
             });
         }
-        let table = Table::new(sheet, layout, options);
+        let mut table = Table::new(sheet, layout, options);
         let missing = table.as_ref().map(|table| table.missing(layout)).unwrap_or_default();
         let skipped = match &table {
             _ if !is_wanted => Some("not selected".to_owned()),
             None => Some("hidden".into()),
+            Some(_) if is_hidden => Some("hidden".into()),
+            Some(_) if revision.withholds(&name) => Some(NEW_SHEET.into()),
             Some(table) if table.columns.conflict.is_some() && table.is_recognized => {
                 problem.clone_from(&table.columns.conflict);
                 None
@@ -58,8 +67,23 @@ pub(crate) fn read(
                 vec![Finding::warning(1, format!("skipped this sheet: {reason}"))],
             );
         }
-        let columns =
-            table.iter().flat_map(|table| &table.columns.list).map(Column::reading).collect();
+        if let Some(table) = table.as_mut().filter(|_| skipped.is_none()) {
+            let mut findings = revision.withhold_columns(table);
+            findings.extend(revision.record(&name, table));
+            let error = findings.iter().find(|finding| finding.is_error);
+            problem = problem.or(error.map(|error| error.message.clone()));
+            output.report(has_several.then_some(&name), findings);
+        }
+        let is_list = table.as_ref().is_some_and(|table| table.columns.list.len() > 1);
+        if is_unreadable || is_list && !missing.is_empty() {
+            output.note_skipped(None);
+        }
+        let columns = table
+            .iter()
+            .filter(|_| !is_hidden)
+            .flat_map(|table| &table.columns.list)
+            .map(Column::reading)
+            .collect();
         let meanings = layout.meanings().map(str::to_owned).collect();
         readings.push(SheetReading { name, skipped, columns, meanings, ..SheetReading::default() });
         tables.push(table.filter(|_| missing.is_empty()));
@@ -68,6 +92,7 @@ pub(crate) fn read(
         return Err(Error::NoHeader(layout.expected));
     }
     choose_columns(&mut mapping, &readings, layout, options, output)?;
+    revision.save(&mut mapping);
     if readings.iter().all(|sheet| sheet.skipped.is_some()) {
         let reasons = readings.iter().map(|sheet| {
             let place =
@@ -94,28 +119,45 @@ pub(crate) fn read(
     let mut events = event_rows::Reader::new(zone);
     let mut policies = policy_rows::Reader::default();
     let key = if options.subject == Subject::Events { "uid" } else { "policy_id" };
-    let rows = tables.iter().flatten().flat_map(Table::rows);
+    let read = tables.iter().zip(&readings).filter(|(_, reading)| reading.skipped.is_none());
+    let rows = read.flat_map(|(table, _)| table).flat_map(Table::rows);
     let ids =
         std::collections::BTreeSet::from_iter(rows.filter_map(|row| Some(row.get(key)?.text)));
     for (table, reading) in tables.iter().zip(&mut readings) {
         let Some(table) = table else { continue };
+        let identify = |events: &mut event_rows::Reader<'_>, row: Row<'_>| {
+            let content = match (options.subject, row.get(key)) {
+                (Subject::Events, None) => {
+                    return row.check().and_then(|()| events.read_silently(&row)).ok();
+                }
+                (Subject::Events, Some(cell)) => cell.text.into(),
+                (Subject::Policies, _) => policy_rows::id(&row).ok()?.into(),
+            };
+            row.check().ok()?;
+            Some(Item {
+                content: Object::from_iter([(key.to_owned(), content)]),
+                ..Item::default()
+            })
+        };
+        if reading.skipped.is_some() {
+            let mut events = event_rows::Reader::new(zone);
+            table.rows().for_each(|row| output.note_skipped(identify(&mut events, row)));
+            continue;
+        }
         let source = has_several.then(|| reading.name.clone());
         let mut findings = table.omissions();
+        findings.extend(table.doubtful_year(layout));
         if options.subject == Subject::Events {
             reading.time_zone = Some(events.zone_of(table).name().to_owned());
         }
         for row in table.rows() {
-            if row.is_hidden() || reading.skipped.is_some() {
-                let key = row.check().ok().and_then(|()| match options.subject {
-                    Subject::Events => events.key(&row),
-                    Subject::Policies => policy_rows::id(&row).ok(),
-                });
-                output.summary.note_row(key.as_deref());
+            if row.is_hidden() {
+                output.note_hidden(identify(&mut events, row));
                 continue;
             }
             let item = row.check().and_then(|()| match options.subject {
                 Subject::Events => events.read(&row, &mut findings).map(Some),
-                Subject::Policies => policies.read(&row),
+                Subject::Policies => policies.read(&row, &mut findings),
             });
             match item {
                 Ok(Some(item)) => {
@@ -132,9 +174,7 @@ pub(crate) fn read(
                 }
             }
         }
-        if reading.skipped.is_none() {
-            output.report(source.as_deref(), reader::limit(findings));
-        }
+        output.report(source.as_deref(), reader::limit(findings));
     }
     (output.summary.sheets, output.summary.mapping) = (readings, mapping);
     Ok(())
@@ -183,10 +223,19 @@ fn choose_columns(
     let mut chosen = Vec::new();
     for (typed, meaning) in &options.mapping.columns {
         let meaning = layout.meaning(meaning).ok_or_else(|| {
-            Error::unknown("field", meaning, layout.meanings().map(str::to_owned))
+            Error::unknown(
+                "field",
+                meaning,
+                layout.meanings().map(|name| name.replace("fasti:", "")),
+            )
         })?;
         let mut names = names_for(typed);
-        names.extend(options.remembered.column(typed).map(|_| typed.clone()));
+        let mut earlier = options.remembered.last_read.values().flat_map(|columns| columns.keys());
+        if options.remembered.column(typed).is_some()
+            || meaning == AUTO && earlier.any(|name| is_same_name(name, typed))
+        {
+            names.push(typed.clone());
+        }
         if names.is_empty() {
             let all = sheets.iter().flat_map(|sheet| &sheet.columns);
             return Err(Error::unknown("column", typed, all.map(|column| column.name.clone())));

@@ -1,6 +1,6 @@
 //! The facts about a file as a whole, which are known once it has been read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::fingerprint;
 
@@ -17,10 +17,14 @@ pub struct Summary {
     pub sheets: Vec<SheetReading>,
     /// The choices for the source to remember.
     pub mapping: Mapping,
-    /// The fingerprints of all rows' keys, including those of hidden, skipped and unreadable rows.
+    /// The fingerprints of the keys in the sheets that are read, including those of hidden rows.
     keys: BTreeSet<String>,
     /// Whether the file has a row whose key is unknown.
     has_unknown_rows: bool,
+    /// The fingerprints of the keys in skipped sheets.
+    skipped_keys: BTreeSet<String>,
+    /// Whether a skipped sheet has a row whose key is unknown.
+    has_unknown_skipped_rows: bool,
 }
 
 impl Summary {
@@ -29,18 +33,31 @@ impl Summary {
         self.keys.extend(key.map(|key| fingerprint(&[key])));
     }
 
-    /// The keys of the source's rows that the file no longer has. `rows` has the fingerprints of each row's key and sheet.
+    pub(crate) fn note_skipped(&mut self, key: Option<&str>) {
+        self.has_unknown_skipped_rows |= key.is_none();
+        self.skipped_keys.extend(key.map(|key| fingerprint(&[key])));
+    }
+
+    /// The keys of the [earlier rows](crate::Options::earlier_rows) that the file no longer has.
     ///
     /// Adds a warning instead if the file is empty or has errors, because a refused row may be a missing one with a new key.
-    pub fn missing(&mut self, rows: Vec<(String, String)>, report: &Report) -> Vec<String> {
-        let skipped = self.sheets.iter().filter(|sheet| sheet.skipped.is_some());
-        // The rows of a workbook that had one sheet were recorded without its name.
-        let skipped: BTreeSet<String> =
-            skipped.flat_map(|sheet| [fingerprint(&[&sheet.name]), fingerprint(&[""])]).collect();
-        let missing = rows
-            .into_iter()
-            .filter(|(key, sheet)| !self.keys.contains(key) && !skipped.contains(sheet));
-        let missing: Vec<String> = missing.map(|(key, _)| key).collect();
+    pub fn missing(&mut self, rows: &[[String; 3]], report: &Report) -> Vec<String> {
+        let is_skipped = BTreeMap::from_iter(
+            self.sheets.iter().map(|sheet| (fingerprint(&[&sheet.name]), sheet.skipped.is_some())),
+        );
+        let (mut missing, mut moved) = (Vec::new(), 0);
+        for [key, sheet, _] in rows.iter().filter(|[key, ..]| !self.keys.contains(key)) {
+            match is_skipped.get(sheet) {
+                Some(true) => {}
+                _ if self.skipped_keys.contains(key) => moved += 1,
+                // The row's sheet may have been renamed.
+                None if self.has_unknown_skipped_rows => moved += 1,
+                _ => missing.push(key.clone()),
+            }
+        }
+        if moved > 0 {
+            self.messages.push(Message::about_file(format!("{moved} of the rows imported earlier may now be in a skipped sheet, and do not count as gone")));
+        }
         if missing.is_empty()
             || !self.has_unknown_rows && report.found > 0 && report.problems.is_empty()
         {
@@ -50,7 +67,7 @@ impl Summary {
             "{} of the rows imported earlier were not found; none counts as gone while the file is empty or has rows that cannot be read",
             missing.len()
         );
-        self.messages.push(Message { source: None, line: 0, item: None, reason, is_error: false });
+        self.messages.push(Message::about_file(reason));
         Vec::new()
     }
 }

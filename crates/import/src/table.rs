@@ -23,6 +23,8 @@ use crate::options::Options;
 const FORMULA_ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NULL! #NUM! #SPILL! #CALC! #DATA! #ERROR! \
                               #NV #BEZUG! #WERT! #VALEUR! #NOM? #N/D #¡REF! #¡VALOR!";
 
+const DOUBTFUL_YEAR_MIN: i16 = 2040;
+
 pub(crate) struct Table {
     pub(crate) columns: Columns,
     /// `None` if no date depends on it.
@@ -63,6 +65,33 @@ impl Table {
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         let rows = self.sheet.rows.iter().map(|cells| Row { table: self, cells });
         rows.filter(|row| row.cells().next().is_some())
+    }
+
+    /// Leaves out the column at this position in the list.
+    pub(crate) fn skip(&mut self, position: usize) {
+        let column = &mut self.columns.list[position];
+        self.fields.remove(column.meaning);
+        (column.meaning, column.is_chosen) = (SKIP, true);
+    }
+
+    pub(crate) fn can_have_links(&self) -> bool {
+        !self.sheet.name.is_empty()
+    }
+
+    /// A warning about the first two-digit year that may belong to the last century.
+    pub(crate) fn doubtful_year(&self, layout: &Layout) -> Option<Finding> {
+        let rows = self.rows().filter(|row| !row.is_hidden());
+        let mut cells =
+            rows.flat_map(|row| layout.dates.iter().filter_map(move |field| row.get(field)));
+        cells.find_map(|cell| {
+            let text = cell.content.moment();
+            let year = Written::parse(text)?.day?.resolve(self.order)?.year();
+            (year >= DOUBTFUL_YEAR_MIN && !text.contains(&year.to_string())).then(|| {
+                let problem =
+                    format!("is read as {year}; write years before 1969 with four digits");
+                Finding::warning(cell.row, cell.error(&problem).to_string())
+            })
+        })
     }
 
     pub(crate) fn column(&self, field: &str) -> Option<&Column> {

@@ -176,6 +176,22 @@ test('columns are assigned once, and a revised list cancels its missing rows', a
   expect(await (await download).failure()).toBeNull();
 });
 
+test('an operator gives imported private events to a user', async () => {
+  const { page } = core;
+  const [owner, other] = [await core.user('clerk'), await core.user('deputy')];
+  await core.go('users');
+  await core.go('import');
+  await page.getByLabel('Owner of private events').selectOption('clerk');
+  await page.locator('input[type=file]').setInputFiles({ name: 'own.csv', mimeType: 'text/csv', buffer: Buffer.from('Title,Date,Private\nDentist,2031-06-14,yes') });
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  for (const user of [owner, other]) {
+    await user.calendar('Day', '2031-06-14');
+    await expect(user.event(user === owner ? 'Dentist' : 'Busy')).toBeVisible();
+    await user.close();
+  }
+});
+
 test('an offline office’s integrations are not shown as working', async ({ browser }) => {
   const denver = await Office.open(browser, nodes()[1]!);
   await denver.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${denver.node.dir}` });

@@ -102,15 +102,16 @@ pub(crate) const ITEMS: Doc = Doc::new("importItems", "Import items that the cli
 
 pub(crate) async fn items(
     app: AppState,
-    Query(query): Query<ItemsQuery>,
+    Query(mut query): Query<ItemsQuery>,
     Items(items): Items,
 ) -> Result<ImportResponse, Problem> {
     source::check_owner(&app, &query.context()).await?;
+    let warning = source::resolve_calendar(&app, &mut query.calendar).await?;
     let (mut result, mut groups) = (ImportResult::default(), group(items, &query).into_iter());
     while groups.len() > 0 && result.stopped.is_none() {
         write(&app, groups.by_ref().take(BATCH).collect(), &query, &mut result).await?;
     }
-    result.report.finish(Vec::new());
+    result.report.finish(Vec::from_iter(warning));
     Ok(respond(result))
 }
 
@@ -121,13 +122,14 @@ pub(crate) const FINISH: Doc = Doc::new("finishImport", "Finish an import of ite
 
 pub(crate) async fn finish(
     app: AppState,
-    Query(query): Query<ItemsQuery>,
+    Query(mut query): Query<ItemsQuery>,
     JsonBody(body): JsonBody<ImportFinish>,
 ) -> Result<ImportResponse, Problem> {
     if query.source.as_ref().is_none_or(String::is_empty) {
         return Err(Problem::malformed("the parameter source is required"));
     }
     source::check_owner(&app, &query.context()).await?;
+    source::resolve_calendar(&app, &mut query.calendar).await?;
     let mut result = ImportResult::default();
     finish_source(&app, body, &query, &mut result).await;
     Ok(respond(result))
@@ -201,16 +203,17 @@ async fn import_file(
     query: FileQuery,
 ) -> Result<ImportResponse, Problem> {
     let is_preview = query.preview;
-    let (mut options, query) = query.split(subject)?;
+    let (mut options, mut query) = query.split(subject)?;
+    let warning = source::resolve_calendar(app, &mut query.calendar).await?;
     let (query, has_source) = (&query, query.source.as_ref().is_some_and(|name| !name.is_empty()));
     if query.cancel_missing && !has_source {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));
     }
     source::check_owner(app, &query.context()).await?;
-    let (mut rows, mut next) = (Vec::new(), has_source.then(String::new));
+    let mut next = has_source.then(String::new);
     while let Some(from) = next {
         let page = source::page(app, query.context(), from).await?;
-        rows.extend(page.rows);
+        options.earlier_rows.extend(page.rows);
         (options.remembered, next) = (page.mapping, page.next);
     }
     options.default_zone = app.zone.name().to_owned();
@@ -219,7 +222,7 @@ async fn import_file(
     let dry_run = query.dry_run;
     let reading = app.handle.aside(move || {
         let send = |group| sender.blocking_send(group).is_ok();
-        fasti_import::read_file(&file.bytes, &options, dry_run, send)
+        (fasti_import::read_file(&file.bytes, &options, dry_run, send), options.earlier_rows)
     });
     let writing = async move {
         let (mut result, mut batch) = (ImportResult::default(), Vec::new());
@@ -229,7 +232,8 @@ async fn import_file(
         Ok::<_, Problem>(result)
     };
     let (summary, result) = tokio::join!(reading, writing);
-    let summary = match summary? {
+    let (summary, rows) = summary?;
+    let summary = match summary {
         Err(fasti_import::Error::Columns { problem, sheets }) if is_preview => {
             let report =
                 Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
@@ -251,7 +255,7 @@ async fn import_file(
     })?;
     let mut result = result?;
     if has_source && result.stopped.is_none() {
-        let missing = summary.missing(rows, &result.report);
+        let missing = summary.missing(&rows, &result.report);
         finish_source(
             app,
             ImportFinish { mapping: Some(summary.mapping), missing },
@@ -261,6 +265,7 @@ async fn import_file(
         .await;
     }
     result.report.sheets = summary.sheets;
+    result.report.warnings.extend(warning);
     result.report.finish(summary.messages);
     Ok(respond(result))
 }
@@ -338,11 +343,29 @@ async fn write_next(
 
 /// The core's request, and a message without a reason that locates the item.
 fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message, SourceImport) {
-    let Item { content, line, source, method, modified, former_uid, former_id, empty, update_only } =
-        item;
+    let traits = item.traits().unwrap_or_default();
+    let Item {
+        content,
+        line,
+        source,
+        method,
+        modified,
+        former_uid,
+        former_id,
+        empty,
+        unlinked,
+        update_only,
+    } = item;
     let sheet = source.clone().unwrap_or_default();
-    let context =
-        Box::new(ImportContext { former_id, sheet, empty, update_only, ..query.context() });
+    let context = Box::new(ImportContext {
+        former_id,
+        sheet,
+        empty,
+        unlinked,
+        traits,
+        update_only,
+        ..query.context()
+    });
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
     let name = name.and_then(Value::as_str).map(|name| name.chars().take(80).collect());
     let item = match query.subject {
@@ -375,7 +398,8 @@ fn count(report: &mut Report, place: &Message, imported: SourceImported) {
         SourceOutcome::Created => report.created += 1,
         SourceOutcome::Unchanged => report.updated += 1,
         SourceOutcome::Skipped => report.skipped += 1,
-        SourceOutcome::Missing { is_canceled, .. } => {
+        SourceOutcome::Missing { is_canceled, is_pending, .. } => {
+            report.pending_cancellations += usize::from(is_pending);
             report.canceled += usize::from(is_canceled);
             report.missing.push(message("no longer in the file".into()));
         }

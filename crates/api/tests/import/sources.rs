@@ -9,7 +9,7 @@ use super::{agenda, case, events, import, messages, text, upload};
 use crate::common::{Got, json, send};
 
 /// Adds a user, and returns a function that sends their requests.
-fn user<'a>(node: &'a TestNode, name: &str) -> impl Fn(&str, &str) -> Got + use<'a> {
+pub(super) fn user<'a>(node: &'a TestNode, name: &str) -> impl Fn(&str, &str) -> Got + use<'a> {
     let added = json(node, "POST /v1/users", &json!({ "name": name }).to_string()).json();
     let basic = format!(
         "Basic {}",
@@ -20,11 +20,11 @@ fn user<'a>(node: &'a TestNode, name: &str) -> impl Fn(&str, &str) -> Got + use<
     }
 }
 
-fn member(node: &TestNode, pointer: &str) -> Value {
+pub(super) fn member(node: &TestNode, pointer: &str) -> Value {
     events(node).iter().map(|event| event.pointer(pointer).cloned()).collect()
 }
 
-fn missing(report: &Value) -> Value {
+pub(super) fn missing(report: &Value) -> Value {
     report["missing"].as_array().unwrap().iter().map(|message| message["item"].clone()).collect()
 }
 

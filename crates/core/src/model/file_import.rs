@@ -46,6 +46,10 @@ pub struct ImportContext {
     pub sheet: String,
     /// The policy fields whose cells are empty.
     pub empty: Vec<String>,
+    /// The policy fields that would hold the links of cells that have none.
+    pub unlinked: Vec<String>,
+    /// Hashes by which the next import recognizes an event without a UID.
+    pub traits: String,
     /// Whether the policy must exist.
     pub update_only: bool,
 }
@@ -73,8 +77,8 @@ impl ImportSource {
 pub struct ImportSourcePage {
     /// The last [`SourceItem::Mapping`].
     pub mapping: Option<String>,
-    /// The fingerprints of each row's key and sheet.
-    pub rows: Vec<(String, String)>,
+    /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`].
+    pub rows: Vec<[String; 3]>,
     /// The first row key of the next page.
     pub next: Option<String>,
 }
@@ -148,5 +152,7 @@ pub enum SourceOutcome {
         label: String,
         /// Whether this request canceled it.
         is_canceled: bool,
+        /// Whether this request made a cancellation that awaits approval.
+        is_pending: bool,
     },
 }

@@ -13,7 +13,7 @@ pub(super) const TITLE_ROWS_MAX: usize = 50;
 /// The rows that decide whether a column holds times of day.
 const SAMPLE_ROWS: usize = 200;
 /// Fields that apply even if their column is hidden. Ignoring them would disclose or duplicate events.
-const NEVER_HIDDEN: [&str; 3] = ["private", "sensitivity", "uid"];
+pub(crate) const NEVER_HIDDEN: [&str; 3] = ["private", "sensitivity", "uid"];
 
 /// The columns of one kind of table.
 pub(crate) struct Layout {

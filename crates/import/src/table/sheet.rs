@@ -15,8 +15,10 @@ pub(super) const COLUMNS_MAX: usize = 16_384;
 pub(crate) struct Sheet {
     /// Empty for CSV.
     pub(crate) name: String,
-    /// The rows of a hidden sheet are not loaded.
+    /// The rows of a hidden sheet only show which items are not missing.
     pub(crate) is_hidden: bool,
+    /// Whether it is hidden, and too large or damaged to load.
+    pub(crate) is_unreadable: bool,
     pub(crate) rows: Vec<Cells>,
     pub(super) hidden_columns: BTreeSet<usize>,
 }

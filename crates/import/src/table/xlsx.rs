@@ -44,8 +44,7 @@ pub(crate) fn sheets(
         is_hidden: sheet.visible != SheetVisible::Visible && !include_hidden,
         ..Sheet::default()
     }));
-    let mut used = Budget::default();
-    for sheet in sheets.iter_mut().filter(|sheet| !sheet.is_hidden) {
+    let mut load = |sheet: &mut Sheet, used: &mut Budget| {
         let target = paths.remove(&sheet.name).unwrap_or_default();
         let path = format!("xl/{}", target.trim_start_matches('/').trim_start_matches("xl/"));
         let appearance = Appearance::read(archive, &path, needs_calculation)?;
@@ -57,12 +56,22 @@ pub(crate) fn sheets(
                 true => Content::new("=", Details { is_unsaved: true, ..Details::default() }),
                 false => formats.display(cell.get_value(), style),
             };
-            sheet.push(row, column, content, &mut used)?;
+            sheet.push(row, column, content, used)?;
         }
         sheet.rows.sort_by_key(|row| row.number);
-        appearance.link_and_merge(sheet, &mut used)?;
+        appearance.link_and_merge(sheet, used)?;
         if !include_hidden {
             appearance.hide(sheet);
+        }
+        Ok::<_, Error>(())
+    };
+    let mut used = Budget::default();
+    for sheet in sheets.iter_mut().filter(|sheet| !sheet.is_hidden) {
+        load(sheet, &mut used)?;
+    }
+    for sheet in sheets.iter_mut().filter(|sheet| sheet.is_hidden) {
+        if load(sheet, &mut used).is_err() {
+            (sheet.rows, sheet.is_unreadable) = (Vec::new(), true);
         }
     }
     Ok(sheets)

@@ -1261,6 +1261,12 @@ export interface components {
                 date_order?: components["schemas"]["DateOrder"] | null;
                 /** @description The IANA zone of times without one. */
                 time_zone?: string | null;
+                /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
+                last_read?: {
+                    [key: string]: {
+                        [key: string]: string;
+                    };
+                };
             } | null;
             /** @description The keys of the source's rows that the file no longer has. */
             missing?: string[];
@@ -1292,6 +1298,8 @@ export interface components {
             former_id?: string | null;
             /** @description The policy fields whose cells are empty. */
             empty?: string[];
+            /** @description The policy fields that would hold the links of cells that have none. */
+            unlinked?: string[];
             /** @description Whether the row comes from a status export, and so cannot create a policy. */
             update_only?: boolean;
         };
@@ -1355,6 +1363,12 @@ export interface components {
              * @default 0
              */
             canceled: number;
+            /**
+             * Format: int64
+             * @description The number of missing policies whose cancellation awaits approval.
+             * @default 0
+             */
+            pending_cancellations: number;
             /** @description How each sheet of a spreadsheet was read. */
             sheets: components["schemas"]["ImportSheet"][];
             /** @description Present if the node failed partway. */
@@ -1394,8 +1408,14 @@ export interface components {
                 date_order?: components["schemas"]["DateOrder"] | null;
                 /** @description The IANA zone of times without one. */
                 time_zone?: string | null;
+                /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
+                last_read?: {
+                    [key: string]: {
+                        [key: string]: string;
+                    };
+                };
             };
-            /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. */
+            /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID. */
             rows: string[][];
             /** @description The start of the next page. */
             next: string | null;

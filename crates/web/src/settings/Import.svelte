@@ -1,9 +1,11 @@
 <!-- Imports events or policies from a file, after a preview of the result. -->
 <script lang="ts">
-  import type { ImportMessage, ImportResult } from '../lib/answers';
+  import type { ImportMessage, ImportResult, UserList } from '../lib/answers';
   import { ask, explain, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
+  import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import ImportSheet from './ImportSheet.svelte';
 
@@ -13,8 +15,9 @@
   const IMPORT_MS = 600_000;
   const MESSAGES_MAX = 100;
 
+  const users = reading(() => login.isOperator && '/v1/users', (list: UserList) => list.users, () => false);
   let file = $state.raw<File | null>(null);
-  const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', dateOrder: '', overwrites: false });
+  const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', owner: '', dateOrder: '', overwrites: false });
   const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '' });
   let choices = $state(noChoices());
   let listName = $state('');
@@ -28,7 +31,7 @@
   const result = $derived(imported ?? preview);
 
   async function upload(source: File, isPreview: boolean, signal: AbortSignal): Promise<ImportResult> {
-    const { subject, calendar, dateOrder, overwrites } = options;
+    const { subject, calendar, owner, dateOrder, overwrites } = options;
     const query = {
       preview: String(isPreview),
       source: listName || source.name,
@@ -38,7 +41,7 @@
       include_hidden: String(choices.includesHidden),
       cancel_missing: String(choices.cancels),
       changed_ids: choices.changedIds,
-      ...(subject === 'events' && { calendar, move: String(choices.moves) }),
+      ...(subject === 'events' && { calendar, owner, move: String(choices.moves) }),
     };
     if (source.size > BYTES_MAX) throw new Error(t.importing.tooLarge);
     return (await ask<ImportResult>('POST', withQuery(`/v1/import/${subject}`, query), source, {}, signal)).body;
@@ -56,9 +59,15 @@
     if (chosen) [file, listName, choices, sheets] = [chosen, chosen.name, noChoices(), []];
   }
 
+  /** Choices about an unchanged file count too, because its source remembers them. */
+  function hasEffect({ created, changed, canceled, pending_cancellations, updated }: ImportResult): boolean {
+    const hasChoices = options.owner !== '' || Object.keys({ ...choices.columns, ...choices.sheets }).length > 0;
+    return created + changed + canceled + pending_cancellations > 0 || (updated > 0 && hasChoices);
+  }
+
   /** Selecting one sheet deselects those that are not listed, so all are. */
   function selectSheet(name: string, isRead: boolean) {
-    choices.sheets = { ...Object.fromEntries(sheets.map((sheet) => [sheet.name, sheet.skipped !== 'not selected'])), ...choices.sheets, [name]: isRead };
+    choices.sheets = { ...Object.fromEntries(sheets.map((sheet) => [sheet.name, !/^(not selected|it is new)/.test(sheet.skipped ?? '')])), ...choices.sheets, [name]: isRead };
   }
 
   async function confirm() {
@@ -119,6 +128,13 @@
       {#each directory.calendars as calendar (calendar.id)}<option value={calendar.id}>{calendar.title}</option>{/each}
     </select>
     {#if options.calendar}<label><input type="checkbox" bind:checked={choices.moves} /> {t.importing.move}</label>{/if}
+    {#if users.value?.length}
+      <label for="{id}-owner">{t.importing.owner}</label>
+      <select id="{id}-owner" bind:value={options.owner}>
+        <option value="">{login.isUser ? login.now?.name : t.importing.wholeOffice}</option>
+        {#each users.value.filter(({ name }) => name !== login.now?.name) as { name } (name)}<option value={name}>{name}</option>{/each}
+      </select>
+    {/if}
   {:else}
     <p><a href="/v1/export/policies" download="fasti-policies.xlsx">{t.importing.workbook}</a></p>
   {/if}
@@ -162,6 +178,7 @@
           <div><dt>{name}</dt><dd>{count.toLocaleString()}</dd></div>
         {/each}
         {#if result.canceled > 0}<div><dt>{t.importing.canceled}</dt><dd>{result.canceled.toLocaleString()}</dd></div>{/if}
+        {#if result.pending_cancellations > 0}<div><dt>{t.importing.pendingCancellations}</dt><dd>{result.pending_cancellations.toLocaleString()}</dd></div>{/if}
       </dl>
       {@render messages(t.importing.errors, result.problems, true)}
       {@render messages(t.importing.warnings, result.warnings, sheets.length > 0)}
@@ -171,7 +188,7 @@
         <p><a href={href(options.subject === 'events' ? 'calendar' : 'policies')}>{options.subject === 'events' ? t.start.go : t.policies.all}</a></p>
       {:else}
         <p class="quiet">{t.importing.shared}</p>
-        <button type="button" class="primary" disabled={isImporting || result.created + result.changed + result.canceled === 0} onclick={confirm}>{isImporting ? t.importing.running : t.importing.confirm}</button>
+        <button type="button" class="primary" disabled={isImporting || !hasEffect(result)} onclick={confirm}>{isImporting ? t.importing.running : t.importing.confirm}</button>
       {/if}
     </section>
   {:else if file && !problem}

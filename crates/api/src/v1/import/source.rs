@@ -4,7 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use fasti_core::command::{ImportContext, ImportSource, Predictions, SourceImport, SourceItem};
 use fasti_core::query::Reader;
-use fasti_import::{Mapping, Subject};
+use fasti_import::{Mapping, Message, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -36,9 +36,9 @@ pub(crate) struct SourceQuery {
 pub(crate) struct ImportSourcePage {
     /// The remembered choices.
     pub(super) mapping: Mapping,
-    /// Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256.
+    /// Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID.
     #[schemars(with = "Vec<Vec<String>>")]
-    pub(super) rows: Vec<(String, String)>,
+    pub(super) rows: Vec<[String; 3]>,
     /// The start of the next page.
     pub(super) next: Option<String>,
 }
@@ -52,14 +52,15 @@ pub(crate) async fn source(
     app: AppState,
     Query(query): Query<SourceQuery>,
 ) -> Result<Json<ImportSourcePage>, Problem> {
-    let SourceQuery { subject, source: name, calendar, owner, limit, after } = query;
+    let SourceQuery { subject, source: name, mut calendar, owner, limit, after } = query;
+    resolve_calendar(&app, &mut calendar).await?;
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
     let source = ImportSource { name, calendar, has_policies: subject == Subject::Policies };
     let context = ImportContext { source, owner, ..ImportContext::default() };
     check_owner(&app, &context).await?;
     let mut page = page(&app, context, after.unwrap_or_default()).await?;
     if let Some(limit) = limit.filter(|limit| *limit < page.rows.len()) {
-        page.next = page.rows.drain(limit..).next().map(|(key, _)| key);
+        page.next = page.rows.drain(limit..).next().map(|[key, ..]| key);
     }
     Ok(Json(page))
 }
@@ -77,6 +78,30 @@ pub(super) async fn page(
     let mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
     Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
+}
+
+/// Replaces a calendar's name with its ID. Returns a warning if the user should check the result.
+pub(super) async fn resolve_calendar(
+    app: &AppState,
+    calendar: &mut Option<String>,
+) -> Result<Option<Message>, Problem> {
+    let Some(name) = calendar else { return Ok(None) };
+    let names = crate::v1::calendars::names(app).await?;
+    let reason = match names.find(name) {
+        Ok(id) if id == name => return Ok(None),
+        Ok(id) => format!("{:?} is the calendar {id:?}", std::mem::replace(name, id.into())),
+        // With only the two built-in calendars, a new name is no misspelling.
+        Err(_) if names.iter().count() <= 2 && names.held_by(name).is_empty() => return Ok(None),
+        Err(error) if names.held_by(name).is_empty() => {
+            format!("the import adds a calendar: {error}")
+        }
+        // A new namesake of a private calendar would publish the events.
+        Err(error) => {
+            let detail = format!("{error}; use the exact ID");
+            return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail));
+        }
+    };
+    Ok(Some(Message { source: None, line: 0, item: None, reason, is_error: false }))
 }
 
 /// Refuses an owner who does not exist, or whom the caller may not name.

@@ -28,6 +28,8 @@ pub(crate) struct SourceRow {
     pub(crate) uid: String,
     /// The fingerprint of the sheet's name.
     pub(crate) sheet: String,
+    /// Hashes that identify an event without a UID.
+    pub(crate) traits: String,
     /// A policy's cells, by field. An event carries its own baseline.
     pub(crate) baseline: BTreeMap<Tag, Tag>,
     /// Whether it was canceled because the file no longer had it.
@@ -101,11 +103,13 @@ pub(crate) fn page(
     disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
         let Some(name) = key.strip_prefix(&prefix[..]) else { return false };
         let row = decoded::<SourceRow>(Table::Meta, row);
-        found.push(row.map(|row| (String::from_utf8_lossy(name).into_owned(), row.sheet)));
+        found.push(
+            row.map(|row| [String::from_utf8_lossy(name).into_owned(), row.sheet, row.traits]),
+        );
         found.len() <= PAGE_ROWS
     })?;
     let mut rows = found.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let next = rows.get(PAGE_ROWS).map(|(name, _)| name.clone());
+    let next = rows.get(PAGE_ROWS).map(|[name, ..]| name.clone());
     rows.truncate(PAGE_ROWS);
     Ok(ImportSourcePage { mapping: read(disk, Table::Meta, &key(b'm', source, &[]))?, rows, next })
 }

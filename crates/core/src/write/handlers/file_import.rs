@@ -30,6 +30,7 @@ use crate::write::transaction::Transaction;
 
 const PENDING: &str =
     "this change is pending; calendars show the approved version until it is approved";
+const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
 
@@ -182,7 +183,8 @@ fn import_policy(
         row.uid = policy::uid(former);
     }
     meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), &row.uid)?;
-    let baseline = policy_cells::baseline(&cells, &source.context.empty);
+    let empty = policy_cells::empty(source.context, &row.baseline);
+    let baseline = policy_cells::baseline(&cells, &empty);
     let kind = match published(&row.uid) {
         Some(current) => {
             cells.extend(current.get("policy_id").map(|id| ("policy_id".to_owned(), id.clone())));
@@ -192,7 +194,8 @@ fn import_policy(
                 &mut cells,
                 &current,
                 &row.baseline,
-                source.context,
+                &empty,
+                source.context.overwrites,
             );
             notes.kept_edits = selection.keeps_edits();
             notes.warnings.extend(selection.warnings());
@@ -204,18 +207,17 @@ fn import_policy(
             PolicyKind::Start
         }
     };
-    if row.is_canceled {
-        notes.warnings.push(
-            "this policy was canceled when its row was missing; an import does not reinstate it"
-                .into(),
-        );
+    if to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled()) {
+        notes.warnings.push(CANCELED.into());
     }
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
     // These fields omit the type of the last publication, which alone is no change.
     let fields = |event: &Object| policy::published(event).unwrap_or_default();
     let outcome = write(to, &row.uid, Change::Publish(&publication), fields, &mut notes.warnings)?;
-    source.record(to, &id, SourceRow { baseline, is_canceled: false, ..row });
+    // A column that is hidden for now keeps its baseline.
+    row.baseline.extend(baseline);
+    source.record(to, &id, SourceRow { is_canceled: false, ..row });
     Ok(outcome)
 }
 
@@ -239,10 +241,12 @@ fn missing(
     let label = Vec::from_iter(names.into_iter().flatten().filter_map(Value::as_str)).join(", ");
     let other_owner = id.as_ref().and_then(|_| source.other_owner(to.tx, &row.uid));
     match (id, other_owner) {
-        _ if !cancel => return Ok(SourceOutcome::Missing { label, is_canceled: false }),
+        _ if !cancel => {
+            return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
+        }
         (_, Some(owner)) => {
             warnings.push(format!("not canceled, because {owner} created it"));
-            return Ok(SourceOutcome::Missing { label, is_canceled: false });
+            return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
         }
         (Some(id), None) => {
             let publication = PolicyEvent::new(
@@ -265,7 +269,8 @@ fn missing(
     if to.predictions.is_none() {
         to.tx.imports_mut().set_row(source.tag, key, &SourceRow { is_canceled: true, ..row });
     }
-    Ok(SourceOutcome::Missing { label, is_canceled: true })
+    let is_pending = warnings.iter().any(|warning| warning == PENDING);
+    Ok(SourceOutcome::Missing { label, is_canceled: !is_pending, is_pending })
 }
 
 /// Writes a change if it creates the event or alters one of its `fields`.

@@ -123,7 +123,9 @@ impl Job<'_> {
         }
         // Without its remembered choices, an import could publish a skipped column.
         let node = if has_source && !is_offline { Some(client()?) } else { None };
-        let rows = node.as_ref().map(|client| self.load_source(client)).transpose()?;
+        if let Some(client) = &node {
+            self.load_source(client)?;
+        }
         // Items are written while the file is read, because they may not all fit into memory.
         let (sender, groups) = mpsc::sync_channel(2 * BATCH);
         let summary = thread::scope(|scope| {
@@ -144,8 +146,8 @@ impl Job<'_> {
             _ => format!("--{}", option.replace('_', "-")),
         };
         let mut summary = summary.map_err(|error| anyhow!("{name}: {}", error.explain(flag)))?;
-        if let Some((client, rows)) = node.zip(rows) {
-            let missing = summary.missing(rows, &report);
+        if let Some(client) = node {
+            let missing = summary.missing(&self.options.earlier_rows, &report);
             self.finish(&client, &summary.mapping, &missing, &mut report).context(
                 "the rows were imported, but missing ones were not checked; import the file again",
             )?;
@@ -191,16 +193,16 @@ impl Job<'_> {
         )
     }
 
-    /// Adopts the remembered choices, and returns the rows of earlier imports.
-    fn load_source(&mut self, client: &Client) -> anyhow::Result<Vec<(String, String)>> {
-        let (mut rows, mut next) = (Vec::new(), Some(String::new()));
+    /// Adopts the remembered choices and the rows of earlier imports.
+    fn load_source(&mut self, client: &Client) -> anyhow::Result<()> {
+        let mut next = Some(String::new());
         while next.is_some() {
             let page =
                 client.get(&(self.source_path("source") + &parameter("after", next.as_deref())))?;
-            rows.append(&mut read(&page["rows"])?);
+            self.options.earlier_rows.append(&mut read(&page["rows"])?);
             (self.options.remembered, next) = (read(&page["mapping"])?, read(&page["next"])?);
         }
-        Ok(rows)
+        Ok(())
     }
 
     fn finish(
@@ -360,6 +362,8 @@ impl Job<'_> {
         text.extend((skipped > 0).then(|| format!("; {skipped} skipped")));
         let canceled = if self.dry_run { "to cancel" } else { "canceled" };
         text.extend((report.canceled > 0).then(|| format!("; {} {canceled}", report.canceled)));
+        let pending = report.pending_cancellations;
+        text.extend((pending > 0).then(|| format!("; {pending} to cancel after approval")));
         text + "\n"
     }
 

@@ -36,11 +36,16 @@ impl Placement<'_> {
             Some(merge::is_unrelated(to.working_copy(uid)?.object(), self.incoming, false))
         };
         let recorded = self.source.row(to.tx, self.text("uid")).map(|row| row.uid);
-        if let Some(uid) = recorded.filter(|uid| is_unrelated(uid) == Some(false)) {
+        // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
+        let is_list =
+            !self.source.context.source.name.is_empty() && self.incoming.modified.is_none();
+        if let Some(uid) =
+            recorded.filter(|uid| is_unrelated(uid).is_some_and(|differs| is_list || !differs))
+        {
             check_visible(&uid)?;
             return Ok((uid, None));
         }
-        let own = self.identity(to)?;
+        let own = self.identity(to, warnings)?;
         let needs_copy = to.working_copy(&own).is_some_and(|stored| {
             let is_moved = self.source.context.moves
                 && (self.overwrite || !merge::is_unrelated(stored.object(), self.incoming, true));
@@ -68,7 +73,11 @@ impl Placement<'_> {
     }
 
     /// The event's UID, whatever its calendar.
-    fn identity(&self, to: &Destination<'_, '_>) -> Result<String, CommandError> {
+    fn identity(
+        &self,
+        to: &Destination<'_, '_>,
+        warnings: &mut Vec<String>,
+    ) -> Result<String, CommandError> {
         let (source, key) = (self.source, self.text("uid"));
         // Outlook's UIDs can exceed the limit.
         if !key.is_empty() && !event::is_uid(key) {
@@ -100,15 +109,24 @@ impl Placement<'_> {
                 _ => key.into(),
             });
         };
-        // Each office numbers its rows from 1.
-        let is_row_number = !merge::is_unique(key)
+        let is_local = !merge::is_unique(key)
             && self.incoming.modified.is_none()
             && !merge::is_addressed_to(stored.object(), self.incoming);
-        Ok(if is_row_number && source.other_owner(to.tx, key).is_some() {
-            scoped
-        } else {
-            key.into()
-        })
+        let Some(owner) = source.other_owner(to.tx, key).filter(|_| is_local) else {
+            return Ok(key.into());
+        };
+        if meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), key).is_err() {
+            return Ok(scoped);
+        }
+        // Each office numbers its rows from 1, so a number needs both the title and the start to match.
+        let is_number = key.bytes().all(|byte| byte.is_ascii_digit());
+        if !merge::is_unrelated(stored.object(), self.incoming, is_number)
+            || self.overwrite && (!is_number || stored.title() == self.text("title"))
+        {
+            return Ok(key.into());
+        }
+        warnings.push(format!("{owner} has a different event with the UID {key:?}; both are kept"));
+        Ok(scoped)
     }
 
     fn text(&self, name: &str) -> &str {

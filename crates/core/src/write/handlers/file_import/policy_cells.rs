@@ -35,7 +35,8 @@ impl Selection {
         cells: &mut Object,
         current: &Object,
         baseline: &BTreeMap<Tag, Tag>,
-        context: &ImportContext,
+        empty: &[String],
+        overwrites: bool,
     ) -> Self {
         let (mut selection, earlier) = (Self::default(), LazyCell::new(|| versions(tx, uid)));
         let of = |fields: &Object, name: &str| tag(name, fields.get(name).unwrap_or(&Value::Null));
@@ -51,7 +52,7 @@ impl Selection {
                     || !is_unset(name, cell)
                         && earlier.iter().any(|version| of(version, name) == theirs)
             };
-            if !context.overwrites && base != Some(&ours) {
+            if !overwrites && base != Some(&ours) {
                 if is_stale() {
                     selection.kept.push(name.clone());
                     return false;
@@ -68,15 +69,14 @@ impl Selection {
             }
             true
         });
-        for name in context
-            .empty
+        for name in empty
             .iter()
             .filter(|name| !["policy_id", "title", "start_date"].contains(&name.as_str()))
         {
             if current.get(name).is_none_or(|value| is_unset(name, value)) {
                 continue;
             }
-            if context.overwrites || baseline.get(&Tag::of(name)) == Some(&of(current, name)) {
+            if overwrites || baseline.get(&Tag::of(name)) == Some(&of(current, name)) {
                 cells
                     .insert(name.clone(), if name == "end_date" { json!("") } else { Value::Null });
             } else {
@@ -101,6 +101,13 @@ impl Selection {
             .filter(|(_, names)| !names.is_empty())
             .map(|(text, names)| format!("{text} {}", names.join(", ")))
     }
+}
+
+/// The fields of the empty cells, and of the links that the row has lost.
+pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> Vec<String> {
+    let had_link =
+        |name: &&String| baseline.get(&Tag::of(name)).is_some_and(|link| *link != Tag::of(""));
+    context.empty.iter().chain(context.unlinked.iter().filter(had_link)).cloned().collect()
 }
 
 pub(super) fn baseline(cells: &Object, empty: &[String]) -> BTreeMap<Tag, Tag> {

@@ -57,7 +57,11 @@ impl<'a> Source<'a> {
 
     pub(super) fn record(&self, to: &mut Destination<'_, '_>, key: &str, row: SourceRow) {
         if to.predictions.is_none() {
-            let row = SourceRow { sheet: fingerprint(&[&self.context.sheet]), ..row };
+            let row = SourceRow {
+                sheet: fingerprint(&[&self.context.sheet]),
+                traits: self.context.traits.clone(),
+                ..row
+            };
             to.tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
         }
     }

@@ -21,13 +21,16 @@ pub(super) fn describe(sheet: &SheetReading, dry_run: bool) -> String {
         let meaning = match column.meaning.as_str() {
             "skip" => "not imported",
             "text" => "text only",
-            field => field,
+            field => field.trim_start_matches("fasti:"),
         };
         let hidden = if column.hidden { " (hidden)" } else { "" };
         text += &format!("  {} {:?}{hidden}: {meaning}\n", column.letter, column.name);
     }
     for row in sheet.preview.iter().filter(|_| dry_run) {
-        let fields = Vec::from_iter(row.iter().map(|(name, value)| format!("{name}={value}")));
+        let fields = Vec::from_iter(
+            row.iter()
+                .map(|(name, value)| format!("{}={value}", name.trim_start_matches("fasti:"))),
+        );
         text += &format!("  preview: {}\n", clean(&fields.join(" ")));
     }
     text

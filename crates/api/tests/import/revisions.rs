@@ -1,0 +1,208 @@
+//! Revised files whose sheets, columns and rows were renamed, moved or removed.
+
+use fasti_api::path_segment;
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use super::sources::{member, missing, user};
+use super::{agenda, case, events, import, messages, upload};
+use crate::common::json;
+
+const POLICIES: &str = "policies?source=a&cancel_missing=true";
+const EVENTS: &str = "events?source=a&cancel_missing=true";
+
+fn mapped(route: &str, mapping: &str) -> String {
+    format!("{route}&mapping={}", path_segment(mapping))
+}
+
+fn has(node: &TestNode, text: &str) -> bool {
+    json!(events(node)).to_string().contains(text)
+}
+
+#[track_caller]
+fn assert_warns(report: &Value, text: &str) {
+    assert!(messages(report).concat().contains(text), "{report}");
+}
+
+#[test]
+fn a_renamed_skipped_sheet_stays_out_until_it_is_chosen() {
+    let (node, renamed) = (TestNode::start(), case("revision-renamed.xlsx"));
+    import(&node, &mapped(POLICIES, r#"{"sheets":{"HR":false}}"#), &case("revision-first.xlsx"));
+    for _ in 0..2 {
+        assert_warns(&import(&node, POLICIES, &renamed), "it is new");
+        assert!(!has(&node, "Layoffs"));
+    }
+    import(&node, &mapped(POLICIES, r#"{"sheets":{"Current":true,"People":true}}"#), &renamed);
+    assert!(has(&node, "Layoffs"));
+}
+
+#[test]
+fn a_renamed_or_shifted_skipped_column_stays_out_until_it_is_chosen() {
+    for (route, first, header, cells, release) in [
+        (POLICIES, "Fee,Advice", "Fee,Advice (internal)", "5,Secret", r#"{"D":"text"}"#),
+        (POLICIES, "Notes,Notes", "Fee,Notes,Notes", "1,5,Secret", r#"{"E":"text"}"#),
+        (POLICIES, "Notes,Notes", "Notes", "Secret", r#"{"C":"text"}"#),
+        (
+            EVENTS,
+            "Location,Notes",
+            "Location,Notes (internal)",
+            "5,Secret",
+            r#"{"D":"description"}"#,
+        ),
+    ] {
+        let (node, key) = (TestNode::start(), if route == EVENTS { "Title" } else { "ID" });
+        let list = |header: &str, cells: &str, columns: &str| {
+            let file = format!("{key},Start,{header}\nA,2027-06-14,{cells}");
+            import(&node, &mapped(route, &format!(r#"{{"columns":{columns}}}"#)), file.as_bytes())
+        };
+        list(first, "5,Secret", r#"{"D":"skip"}"#);
+        assert_warns(&list(header, cells, "{}"), "it is new");
+        if first.ends_with("Advice") {
+            list(header, cells, r#"{"Advice":"auto"}"#);
+        }
+        list(header, cells, "{}");
+        assert!(!has(&node, "Secret"), "{header}");
+        list(header, cells, release);
+        assert!(has(&node, "Secret"), "{header}");
+    }
+}
+
+#[test]
+fn a_lost_column_is_reported_and_a_lost_private_column_stops_the_import() {
+    let node = TestNode::start();
+    let file =
+        |names: &str| format!("Title,Date,{names}\nHearing,2027-06-14,yes,Hall").into_bytes();
+    import(&node, EVENTS, &file("Private,Location"));
+    upload(&node, EVENTS, &file("Closed,Location")).assert_problem(422, "invalid", "is gone");
+    let report = import(
+        &node,
+        &mapped(EVENTS, r#"{"columns":{"Closed":"private"}}"#),
+        &file("Closed,Where"),
+    );
+    assert_warns(&report, "\"Location\", which the last import read as location, is gone");
+    assert_eq!(member(&node, "/privacy"), json!(["private"]));
+    import(
+        &node,
+        &mapped(EVENTS, r#"{"columns":{"Closed":"auto"}}"#),
+        b"Title,Date\nFair,2027-06-15",
+    );
+}
+
+#[test]
+fn rows_in_a_hidden_or_unrecognized_sheet_are_not_missing_under_any_name() {
+    let node = TestNode::start();
+    import(&node, POLICIES, &case("revision-first.xlsx"));
+    for name in ["hidden", "unrecognized", "archived"] {
+        let report = import(&node, POLICIES, &case(&format!("revision-{name}.xlsx")));
+        assert_eq!(missing(&report), json!([]), "{name}");
+        assert_warns(&report, "may now be in a skipped sheet");
+    }
+    assert_eq!(missing(&import(&node, POLICIES, &case("revision-deleted.xlsx"))), json!(["B"]));
+}
+
+#[test]
+fn a_removed_link_is_cleared_but_csv_cannot_remove_one() {
+    let node = TestNode::start();
+    import(&node, POLICIES, &case("revision-first.xlsx"));
+    import(&node, "policies?source=a", b"ID,Title\nA,Parks");
+    assert!(has(&node, "example.org"));
+    import(&node, POLICIES, &case("revision-renamed.xlsx"));
+    assert!(!has(&node, "example.org"));
+}
+
+#[test]
+fn a_short_uid_identifies_a_renamed_and_moved_row() {
+    let node = TestNode::start();
+    import(&node, EVENTS, b"UID,Title,Date\nN-1,Council,2027-06-14");
+    import(&node, EVENTS, b"UID,Title,Date\nN-1,Special session,2027-06-18");
+    assert_eq!((&*agenda(&node), events(&node).len()), ("18 all day", 1));
+}
+
+#[test]
+fn a_second_user_matches_the_same_list_and_not_another_with_the_same_numbers() {
+    let node = TestNode::start();
+    let (ann, bob) = (user(&node, "ann"), user(&node, "bob"));
+    let (route, file) =
+        ("POST /v1/import/events", "UID,Title,Date\n1,Council,2027-06-14\nM-2,Board,2027-06-15");
+    ann(route, file);
+    assert_eq!(bob(route, file).json()["updated"], 2);
+    assert_eq!(bob(route, &file.replace("-15", "-16")).json()["skipped"], 1);
+    assert_warns(&bob(route, &file.replace("-14", "-20")).json(), "both are kept");
+    assert_eq!(agenda(&node), "14 all day, 15 all day, 20 all day");
+}
+
+#[test]
+fn events_with_one_title_and_start_keep_their_identity_in_any_order() {
+    for (header, row) in [
+        ("Title,Date,Location\n", "Polling,2027-06-14,PLACE\n"),
+        (
+            "",
+            "BEGIN:VEVENT\nSUMMARY:Polling\nDTSTART:20270614T090000Z\nLOCATION:PLACE\nEND:VEVENT\n",
+        ),
+    ] {
+        let node = TestNode::start();
+        for (places, expected) in [
+            ("Suoth", [1, 0, 0]),
+            ("South", [0, 1, 0]),
+            ("North South East", [2, 0, 0]),
+            ("East North South", [0, 0, 0]),
+            ("South East", [0, 0, 1]),
+            ("West East", [1, 0, 1]),
+            ("North", [0, 1, 2]),
+        ] {
+            let rows =
+                String::from_iter(places.split(' ').map(|place| row.replace("PLACE", place)));
+            let report = import(&node, EVENTS, format!("{header}{rows}").as_bytes());
+            assert_eq!(
+                ["created", "changed", "canceled"].map(|name| &report[name]),
+                expected,
+                "{places}"
+            );
+            for event in events(&node) {
+                let is_listed =
+                    places.split(' ').any(|place| event["locations"].to_string().contains(place));
+                assert_eq!(event["status"] != "cancelled", is_listed, "{places}: {event}");
+            }
+        }
+    }
+}
+
+#[test]
+fn an_import_warns_exactly_while_a_policy_is_canceled() {
+    let (node, both) = (TestNode::start(), b"ID,Start\nA,2027-06-14\nB,2027-06-14");
+    import(&node, POLICIES, both);
+    for repeats in [2, 0] {
+        import(&node, POLICIES, b"ID,Start\nA,2027-06-14");
+        for _ in 0..repeats {
+            assert_warns(&import(&node, POLICIES, both), "is canceled");
+        }
+        json(
+            &node,
+            "POST /v1/publish",
+            r#"{"type":"policy_start","payload":{"policy_id":"B","start_date":"2027-06-14"}}"#,
+        );
+        assert_eq!(messages(&import(&node, POLICIES, both)), [""; 0]);
+    }
+}
+
+#[test]
+fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
+    let (node, file) = (TestNode::start(), b"Title,Date\nFair,2027-06-14");
+    import(&node, "events?source=a&calendar=c1", file);
+    json(&node, "PATCH /v1/calendars/c1", r#"{"title":"Council"}"#);
+    let report = import(&node, "events?source=a&calendar=council", b"Title,Date\nVote,2027-06-14");
+    assert_eq!(missing(&report), json!(["Fair, 2027-06-14T00:00:00"]));
+    assert_eq!(member(&node, "/fasti:calendar"), json!(["c1", "c1"]));
+    assert_warns(&import(&node, "events?calendar=concil", file), "adds a calendar");
+    json(&node, "PATCH /v1/calendars/default", r#"{"title":"Council"}"#);
+    upload(&node, "events?calendar=council", file).assert_problem(422, "invalid", "ambiguous");
+}
+
+#[test]
+fn doubtful_years_and_ids_get_warnings_and_a_preview_marks_cut_text() {
+    let file = format!("ID,Start,Title\nZ-1,1/15/65,{}\nz-1,1/15/27,", "x".repeat(81));
+    let report = import(&TestNode::start(), "policies", file.as_bytes());
+    assert_warns(&report, "is read as 2065");
+    assert_warns(&report, "differ only in letter case");
+    assert_eq!(report["sheets"][0]["preview"][0]["title"], "x".repeat(80) + "…");
+}
