@@ -23,6 +23,12 @@ fn exported() -> Cluster {
         "policy_id": "12E3", "title": "=1+1 <&>", "start_date": "2027-06-14", "end_date": "9999-12-31", "fasti:offices": ["Denver"],
         "description": "One\r\n\r\n  Two\n", "budget": 123_456, "costCenter": "0042", "name": "Ann", "open": true, "tags": ["a"],
         "long": "x".repeat(40_000),
+        "fasti:amendments": {
+            "2027-06-14": { "budget": 654_321, "title": "Amended", "fasti:implement_by": "2027-07-15" },
+            "2027-08-01": { "fasti:suspended": ["Denver"], "name": null, "fasti:offices": null },
+            "2027-09-01": { "fasti:suspended": true, "description": "Three", "rates": { "day": 1 } },
+            "2027-10-01": { "fasti:suspended": false, "fasti:implement_by": null },
+        },
     });
     node.api()
         .send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
@@ -41,7 +47,9 @@ fn changes(cluster: &Cluster, name: &str) -> Vec<String> {
     let report =
         says(cluster.nodes[0].dir(), &["policy", "import", &path(cluster, name), "--json"]);
     let report: Value = serde_json::from_str(&report).unwrap();
-    assert_eq!([&report["created"], &report["updated"], &report["kept"]], [0, 4, 0], "{report}");
+    // The workbook also has a row for each amendment.
+    let rows = if name == "report.csv" { 4 } else { 8 };
+    assert_eq!([&report["created"], &report["updated"], &report["kept"]], [0, rows, 0], "{report}");
     report["changes"]
         .as_array()
         .unwrap()
@@ -116,16 +124,22 @@ fn an_edit_in_libreoffice_changes_one_field() {
     };
     convert("policies.xlsx", "fods");
     let text = std::fs::read_to_string(path(&cluster, "policies.fods")).unwrap();
-    for (name, budget, expected) in
-        [("same", "123456", &[][..]), ("edited", "9", &["changes budget"])]
-    {
-        std::fs::write(path(&cluster, &format!("{name}.fods")), text.replace("123456", budget))
-            .unwrap();
+    for (name, budget, amended, expected) in [
+        ("same", "123456", "654321", &[][..]),
+        ("edited", "9", "654321", &["changes budget"]),
+        ("amended", "9", "8", &["changes budget from 2027-06-14"]),
+    ] {
+        std::fs::write(
+            path(&cluster, &format!("{name}.fods")),
+            text.replace("123456", budget).replace("654321", amended),
+        )
+        .unwrap();
         convert(&format!("{name}.fods"), "xlsx");
         assert_eq!(changes(&cluster, &format!("{name}.xlsx")), expected);
     }
     let event = cluster.nodes[0].api().get("/v1/events/policy-12E3").unwrap();
     assert_eq!(event["fasti:policy"]["payload"]["budget"], 9);
+    assert_eq!(event["fasti:policy"]["amendments"]["2027-06-14"]["budget"], 8);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! author's intent, and are in UTC.
 #![allow(clippy::unwrap_used)]
 
+mod amendments;
 mod revisions;
 mod sources;
 

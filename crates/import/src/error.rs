@@ -2,7 +2,7 @@
 
 use fasti_calendar::encoding::EncodingError;
 
-use crate::reading::SheetReading;
+use crate::reading::{SheetReading, typed_name};
 
 /// The most names in one message.
 const LISTED_MAX: usize = 60;
@@ -94,10 +94,8 @@ impl Error {
                 )
             }
             Self::Columns { sheets, .. } => {
-                let fields = sheets
-                    .first()
-                    .map(|sheet| sheet.meanings.join(", ").replace("fasti:", ""))
-                    .unwrap_or_default();
+                let fields = sheets.iter().take(1).flat_map(|sheet| &sheet.meanings);
+                let fields = Vec::from_iter(fields.map(|field| typed_name(field))).join(", ");
                 format!(
                     "{self}; assign them with {}, where FIELD is one of {fields}",
                     option("column")

@@ -5,6 +5,9 @@ use fasti_calendar::ical::{NO_UID, fingerprint};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The payload field that makes a row an amendment.
+pub(crate) const FROM: &str = "fasti:from";
+
 /// The kind of data in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -54,7 +57,11 @@ pub struct Item {
 
 impl Item {
     /// For an event without a UID of its own: its key, and hashes of its location, description and other details.
+    /// For an amendment: the fingerprint of its policy's ID.
     pub fn traits(&self) -> Option<String> {
+        if self.content.contains_key(FROM) {
+            return Some(fingerprint(&[self.key(Subject::Policies)]));
+        }
         let key = self.key(Subject::Events);
         // An export names a generated UID as its own, and always has a modification time.
         let is_generated =
@@ -67,6 +74,14 @@ impl Item {
         is_generated.then(|| {
             [key.into(), hash(&["locations"]), hash(&["description"]), hash(&details)].join(" ")
         })
+    }
+
+    /// Identifies the row within its source.
+    pub(crate) fn row_key(&self, subject: Subject) -> String {
+        match self.content.get(FROM).and_then(|day| day.as_str()) {
+            Some(day) if subject == Subject::Policies => format!("{}\n{day}", self.key(subject)),
+            _ => self.key(subject).into(),
+        }
     }
 
     /// The event's UID or the policy's ID. Items with different keys never affect each other.

@@ -43,7 +43,7 @@ pub use groups::{read_file, read_groups};
 pub use item::{Item, Subject};
 pub use mapping::Mapping;
 pub use options::Options;
-pub use reading::{ColumnReading, SheetReading};
+pub use reading::{ColumnReading, SheetReading, typed_name};
 pub use report::{Message, Report};
 pub use summary::Summary;
 pub use workbook::policy_workbook;

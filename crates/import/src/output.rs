@@ -27,7 +27,7 @@ impl Output<'_> {
     /// Notes a hidden row. `None` if it cannot be identified.
     pub(crate) fn note_hidden(&mut self, item: Option<Item>) {
         let item = item.map(|item| self.identify(item));
-        self.summary.note_row(item.as_ref().map(|item| item.key(self.subject)));
+        self.summary.note_row(item.map(|item| item.row_key(self.subject)).as_deref());
     }
 
     /// Notes a row of a skipped sheet. It may be an old copy, so it takes no other row's key.
@@ -35,7 +35,7 @@ impl Output<'_> {
         let Some(item) = item else { return self.summary.note_skipped(None) };
         let Keys::Replace { earlier, .. } = self.keys else { return };
         let similar = item.traits().and_then(|traits| earlier.resembling(&traits));
-        for key in similar.unwrap_or_else(|| vec![item.key(self.subject).into()]) {
+        for key in similar.unwrap_or_else(|| vec![item.row_key(self.subject)]) {
             self.summary.note_skipped(Some(&key));
         }
     }
@@ -45,7 +45,7 @@ impl Output<'_> {
         // A scheduling message is not a list of events.
         let is_listed =
             item.method.as_ref().is_none_or(|name| name.eq_ignore_ascii_case("PUBLISH"));
-        self.summary.note_row(is_listed.then(|| item.key(self.subject)));
+        self.summary.note_row(is_listed.then(|| item.row_key(self.subject)).as_deref());
         self.is_stopped =
             self.is_stopped || !(self.take)(Item { source: source.map(str::to_owned), ..item });
         !self.is_stopped

@@ -8,7 +8,7 @@ use fasti_calendar::reader::Finding;
 use fasti_core::policy::TERMS;
 use serde_json::{Value, json};
 
-use crate::item::Item;
+use crate::item::{FROM, Item};
 use crate::mapping::{SKIP, TEXT};
 use crate::options::Options;
 use crate::table::columns::{Column, Layout, field_name};
@@ -17,6 +17,9 @@ use crate::table::{Cell, Row, RowError};
 
 pub(crate) const OFFICES: &str = "fasti:offices";
 pub(crate) const DUE: &str = "fasti:implement_by";
+pub(crate) const SUSPENDED: &str = "fasti:suspended";
+/// In an amendment, removes a field from that day on.
+pub(crate) const REMOVED: &str = "(removed)";
 /// Stands for a value that a cell cannot hold. An import leaves that field alone.
 pub(crate) const OMITTED: &str = "(edit this value in Fasti)";
 /// The most empty cells that one row reports.
@@ -34,8 +37,8 @@ pub(crate) const LAYOUT: Layout = Layout {
         }
         columns
     },
-    required: &[&["policy_id"], &["start_date", "end_date", "title"]],
-    dates: &["start_date", "end_date", DUE],
+    required: &[&["policy_id"], &["start_date", "end_date", "title", FROM]],
+    dates: &["start_date", "end_date", DUE, FROM],
     times: &[],
     keeps_others: true,
     export,
@@ -53,7 +56,16 @@ pub(crate) fn is_policy_list(sheet: &Sheet, options: &Options) -> bool {
     UNMISTAKABLE.header(sheet, options).is_some()
 }
 
-pub(crate) fn id(row: &Row<'_>) -> Result<String, RowError> {
+/// The policy's ID, and the day if the row is an amendment.
+pub(crate) fn identity(row: &Row<'_>) -> Result<Object, RowError> {
+    let mut fields = Object::from_iter([("policy_id".to_owned(), json!(id(row)?))]);
+    if let Some(cell) = row.get(FROM) {
+        fields.insert(FROM.into(), value(FROM, cell)?);
+    }
+    Ok(fields)
+}
+
+fn id(row: &Row<'_>) -> Result<String, RowError> {
     // A no-break space would make an ID that looks the same but names another policy.
     Ok(row.require("policy_id")?.text.replace(['\u{a0}', '\u{202f}'], " "))
 }
@@ -61,8 +73,8 @@ pub(crate) fn id(row: &Row<'_>) -> Result<String, RowError> {
 /// Reads the rows of one file.
 #[derive(Default)]
 pub(crate) struct Reader {
-    /// The number and fingerprint of each ID's row.
-    rows_by_id: BTreeMap<String, (usize, String)>,
+    /// The number and fingerprint of each row, by its ID and its amendment's day.
+    rows_by_id: BTreeMap<(String, Option<String>), (usize, String)>,
     /// The first spelling of each ID, by its lowercase form.
     spellings: BTreeMap<String, String>,
 }
@@ -75,10 +87,23 @@ impl Reader {
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
         let (id, columns) = (id(row)?, &row.table.columns);
-        let mut payload = Object::from_iter([("policy_id".to_owned(), json!(id))]);
+        let mut payload = identity(row)?;
+        let day = payload.get(FROM).map(Value::to_string);
         for cell in row.cells() {
             let Some(column) = cell.column() else { continue };
-            payload.entry(name(column)).or_insert(value(column.meaning, cell)?);
+            let is_removed = day.is_some() && cell.is_any(REMOVED);
+            payload.entry(name(column)).or_insert(if is_removed {
+                Value::Null
+            } else {
+                value(column.meaning, cell)?
+            });
+        }
+        if let Some(cell) = row.get(SUSPENDED).filter(|_| day.is_none())
+            && payload.shift_remove(SUSPENDED) != Some(json!(false))
+        {
+            return Err(
+                cell.error("needs its own row, with the stay's first day under \"Amended from\"")
+            );
         }
         for (column, link) in row.cells().filter_map(|cell| cell.column().zip(cell.link())) {
             payload.entry(format!("{}_url", name(column))).or_insert_with(|| json!(link));
@@ -96,15 +121,16 @@ impl Reader {
             findings.push(Finding::warning(row.number(), reason));
         }
         let hash = fingerprint(&[&json!(payload).to_string()]);
-        match self.rows_by_id.get(&id) {
+        let key = (id, day);
+        match self.rows_by_id.get(&key) {
             Some((_, earlier)) if columns.is_export && *earlier == hash => return Ok(None),
             // Two rows would overwrite each other in every import.
             Some((first, _)) => {
-                return Err(row
-                    .require("policy_id")?
-                    .error(&format!("is also the ID in row {first}; keep one row per policy")));
+                return Err(row.require("policy_id")?.error(&format!(
+                    "is also the ID in row {first}; keep one row per policy or amendment"
+                )));
             }
-            None => self.rows_by_id.insert(id, (row.number(), hash)),
+            None => self.rows_by_id.insert(key, (row.number(), hash)),
         };
         let names = columns.list.iter().filter(|column| column.meaning != SKIP).map(name);
         let mut unlinked = BTreeSet::new();
@@ -141,10 +167,12 @@ fn value(field: &str, cell: Cell<'_>) -> Result<Value, RowError> {
         "end_date" if cell.is_placeholder() || cell.is_any(NO_END) => json!(""),
         DUE if cell.is_placeholder() => Value::Null,
         OFFICES if cell.is_any("all|all offices") => json!([]),
+        SUSPENDED if cell.is_any("all|all offices") => json!(true),
+        SUSPENDED if cell.flag().is_ok() => json!(cell.flag()?),
         // A JSON list allows names with commas.
-        OFFICES if cell.text.starts_with("[\"") => serde_json::from_str(cell.text)
+        OFFICES | SUSPENDED if cell.text.starts_with("[\"") => serde_json::from_str(cell.text)
             .map_err(|_| cell.error("is not a valid list of offices"))?,
-        OFFICES => cell
+        OFFICES | SUSPENDED => cell
             .text
             .split([',', ';', '\n'])
             .map(str::trim)

@@ -62,6 +62,15 @@ impl SheetReading {
     }
 }
 
+/// The name by which users choose a field.
+pub fn typed_name(field: &str) -> &str {
+    match field {
+        "fasti:from" => "amended_from",
+        "fasti:suspended" => "suspended_for",
+        _ => field.trim_start_matches("fasti:"),
+    }
+}
+
 fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),

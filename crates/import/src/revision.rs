@@ -7,6 +7,7 @@ use fasti_calendar::reader::Finding;
 
 use crate::mapping::{Mapping, SKIP, TEXT, is_same_name, plain};
 use crate::options::Options;
+use crate::reading::typed_name;
 use crate::table::Table;
 use crate::table::columns::{Column, NEVER_HIDDEN};
 use crate::table::sheet::{Sheet, letters};
@@ -89,8 +90,10 @@ impl<'a> Revision<'a> {
             {
                 continue;
             }
-            let lost =
-                format!("the column {label:?}, which the last import read as {meaning}, is gone");
+            let lost = format!(
+                "the column {label:?}, which the last import read as {}, is gone",
+                typed_name(meaning)
+            );
             findings.push(match NEVER_HIDDEN.contains(&meaning.as_str()) {
                 true => Finding::error(
                     1,

@@ -4,11 +4,11 @@ use fasti_calendar::Object;
 use fasti_calendar::reader::{self, Finding};
 
 use crate::error::{Error, listed};
-use crate::item::{Item, Subject};
+use crate::item::{FROM, Item, Subject};
 use crate::mapping::{AUTO, Mapping, SKIP, TEXT, is_same_name};
 use crate::options::Options;
 use crate::output::Output;
-use crate::reading::SheetReading;
+use crate::reading::{SheetReading, typed_name};
 use crate::revision::Revision;
 use crate::table::columns::{Column, Layout};
 use crate::table::sheet::Sheet;
@@ -118,26 +118,30 @@ pub(crate) fn read(
     let zone = mapping.time_zone.as_deref().unwrap_or(&options.default_zone);
     let mut events = event_rows::Reader::new(zone);
     let mut policies = policy_rows::Reader::default();
+
     let key = if options.subject == Subject::Events { "uid" } else { "policy_id" };
     let read = tables.iter().zip(&readings).filter(|(_, reading)| reading.skipped.is_none());
     let rows = read.flat_map(|(table, _)| table).flat_map(Table::rows);
     let ids =
         std::collections::BTreeSet::from_iter(rows.filter_map(|row| Some(row.get(key)?.text)));
-    for (table, reading) in tables.iter().zip(&mut readings) {
+    // Amendments follow their policies, however the sheets and rows are sorted.
+    let is_amendment = |row: &Row<'_>| row.get(FROM).is_some();
+    let mut sorted = Vec::from_iter(tables.iter().zip(&mut readings));
+    sorted.sort_by_cached_key(|(table, _)| {
+        table.iter().flat_map(Table::rows).all(|row| is_amendment(&row))
+    });
+    for (table, reading) in sorted {
         let Some(table) = table else { continue };
         let identify = |events: &mut event_rows::Reader<'_>, row: Row<'_>| {
-            let content = match (options.subject, row.get(key)) {
-                (Subject::Events, None) => {
-                    return row.check().and_then(|()| events.read_silently(&row)).ok();
-                }
-                (Subject::Events, Some(cell)) => cell.text.into(),
-                (Subject::Policies, _) => policy_rows::id(&row).ok()?.into(),
-            };
             row.check().ok()?;
-            Some(Item {
-                content: Object::from_iter([(key.to_owned(), content)]),
-                ..Item::default()
-            })
+            let content = match (options.subject, row.get(key)) {
+                (Subject::Events, None) => return events.read_silently(&row).ok(),
+                (Subject::Events, Some(cell)) => {
+                    Object::from_iter([(key.to_owned(), cell.text.into())])
+                }
+                (Subject::Policies, _) => policy_rows::identity(&row).ok()?,
+            };
+            Some(Item { content, ..Item::default() })
         };
         if reading.skipped.is_some() {
             let mut events = event_rows::Reader::new(zone);
@@ -150,7 +154,8 @@ pub(crate) fn read(
         if options.subject == Subject::Events {
             reading.time_zone = Some(events.zone_of(table).name().to_owned());
         }
-        for row in table.rows() {
+        let (amendments, others): (Vec<_>, Vec<_>) = table.rows().partition(is_amendment);
+        for row in others.into_iter().chain(amendments) {
             if row.is_hidden() {
                 output.note_hidden(identify(&mut events, row));
                 continue;
@@ -223,11 +228,7 @@ fn choose_columns(
     let mut chosen = Vec::new();
     for (typed, meaning) in &options.mapping.columns {
         let meaning = layout.meaning(meaning).ok_or_else(|| {
-            Error::unknown(
-                "field",
-                meaning,
-                layout.meanings().map(|name| name.replace("fasti:", "")),
-            )
+            Error::unknown("field", meaning, layout.meanings().map(|name| typed_name(name).into()))
         })?;
         let mut names = names_for(typed);
         let mut earlier = options.remembered.last_read.values().flat_map(|columns| columns.keys());

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_calendar::ical::fingerprint;
+use fasti_calendar::ical::{NO_UID, fingerprint};
 
 use crate::mapping::Mapping;
 use crate::reading::SheetReading;
@@ -46,9 +46,12 @@ impl Summary {
             self.sheets.iter().map(|sheet| (fingerprint(&[&sheet.name]), sheet.skipped.is_some())),
         );
         let (mut missing, mut moved) = (Vec::new(), 0);
-        for [key, sheet, _] in rows.iter().filter(|[key, ..]| !self.keys.contains(key)) {
+        for [key, sheet, traits] in rows.iter().filter(|[key, ..]| !self.keys.contains(key)) {
+            // A policy that is missing as a whole keeps its amendments, which are its history.
+            let is_amendment = !traits.is_empty() && !traits.contains(NO_UID);
             match is_skipped.get(sheet) {
                 Some(true) => {}
+                _ if is_amendment && !self.keys.contains(traits) => {}
                 _ if self.skipped_keys.contains(key) => moved += 1,
                 // The row's sheet may have been renamed.
                 None if self.has_unknown_skipped_rows => moved += 1,

@@ -11,21 +11,24 @@ use quick_xml::escape::escape;
 use serde_json::Value;
 use zip::write::SimpleFileOptions;
 
-use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED};
+use crate::item::FROM;
+use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED};
 use crate::table::columns::field_name;
 use crate::table::sheet::letters;
 
 /// The fields and headers of the columns that every workbook has.
-const COLUMNS: [(&str, &str); 7] = [
+const COLUMNS: [(&str, &str); 9] = [
     ("policy_id", "Policy ID"),
+    (FROM, "Amended from"),
     ("title", "Title"),
     ("start_date", "Start date"),
     ("end_date", "End date"),
     (OFFICES, "Offices"),
     (DUE, "Implement by"),
+    (SUSPENDED, "Suspended for"),
     ("description", "Description"),
 ];
-const CUSTOM_COLUMNS_MAX: usize = 249;
+const CUSTOM_COLUMNS_MAX: usize = 247;
 /// Excel's limit, in UTF-16 units.
 const CELL_UNITS_MAX: usize = 32_767;
 
@@ -43,7 +46,7 @@ const STYLES: &str = r#"<numFmts count="1"><numFmt numFmtId="164" formatCode="yy
 <xf numFmtId="164" xfId="0" applyNumberFormat="1" applyAlignment="1"><alignment horizontal="left" vertical="top"/></xf>
 <xf numFmtId="49" xfId="0" fontId="1" applyFont="1"/></cellXfs>"#;
 
-/// An xlsx file with one row for each payload. Importing it unedited changes nothing.
+/// An xlsx file with one row for each payload, which is an amendment if it has `fasti:from`. Importing it unedited changes nothing.
 ///
 /// # Errors
 /// If the archive cannot be written.
@@ -116,6 +119,7 @@ fn sheet(policies: &[Object]) -> String {
             xml.extend(
                 policy
                     .get(*field)
+                    .filter(|value| !value.is_null() || policy.contains_key(FROM))
                     .map(|value| cell(&format!("{}{row}", letters(index)), field, value)),
             );
         }
@@ -148,9 +152,13 @@ fn cell(at: &str, field: &str, value: &Value) -> String {
         );
     }
     let text = match value {
-        Value::Null => String::new(),
+        Value::Null if field == OFFICES => "All".into(),
+        Value::Null => REMOVED.into(),
+        Value::Bool(is_suspended) if field == SUSPENDED => {
+            if *is_suspended { "All" } else { "None" }.into()
+        }
         Value::String(text) => text.clone(),
-        Value::Array(offices) if field == OFFICES => {
+        Value::Array(offices) if [OFFICES, SUSPENDED].contains(&field) => {
             let names = Vec::from_iter(
                 offices.iter().filter_map(|office| office.get("name").unwrap_or(office).as_str()),
             );

@@ -39,9 +39,7 @@ fn payloads(reader: Reader<'_>) -> Result<Option<Vec<Object>>, CommandError> {
     while query.after.as_ref().is_some_and(|uid| uid.starts_with(POLICY_UIDS)) {
         let page = reader.events(&query, Version::Working)?;
         query.after = page.next;
-        for payload in
-            page.items.into_iter().filter_map(|view| policy::published_fields(&view.read().event))
-        {
+        for payload in page.items.into_iter().flat_map(|view| rows(&view.read().event)) {
             bytes += serde_json::to_vec(&payload).map_or(0, |json| json.len());
             if bytes > BYTES_MAX {
                 return Ok(None);
@@ -50,4 +48,16 @@ fn payloads(reader: Reader<'_>) -> Result<Option<Vec<Object>>, CommandError> {
         }
     }
     Ok(Some(payloads))
+}
+
+/// A policy's original terms, and then its amendments.
+fn rows(event: &Object) -> Vec<Object> {
+    let Some(original) = policy::published_fields(event) else { return Vec::new() };
+    let id = original.get("policy_id").cloned().unwrap_or_default();
+    let amendments = policy::published_amendments(event).into_iter().filter_map(|(day, fields)| {
+        let mut row = fields.as_object()?.clone();
+        row.extend([("policy_id".into(), id.clone()), ("fasti:from".into(), day.into())]);
+        Some(row)
+    });
+    [original].into_iter().chain(amendments).collect()
 }

@@ -48,7 +48,7 @@ pub struct ImportContext {
     pub empty: Vec<String>,
     /// The policy fields that would hold the links of cells that have none.
     pub unlinked: Vec<String>,
-    /// Hashes by which the next import recognizes an event without a UID.
+    /// Hashes by which the next import recognizes an event without a UID, or an amendment's policy.
     pub traits: String,
     /// Whether the policy must exist.
     pub update_only: bool,
@@ -109,7 +109,7 @@ pub enum SourceItem {
         /// Whether the file wins over later edits and over an unrelated event with the same UID.
         overwrite: bool,
     },
-    /// A policy's payload. It creates the policy or updates it, and never reinstates it.
+    /// A policy's payload. It creates the policy or updates it, and never reinstates it. With `fasti:from`, it is one amendment.
     Policy(Object),
     /// A row of the source that the file no longer has.
     Missing {

@@ -109,7 +109,7 @@ terms! {
         "fastiimplementby implementby signoffdue",
         "The day by which offices must sign off.";
     SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
-        "",
+        "fastisuspended suspendedfor",
         "A stay for all offices or the listed ones, from today by default. False ends it.";
     MOVES: "fasti:moved_meetings", "movedMeetings", "Moved meetings", Moves, Undated, level 3,
         "",
@@ -118,7 +118,7 @@ terms! {
         "",
         "";
     FROM: "fasti:from", "from", "Amended from", Day, Directive, level 3,
-        "",
+        "fastifrom amendedfrom",
         "Makes the publication an amendment that applies from this day.";
     AMENDMENTS: "fasti:amendments", "amendments", "Amendments", Amendments, Directive, level 3,
         "",

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::sheet::{Cells, Sheet, letters};
 use crate::clock;
+use crate::item::FROM;
 use crate::mapping::{AUTO, SKIP, TEXT, is_same_name};
 use crate::options::Options;
 use crate::reading::ColumnReading;
@@ -12,8 +13,8 @@ use crate::reading::ColumnReading;
 pub(super) const TITLE_ROWS_MAX: usize = 50;
 /// The rows that decide whether a column holds times of day.
 const SAMPLE_ROWS: usize = 200;
-/// Fields that apply even if their column is hidden. Ignoring them would disclose or duplicate events.
-pub(crate) const NEVER_HIDDEN: [&str; 3] = ["private", "sensitivity", "uid"];
+/// Fields that apply even if their column is hidden. Ignoring them would disclose or duplicate events, or misdate terms.
+pub(crate) const NEVER_HIDDEN: [&str; 4] = ["private", "sensitivity", "uid", FROM];
 
 /// The columns of one kind of table.
 pub(crate) struct Layout {

@@ -4,7 +4,7 @@
 //! Table::Meta   "import/k"                          -> the secret in generated UIDs
 //! Table::Meta   "import/m" source (12)              -> the remembered mapping, as JSON
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
-//! Table::Meta   "import/e" event (12) source (12)   -> the key of that SourceRow
+//! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! ```
 
 use std::collections::BTreeMap;
@@ -26,6 +26,8 @@ pub(crate) struct ImportIndex {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SourceRow {
     pub(crate) uid: String,
+    /// The day of the amendment that the row holds, if any.
+    pub(crate) amendment: Option<String>,
     /// The fingerprint of the sheet's name.
     pub(crate) sheet: String,
     /// Hashes that identify an event without a UID.
@@ -65,20 +67,23 @@ impl ImportIndex {
         self.pages.read_as(Table::Meta, &key(b'r', source, name.as_bytes()))
     }
 
-    /// A source has at most one row for each event.
+    /// A source has at most one row for each event and amendment.
     pub(crate) fn set_row(&mut self, source: Tag, name: &str, row: &SourceRow) {
-        let by_event = |uid: &str| key(b'e', Tag::of(uid), &source.0);
+        let by_event = |row: &SourceRow| {
+            let day = row.amendment.as_deref().unwrap_or_default();
+            key(b'e', Tag::of(&row.uid), &[&source.0[..], day.as_bytes()].concat())
+        };
         match self.row(source, name) {
             Some(old) if old == *row => return,
-            Some(old) => self.pages.remove(Table::Meta, &by_event(&old.uid)),
+            Some(old) => self.pages.remove(Table::Meta, &by_event(&old)),
             None => {}
         }
-        if let Some(other) = self.pages.read(Table::Meta, &by_event(&row.uid)) {
+        if let Some(other) = self.pages.read(Table::Meta, &by_event(row)) {
             self.pages.remove(Table::Meta, &other);
         }
         let row_key = key(b'r', source, name.as_bytes());
         self.pages.put_as(Table::Meta, &row_key, row);
-        self.pages.put(Table::Meta, &by_event(&row.uid), row_key);
+        self.pages.put(Table::Meta, &by_event(row), row_key);
     }
 
     /// Removes the rows about an erased event.

@@ -1,6 +1,7 @@
 //! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
 
 mod destination;
+mod period;
 mod placement;
 mod policy_cells;
 mod source;
@@ -12,6 +13,7 @@ use fasti_calendar::merge::{self, Note};
 use serde_json::{Value, json};
 
 use self::destination::Destination;
+use self::period::Period;
 use self::placement::Placement;
 use self::policy_cells::Selection;
 use self::source::Source;
@@ -22,15 +24,16 @@ use crate::events::origin::INVITE;
 use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::status::Status;
 use crate::model::{SourceImport, SourceImported, SourceItem, SourceOutcome};
+use crate::policy::fields::AMENDMENTS;
 use crate::policy::{self, PolicyEvent, PolicyKind};
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
 
-const PENDING: &str =
-    "this change is pending; calendars show the approved version until it is approved";
+const PENDING: &str = "this change is pending; it takes effect when it is approved";
 const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
+const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
 
@@ -183,24 +186,45 @@ fn import_policy(
         row.uid = policy::uid(former);
     }
     meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), &row.uid)?;
-    let empty = policy_cells::empty(source.context, &row.baseline);
+    let period = Period::take(&mut cells, &source.context.empty, to.tx.calendars().today())?;
+    let (amendment, mut key) = (period.amendment(), id);
+    if let Some(day) = &amendment {
+        key = format!("{key}\n{day}");
+        row = SourceRow { uid: row.uid, amendment, ..source.row(to.tx, &key).unwrap_or_default() };
+    }
+    let mut empty = policy_cells::empty(source.context, &row.baseline);
     let baseline = policy_cells::baseline(&cells, &empty);
-    let kind = match published(&row.uid) {
-        Some(current) => {
-            cells.extend(current.get("policy_id").map(|id| ("policy_id".to_owned(), id.clone())));
-            let selection = Selection::apply(
-                to.tx,
-                &row.uid,
-                &mut cells,
-                &current,
-                &row.baseline,
-                &empty,
-                source.context.overwrites,
-            );
+    empty.retain(|name| period.can_clear(name));
+    let (mut cleared, mut is_new) = (Vec::new(), false);
+    let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
+        Some((copy, original)) => {
+            let (event, current) = (copy.object(), period.fields(copy.object()));
+            cells.shift_remove("policy_id");
+            is_new = current.is_none();
+            if is_new {
+                notes.warnings.extend(policy_cells::check_new_amendment(&cells, event));
+            }
+            if source.context.update_only {
+                policy_cells::drop_known(&mut cells, event);
+            }
+            let earlier = || {
+                let mut versions = policy_cells::versions(to.tx, &row.uid, period);
+                versions.extend(matches!(period, Period::Current(_)).then(|| original.clone()));
+                versions
+            };
+            // An amendment's row that returns to the file undoes its removal.
+            let overwrites = source.context.overwrites || is_new && row.is_canceled;
+            let current = current.unwrap_or_default();
+            let selection =
+                Selection::apply(earlier, &mut cells, &current, &row.baseline, &empty, overwrites);
             notes.kept_edits = selection.keeps_edits();
             notes.warnings.extend(selection.warnings());
+            policy_cells::restore_types(&mut cells, &current, event);
+            cleared = period.date(&mut cells, &original)?;
+            cells.extend(original.get("policy_id").map(|id| ("policy_id".to_owned(), id.clone())));
             PolicyKind::Update
         }
+        None if row.amendment.is_some() => return Err(invalid("policy_id", NO_ORIGINAL)),
         None if source.context.update_only => return Err(invalid("policy_id", NOT_FROM_EXPORT)),
         None => {
             cells.retain(|_, cell| !policy_cells::is_unset("", cell));
@@ -212,12 +236,14 @@ fn import_policy(
     }
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
-    // These fields omit the type of the last publication, which alone is no change.
-    let fields = |event: &Object| policy::published(event).unwrap_or_default();
-    let outcome = write(to, &row.uid, Change::Publish(&publication), fields, &mut notes.warnings)?;
+    let change = Change::PolicyRow { publication: &publication, day: period.day(), cleared };
+    let outcome = match write(to, &row.uid, change, period::labeled, &mut notes.warnings)? {
+        SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
+        other => other,
+    };
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
-    source.record(to, &id, SourceRow { is_canceled: false, ..row });
+    source.record(to, &key, SourceRow { is_canceled: false, ..row });
     Ok(outcome)
 }
 
@@ -238,7 +264,14 @@ fn missing(
     };
     let id = policy::published(&event).and_then(|mut fields| fields.shift_remove("policy_id"));
     let names = id.as_ref().map_or([event.get("title"), event.get("start")], |id| [Some(id), None]);
-    let label = Vec::from_iter(names.into_iter().flatten().filter_map(Value::as_str)).join(", ");
+    let mut label =
+        Vec::from_iter(names.into_iter().flatten().filter_map(Value::as_str)).join(", ");
+    if let Some(day) = &row.amendment {
+        if !policy::published_amendments(&event).contains_key(day) {
+            return Ok(SourceOutcome::Unchanged);
+        }
+        label = format!("{label}, amendment from {day}");
+    }
     let other_owner = id.as_ref().and_then(|_| source.other_owner(to.tx, &row.uid));
     match (id, other_owner) {
         _ if !cancel => {
@@ -249,10 +282,13 @@ fn missing(
             return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
         }
         (Some(id), None) => {
-            let publication = PolicyEvent::new(
-                PolicyKind::Cancel,
-                Object::from_iter([("policy_id".to_owned(), id)]),
-            )?;
+            let mut payload = Object::from_iter([("policy_id".to_owned(), id)]);
+            payload.extend(
+                row.amendment.iter().map(|day| (AMENDMENTS.name.to_owned(), json!({ day: null }))),
+            );
+            let kind =
+                if row.amendment.is_some() { PolicyKind::Update } else { PolicyKind::Cancel };
+            let publication = PolicyEvent::new(kind, payload)?;
             write(to, &row.uid, Change::Publish(&publication), Object::clone, warnings)?;
         }
         (None, None) => {
@@ -303,7 +339,10 @@ fn write(
             .collect(),
     };
     warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
-    if policies::approved(to.tx.log(), to.tx.calendars(), uid).is_some() {
+    let (log, calendars) = (to.tx.log(), to.tx.calendars());
+    let needs_approval = effect.after.policy().is_some()
+        && calendars.settings().requires_approval(log.graph(), &|_| true);
+    if needs_approval || policies::approved(log, calendars, uid).is_some() {
         warnings.push(PENDING.into());
     }
     to.write(uid, edit)?;

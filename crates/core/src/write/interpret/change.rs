@@ -27,6 +27,14 @@ use crate::state::rules::adoption::{Basis, Scope};
 pub(crate) enum Change<'a> {
     /// A publication about a policy.
     Publish(&'a PolicyEvent),
+    /// A spreadsheet's row about a policy.
+    PolicyRow {
+        publication: &'a PolicyEvent,
+        /// Selects the terms that undated fields correct.
+        day: jiff::civil::Date,
+        /// The paths of the fields that an amendment no longer sets.
+        cleared: Vec<String>,
+    },
     /// Creates or replaces the whole event.
     Replace(Object),
     /// Like [`Self::Replace`], but it never turns invitation mail on.
@@ -92,6 +100,17 @@ pub(super) fn resolve(
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
             publication::edits(log, calendars, target, publication, calendars.today())
+        }
+        Change::PolicyRow { publication, day, cleared } => {
+            let mut edits = publication::edits(log, calendars, target, publication, day)?;
+            let is_cleared = |path: &&String| {
+                cleared
+                    .iter()
+                    .filter_map(|field| path.strip_prefix(field))
+                    .any(|rest| rest.is_empty() || rest.starts_with('/'))
+            };
+            edits.extend(fields.keys().filter(is_cleared).map(|path| (path.clone(), None)));
+            Ok(edits)
         }
         Change::Replace(event) | Change::ReplaceFromFile(event) => {
             // A file exported from a calendar app has no ETag, but has the effective version's notes.

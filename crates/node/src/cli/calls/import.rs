@@ -352,12 +352,14 @@ impl Job<'_> {
                 .chain(&report.missing)
                 .map(|change| self.located(change, "") + "\n"),
         );
+        let mut columns = report.sheets.iter().flat_map(|sheet| &sheet.columns);
+        let counted =
+            match (columns.any(|column| column.meaning == "fasti:from"), created + updated) {
+                (true, count @ 2..) => format!("{count} policies and amendments"),
+                (_, count) => self.counted(count),
+            };
         let verb = if self.dry_run { "can be imported" } else { "imported" };
-        let _ = write!(
-            text,
-            "{} {verb}: {created} new, {updated} existing",
-            self.counted(created + updated)
-        );
+        let _ = write!(text, "{counted} {verb}: {created} new, {updated} existing");
         text.extend((changed > 0).then(|| format!(" ({changed} changed)")));
         text.extend((skipped > 0).then(|| format!("; {skipped} skipped")));
         let canceled = if self.dry_run { "to cancel" } else { "canceled" };

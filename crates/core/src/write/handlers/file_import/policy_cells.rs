@@ -5,11 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::period::{self, Period};
 use crate::base::error::Object;
 use crate::base::person::Tag;
 use crate::events::event;
 use crate::model::ImportContext;
 use crate::policy;
+use crate::policy::amendments;
+use crate::policy::fields::{OFFICES, SUSPENDED};
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -30,21 +33,20 @@ pub(super) struct Selection {
 impl Selection {
     /// Reduces `cells` to the changes that apply to the `current` fields.
     pub(super) fn apply(
-        tx: &Transaction<'_>,
-        uid: &str,
+        earlier: impl FnOnce() -> Vec<Object>,
         cells: &mut Object,
         current: &Object,
         baseline: &BTreeMap<Tag, Tag>,
         empty: &[String],
         overwrites: bool,
     ) -> Self {
-        let (mut selection, earlier) = (Self::default(), LazyCell::new(|| versions(tx, uid)));
+        let (mut selection, earlier) = (Self::default(), LazyCell::new(earlier));
         let of = |fields: &Object, name: &str| tag(name, fields.get(name).unwrap_or(&Value::Null));
         cells.retain(|name, cell| {
             let (theirs, ours, base) =
                 (tag(name, cell), of(current, name), baseline.get(&Tag::of(name)));
             if theirs == ours {
-                return name == "policy_id";
+                return false;
             }
             // An export, or a file that another source imported, has no baseline here.
             let is_stale = || {
@@ -59,20 +61,9 @@ impl Selection {
                 }
                 selection.replaced.extend(base.map(|_| name.clone()));
             }
-            // Cells are text. A field that was published as a number, flag or structure stays one.
-            let typed = cell.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok());
-            if let Some((typed, known)) = typed.zip(current.get(name))
-                && !known.is_string()
-                && std::mem::discriminant(&typed) == std::mem::discriminant(known)
-            {
-                *cell = typed;
-            }
             true
         });
-        for name in empty
-            .iter()
-            .filter(|name| !["policy_id", "title", "start_date"].contains(&name.as_str()))
-        {
+        for name in empty {
             if current.get(name).is_none_or(|value| is_unset(name, value)) {
                 continue;
             }
@@ -103,6 +94,51 @@ impl Selection {
     }
 }
 
+/// Cells are text. A field that was published as a number, flag or structure stays one, also in a new amendment.
+pub(super) fn restore_types(cells: &mut Object, current: &Object, event: &Object) {
+    let periods = LazyCell::new(|| period::all(event));
+    for (name, cell) in cells {
+        let typed = cell.as_str().and_then(|text| serde_json::from_str::<Value>(text).ok());
+        let mut values =
+            [current].into_iter().chain(&*periods).filter_map(|fields| fields.get(name));
+        if let Some((typed, known)) =
+            typed.zip(values.find(|value| !value.is_null() && *value != period::REMOVED))
+            && !known.is_string()
+            && std::mem::discriminant(&typed) == std::mem::discriminant(known)
+        {
+            *cell = typed;
+        }
+    }
+}
+
+/// Drops the cells that have the value of any period, because a status export does not say which one it shows.
+pub(super) fn drop_known(cells: &mut Object, event: &Object) {
+    let periods = period::all(event);
+    cells.retain(|name, cell| {
+        periods
+            .iter()
+            .filter_map(|fields| fields.get(name))
+            .all(|value| tag(name, value) != tag(name, cell))
+    });
+}
+
+/// A warning about the row of an amendment that does not exist yet.
+pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<String> {
+    if cells.is_empty() {
+        return Some("this amendment has no values, so it is not added".into());
+    }
+    let has_cells = |fields: Object| {
+        cells.iter().all(|(name, cell)| {
+            fields.get(name).is_some_and(|value| tag(name, value) == tag(name, cell))
+        })
+    };
+    let mut days = amendments::all(event).into_keys();
+    let day = days.find(|day| Period::Amendment(*day).fields(event).is_some_and(has_cells))?;
+    Some(format!(
+        "the amendment from {day} has the same values; a new date adds an amendment, and does not move that one"
+    ))
+}
+
 /// The fields of the empty cells, and of the links that the row has lost.
 pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> Vec<String> {
     let had_link =
@@ -128,7 +164,7 @@ fn tag(name: &str, value: &Value) -> Tag {
         _ if is_unset(name, value) => Tag::of(""),
         Value::String(text) => Tag::of(&text.trim().replace("\r\n", "\n").replace('\r', "\n")),
         // A cell has names, and the policy has each name with its key.
-        Value::Array(offices) if name == "fasti:offices" => {
+        Value::Array(offices) if [OFFICES.name, SUSPENDED.name].contains(&name) => {
             let names = offices
                 .iter()
                 .map(|office| office.get("name").unwrap_or(office).to_string().to_lowercase());
@@ -139,11 +175,11 @@ fn tag(name: &str, value: &Value) -> Tag {
 }
 
 /// The first version's fields and those of the latest ones.
-fn versions(tx: &Transaction<'_>, uid: &str) -> Vec<Object> {
+pub(super) fn versions(tx: &Transaction<'_>, uid: &str, period: Period) -> Vec<Object> {
     let edits = history::edits(tx.log(), tx.calendars(), uid);
     let version = |last| {
         let includes = |at| at <= last && tx.log().is_accepted(at);
-        policy::published(&event::unflatten(&history::fields_at(
+        period.fields(&event::unflatten(&history::fields_at(
             tx.log(),
             tx.calendars(),
             uid,

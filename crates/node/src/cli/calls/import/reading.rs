@@ -1,6 +1,6 @@
 //! Prints how a spreadsheet was read.
 
-use fasti_import::SheetReading;
+use fasti_import::{SheetReading, typed_name};
 
 use crate::cli::print::{self, clean};
 
@@ -21,16 +21,14 @@ pub(super) fn describe(sheet: &SheetReading, dry_run: bool) -> String {
         let meaning = match column.meaning.as_str() {
             "skip" => "not imported",
             "text" => "text only",
-            field => field.trim_start_matches("fasti:"),
+            field => typed_name(field),
         };
         let hidden = if column.hidden { " (hidden)" } else { "" };
         text += &format!("  {} {:?}{hidden}: {meaning}\n", column.letter, column.name);
     }
     for row in sheet.preview.iter().filter(|_| dry_run) {
-        let fields = Vec::from_iter(
-            row.iter()
-                .map(|(name, value)| format!("{}={value}", name.trim_start_matches("fasti:"))),
-        );
+        let fields =
+            Vec::from_iter(row.iter().map(|(name, value)| format!("{}={value}", typed_name(name))));
         text += &format!("  preview: {}\n", clean(&fields.join(" ")));
     }
     text
