@@ -11,6 +11,7 @@
 //! Bookings and their states are stored (`rows`). Memory holds one `summary` per resource.
 
 mod claim;
+mod flag;
 mod fold;
 mod held;
 #[cfg(test)]
@@ -28,9 +29,10 @@ mod times;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(crate) use self::claim::{Key, Span, State, Why};
+pub(crate) use self::flag::{EXCHANGE_LEVEL, Flag};
 pub(crate) use self::held::OPEN_MAX;
 pub(crate) use self::register::ResourceBookings;
 use self::rows::{Kind, Rows};
@@ -43,6 +45,8 @@ use crate::replication::log::row::Rejection;
 
 /// Most resources that an office defines under one key.
 const RESOURCES_MAX: usize = 1000;
+/// How many changed policy meetings are remembered, for clashes between those that are not booked yet.
+const RECENT_MEETINGS_MAX: usize = 32;
 
 /// What removals may change of entries about resources.
 pub(crate) trait People {
@@ -69,6 +73,7 @@ pub(crate) struct Bookings {
     changed: BTreeSet<String>,
     /// Events that were edited since their bookings were looked at.
     unfollowed: BTreeSet<String>,
+    recent_meetings: VecDeque<String>,
 }
 
 #[cfg(test)]
@@ -89,6 +94,7 @@ impl Bookings {
             stale: BTreeSet::new(),
             changed: BTreeSet::new(),
             unfollowed: BTreeSet::new(),
+            recent_meetings: VecDeque::new(),
         };
         for summary in bookings.rows.values(&Kind::Summary.key(&[])) {
             bookings.add(summary);
@@ -201,6 +207,12 @@ impl Bookings {
     /// Events of whose bookings something else has become since this was asked last, whatever was said by which entry.
     pub(crate) fn take_changed(&mut self, graph: &Graph) -> BTreeSet<String> {
         self.refresh(graph);
+        for (resource, uid) in std::mem::take(&mut self.rows.still_waiting) {
+            let register = self.by_entry.get(&resource).and_then(|id| self.register(id));
+            if register.is_some_and(|register| register.waits_for_itself(&uid)) {
+                self.unfollowed.insert(uid);
+            }
+        }
         std::mem::take(&mut self.changed)
     }
 
@@ -269,6 +281,14 @@ impl Bookings {
     /// Like [`Self::note_edited`], for an event that may need its first booking.
     pub(crate) fn request_following(&mut self, uid: &str) {
         self.unfollowed.insert(uid.to_owned());
+        self.recent_meetings.retain(|other| other != uid);
+        self.recent_meetings.push_front(uid.to_owned());
+        self.recent_meetings.truncate(RECENT_MEETINGS_MAX);
+    }
+
+    /// The latest arguments of [`Self::request_following`].
+    pub(crate) fn recent_meetings(&self) -> impl Iterator<Item = &String> {
+        self.recent_meetings.iter()
     }
 
     pub(crate) fn has_unfollowed(&self) -> bool {

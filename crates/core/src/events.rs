@@ -20,6 +20,7 @@ pub(crate) mod policy_terms;
 pub(crate) mod privacy;
 pub(crate) mod property;
 pub(crate) mod responses;
+pub(crate) mod room_label;
 pub(crate) mod schedule;
 pub(crate) mod schedule_input;
 pub mod scheduling;

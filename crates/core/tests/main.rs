@@ -42,6 +42,7 @@ mod report;
 mod retention;
 mod rights;
 mod roles;
+mod rooms;
 mod safety;
 mod split;
 mod stored_bookings;

@@ -112,7 +112,7 @@ pub(crate) struct ListQuery {
 pub(crate) struct BookBody {
     /// The resource's name or ID.
     resource: String,
-    /// The event's UID. Without `event`, the event must exist.
+    /// The event's UID. Without `event`, the event must exist. For a policy's meeting, the policy's ID or UID.
     uid: Option<String>,
     /// An event to write before booking.
     #[schemars(with = "Option<EventText>")]
@@ -323,7 +323,8 @@ pub(crate) async fn list(
 pub(crate) const BOOK: Doc = Doc::new("book", "Book a resource for an event")
     .details(
         "Books the event's times. For a series, it books up to 1,000 occurrences in the next 400 days. The event's other \
-         bookings of this resource are released.",
+         bookings of this resource are released. With a policy's ID as `uid`, it books this office's own room for the policy's \
+         meeting, without changing the policy.",
     )
     .errors(&[404]);
 
@@ -349,8 +350,14 @@ pub(crate) struct CancelQuery {
     resource: Option<String>,
 }
 
-pub(crate) const CANCEL: Doc =
-    Doc::new("cancelBooking", "Release an event's bookings and cancel it").errors(&[404, 409]);
+pub(crate) const CANCEL: Doc = Doc::new(
+    "cancelBooking",
+    "Release an event's bookings and cancel it",
+)
+.details(
+    "For a policy or its meeting, it releases only this office's own rooms, and cancels nothing.",
+)
+.errors(&[404, 409]);
 
 pub(crate) async fn cancel(
     app: AppState,

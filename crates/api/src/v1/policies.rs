@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan, ReadScope, Reject,
-    RetractProposal, Revoke, Withdraw,
+    RetractProposal, Revoke, RoomClashes, Withdraw,
 };
 use fasti_core::query::Page;
 use schemars::JsonSchema;
@@ -161,13 +161,25 @@ pub(crate) async fn approve(
     Id(policy): Id,
     Precondition(condition): Precondition,
     request: ApprovePolicyBody,
-) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
+) -> Result<(Extension<Did>, Json<ApprovedPolicy>), Problem> {
     let supersedes = request.supersedes.unwrap_or_default();
     let done = audit::did(format!("approved policy {policy:?}"));
-    Ok((
-        done,
-        decided(&app, app.handle.ask(Approve { policy, supersedes, condition }).await?).await?,
-    ))
+    let policy = app.handle.ask(Approve { policy, supersedes, condition }).await?;
+    // The approval stands even if this fails.
+    let warnings =
+        app.handle.ask(RoomClashes { uid: policy.uid.clone() }).await.unwrap_or_default();
+    let Json(policy) = decided(&app, policy).await?;
+    Ok((done, Json(ApprovedPolicy { policy, warnings })))
+}
+
+/// A policy after its approval.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ApprovedPolicy {
+    #[serde(flatten)]
+    policy: DatedPolicy,
+    /// The rooms that its meeting needs while they are taken. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]

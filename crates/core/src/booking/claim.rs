@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 pub(crate) use crate::model::Key;
+use crate::replication::bodies::resource::Slot;
 
 /// Seconds from the first to the one after the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -14,6 +15,10 @@ pub(crate) struct Span {
 impl Span {
     pub(crate) fn overlaps(self, other: Span) -> bool {
         self.start < other.end && other.start < self.end
+    }
+
+    pub(crate) fn of(slot: &Slot) -> Self {
+        Self { start: slot.start, end: slot.end }
     }
 
     /// Such spans are at most `1 << class` seconds long.

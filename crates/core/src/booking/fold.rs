@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::flag::Flag;
 use super::held::Held;
 use super::rows::{Kind, Rows};
 use super::said::{Said, What};
@@ -83,7 +84,7 @@ impl Fold {
                 let booked = rows.edit(resource, *book);
                 booked.is_asked |= right != Right::Owner;
                 booked.by_former_owner |= right == Right::Lapsed;
-                for key in booked.releases.clone() {
+                for key in booked.released().collect::<Vec<_>>() {
                     let other = rows.edit(resource, key.book);
                     if (right == Right::Owner || other.author == said.author)
                         && let Some(claim) = other.claim_mut(key)
@@ -137,18 +138,25 @@ impl Fold {
             return;
         }
         let booked = rows.booking(resource, book);
-        for key in &booked.releases {
+        let (is_exchange, mut freed) = (booked.has(Flag::Exchange), Vec::new());
+        for key in booked.released() {
             // Holding on to the other booking would make each edit copy it.
             let (author, span) = {
                 let other = rows.booking(resource, key.book);
-                (other.author, other.span(*key))
+                (other.author, other.span(key))
             };
             if is_owners || author == booked.author {
-                self.held.release(rows, *key, span);
+                freed.extend(self.held.release(rows, key, span));
+            }
+            if !is_exchange && let Some(span) = freed.pop() {
+                self.held.offer(rows, span);
             }
         }
         for key in booked.keys() {
             self.held.claim(rows, key, booked.author, booked.span(key));
+        }
+        for span in freed {
+            self.held.offer(rows, span);
         }
     }
 }

@@ -54,6 +54,7 @@ impl Held {
         } else if self.is_free(rows, taken, self.terms.capacity) {
             State::Held
         } else if self.waiting.overlapping(rows, taken, WAITING_MAX).len() < WAITING_MAX {
+            self.note_waiting(rows, key);
             State::Waits
         } else {
             State::Out(Why::Crowded)
@@ -91,7 +92,17 @@ impl Held {
         if capacity == 1 {
             return self.holding.overlapping(rows, span, 1).is_empty();
         }
-        let taken = self.holding.overlapping(rows, span, usize::MAX).into_iter();
+        Self::has_room(self.holding.overlapping(rows, span, usize::MAX).into_iter(), span, capacity)
+    }
+
+    /// Whether a new claim would be held if some others were released.
+    pub(super) fn fits(&self, rows: &Rows, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
+        let span = self.taken(span);
+        let holders = self.holding.overlapping(rows, span, usize::MAX).into_iter();
+        Self::has_room(holders.filter(|(key, _)| !is_released(*key)), span, self.terms.capacity)
+    }
+
+    fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
         let mut edges: Vec<(i64, i32)> =
             taken.flat_map(|(_, it)| [(it.start.max(span.start), 1), (it.end, -1)]).collect();
         // Ends come before beginnings at the same moment.
@@ -132,27 +143,33 @@ impl Held {
         free
     }
 
-    /// A claim is given up; one that has not come up yet never will. Those that wait for its time are tried in the order in
-    /// which they came up, and never push anyone out.
-    pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) {
+    /// Releases a claim, even before its turn. Returns the time that it held.
+    pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) -> Option<Span> {
         let Some(claimed) = self.claimed(rows, key) else {
-            return self.enter(rows, key, self.taken(span), State::Released);
+            self.enter(rows, key, self.taken(span), State::Released);
+            return None;
         };
-        if claimed.state == State::Released {
-            return;
-        }
         self.set(rows, key, Claimed { state: State::Released, ..claimed });
-        if claimed.state != State::Held {
-            return;
-        }
-        for (key, waiting) in self.in_order(rows, &self.waiting, claimed.span) {
+        (claimed.state == State::Held).then_some(claimed.span)
+    }
+
+    /// Retries the claims that wait for a freed time, oldest first. They never displace a holder.
+    pub(super) fn offer(&mut self, rows: &mut Rows, freed: Span) {
+        for (key, waiting) in self.in_order(rows, &self.waiting, freed) {
             if is(Mutation::PushOut) {
                 self.push_out(rows, waiting.span);
             }
             if self.is_free(rows, waiting.span, waiting.capacity) {
                 self.set(rows, key, Claimed { state: State::Held, ..waiting });
+            } else {
+                self.note_waiting(rows, key);
             }
         }
+    }
+
+    fn note_waiting(&self, rows: &mut Rows, key: Key) {
+        let uid = rows.booking(self.resource, key.book).uid.clone();
+        rows.still_waiting.insert((self.resource, uid));
     }
 
     /// The mistake of [`Mutation::PushOut`].

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::claim::{Key, Span, State};
+use super::flag::Flag;
 use super::fold::GRANTED_CLAIMS_MAX;
 use super::rows::{Kind, Rows, after, parse_timed, timed};
 use super::said::Booked;
@@ -208,15 +209,80 @@ impl<'a> ResourceBookings<'a> {
         booked.is_some_and(|booked| booked.is_displaced(key) && booked.relevant_until(key) >= since)
     }
 
-    /// The occurrences of an event that an office booked, and that were released without booking another time.
-    pub(crate) fn given_up(self, uid: &str, author: &OfficeId) -> BTreeSet<String> {
-        let books: Vec<Arc<Booked>> = self.books(uid).map(|book| self.book(book)).collect();
-        let cancellations = books.iter().filter(|booked| booked.claims.is_empty());
-        let is_own = |key: &&Key| {
-            let position = books.binary_search_by_key(&key.book, |booked| booked.at);
-            position.is_ok_and(|position| books[position].author == *author)
+    /// Whether a new claim would be held if some others were released.
+    pub(crate) fn fits(self, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
+        self.summary.fold.held.fits(self.rows, span, is_released)
+    }
+
+    /// Whether a claim lies within another one that its office made for the same occurrence.
+    pub(crate) fn is_part_of(self, key: Key, other: Key) -> bool {
+        let (part, whole) = (self.slot(key), self.slot(other));
+        part.occurrence == whole.occurrence
+            && whole.start <= part.start
+            && part.end <= whole.end
+            && self.author(key) == self.author(other)
+            && self.book(key.book).uid == self.book(other.book).uid
+    }
+
+    /// Whether an occurrence holds a part of its time and waits for all of it.
+    pub(super) fn waits_for_itself(self, uid: &str) -> bool {
+        let with = |state| -> BTreeSet<String> {
+            let keys = self.live(uid, |_| true).filter(|key| self.state(*key) == Some(state));
+            keys.map(|key| self.slot(key).occurrence).collect()
         };
-        let released = cancellations.flat_map(|booked| &booked.releases).filter(is_own);
-        released.map(|key| self.slot(*key).occurrence).collect()
+        !with(State::Held).is_disjoint(&with(State::Waits))
+    }
+
+    /// The occurrences whose bookings by these offices a user canceled, and that were not booked again.
+    pub(crate) fn given_up(
+        self,
+        uid: &str,
+        is_wanted: impl Fn(&OfficeId) -> bool,
+    ) -> BTreeSet<String> {
+        let (mut books, mut ids, mut is_abandoned) = (BTreeSet::new(), BTreeSet::new(), false);
+        for booked in self.books(uid).map(|book| self.book(book)) {
+            if booked.claims.is_empty() && !booked.has(Flag::Unused) {
+                let released = booked.released().filter(|key| books.contains(&key.book));
+                for key in released {
+                    ids.insert(self.slot(key).occurrence);
+                    is_abandoned |= booked.has(Flag::Abandon);
+                }
+            } else if is_wanted(&booked.author) {
+                // A booking after a full cancellation starts over.
+                if std::mem::take(&mut is_abandoned) {
+                    ids.clear();
+                }
+                books.insert(booked.at);
+                for claim in &booked.claims {
+                    ids.remove(&claim.slot.occurrence);
+                }
+            }
+        }
+        ids
+    }
+
+    /// Whether an office's booking follows an event, even if the event uses no time at present.
+    pub(crate) fn follows(self, uid: &str, office: &OfficeId) -> bool {
+        self.live(uid, |author| author == office).next().is_some()
+            || self.decisions(uid, office).last().is_some_and(|last| last.has(Flag::Unused))
+    }
+
+    /// Whether an office has chosen this resource for a policy's meetings.
+    pub(crate) fn is_adopted(self, uid: &str, office: &OfficeId) -> bool {
+        self.decisions(uid, office).fold(false, |is_adopted, booked| {
+            (is_adopted || booked.has(Flag::Adopt)) && !booked.has(Flag::Abandon)
+        })
+    }
+
+    pub(crate) fn is_adopted_by_any(self, uid: &str) -> bool {
+        let mut books = self.books(uid).map(|book| self.book(book));
+        books.any(|booked| booked.has(Flag::Adopt) && self.is_adopted(uid, &booked.author))
+    }
+
+    /// An office's bookings for an event, and the owner's cancellations of them.
+    fn decisions(self, uid: &str, office: &OfficeId) -> impl Iterator<Item = Arc<Booked>> {
+        self.books(uid).map(move |book| self.book(book)).filter(move |booked| {
+            booked.author == *office || booked.author == self.owner() && booked.has(Flag::Abandon)
+        })
     }
 }

@@ -79,6 +79,8 @@ type BookingId = (Index, Index);
 
 pub(super) struct Rows {
     pub(super) pages: Pages,
+    /// The resources and events of the claims that were tried in this step and have to wait.
+    pub(super) still_waiting: BTreeSet<(Index, String)>,
     cache: RefCell<Cache>,
     /// Outlives a step, because every status request needs these for all displaced bookings.
     origins: RefCell<BTreeMap<BookingId, (OfficeId, EntryHash)>>,
@@ -99,6 +101,7 @@ impl Rows {
     pub(super) fn new(pages: Pages) -> Self {
         Self {
             pages,
+            still_waiting: BTreeSet::new(),
             cache: RefCell::default(),
             origins: RefCell::default(),
             edited: BTreeMap::new(),

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::claim::{Claimed, Key, Span, State};
+use super::flag::Flag;
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::replication::bodies::resource::{Description, Slot};
 use crate::replication::log::graph::Index;
@@ -17,8 +18,8 @@ pub(crate) struct Booked {
     pub(crate) author: OfficeId,
     pub(crate) uid: String,
     pub(crate) claims: Box<[Claim]>,
-    /// Claims under it; not all of them are its author's to give up.
-    pub(crate) releases: Box<[Key]>,
+    /// Claims under it; not all of them are its author's to give up. Also holds its flags.
+    pub(super) releases: Box<[Key]>,
     /// Its entry counts.
     pub(crate) counts: bool,
     /// It is a request that the owner has not granted.
@@ -65,6 +66,15 @@ impl Booked {
     pub(super) fn unfolded(&self) -> Self {
         let claims = self.claims.iter().map(|claim| Claim::new(claim.slot.clone())).collect();
         Self { claims, is_asked: false, by_former_owner: false, is_applied: false, ..self.clone() }
+    }
+
+    pub(super) fn has(&self, flag: Flag) -> bool {
+        self.releases.contains(&flag.key(self.at))
+    }
+
+    /// The claims that it releases.
+    pub(super) fn released(&self) -> impl Iterator<Item = Key> {
+        self.releases.iter().copied().filter(|key| key.book != self.at)
     }
 
     pub(super) fn statement(&self) -> Said {

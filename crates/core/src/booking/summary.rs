@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::People;
 use super::claim::Key;
+use super::flag::Flag;
 use super::fold::Fold;
 use super::rows::{Kind, Rows};
 use super::said::{Booked, Claim, Said, What};
@@ -178,7 +179,8 @@ impl Summary {
     }
 
     fn new_booking(&self, graph: &Graph, rows: &Rows, at: Index, book: &Book) -> Booked {
-        let mut releases = Vec::new();
+        let flags = Flag::ALL.into_iter().filter(|flag| book.releases.contains(&flag.id()));
+        let mut releases: Vec<Key> = flags.map(|flag| flag.key(at)).collect();
         for claims in book.releases.chunk_by(|a, b| a.entry == b.entry) {
             let Some((book, slots)) = self.ancestor(graph, rows, at, &claims[0].entry) else {
                 continue;

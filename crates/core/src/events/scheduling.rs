@@ -5,6 +5,7 @@ use serde_json::json;
 
 pub use super::origin::INVITE;
 use super::personal::Aspect;
+pub use super::room_label::remove_room_labels;
 use super::{address, event};
 use crate::base::error::Object;
 
@@ -40,6 +41,7 @@ pub fn is_left_to_server(attendee: &Line) -> bool {
 pub fn schedule_tag(event: &Object) -> Option<String> {
     event.get("replyTo")?;
     let mut shared = event.clone();
+    remove_room_labels(&mut shared);
     Aspect::COMMON.into_iter().for_each(|aspect| drop(aspect.take(&mut shared)));
     let mut fields = event::flatten(&shared).ok()?;
     fields.retain(|path, leaf| {

@@ -259,6 +259,9 @@ impl Dispatcher<'_> {
 
             Command::Resources(query) => query.reply(|_| Ok(views::bookings::resources(cx))),
             Command::ListBookings(list) => list.reply(|list| views::bookings::list(cx, list)),
+            Command::RoomClashes(query) => {
+                query.reply(|query| views::bookings::clashes(cx, &query.uid))
+            }
             Command::Free(query) => query.reply(|query| views::bookings::free(calendars, &query)),
 
             Command::Members(query) => {

@@ -31,6 +31,11 @@ requests! {
     } for Office;
     /// Bookings, by resource and time.
     Bookings(BookingsQuery) for Anyone, query = true;
+    /// Warnings about the rooms that a policy needs while they are taken.
+    RoomClashes {
+        /// The UID of the policy's event.
+        uid: String,
+    } for Anyone, query = true;
     /// When a resource is free.
     Free {
         /// Its name or id.

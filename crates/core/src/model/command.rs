@@ -15,6 +15,7 @@ pub use self::slices::{
 pub use crate::base::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::base::ids::{NetworkId, ResourceId};
 pub use crate::base::person::{Person, PersonRole};
+pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListErasures};
 pub use crate::model::read_plan::{
@@ -161,6 +162,8 @@ commands! {
     BookingSlice(BookingSlice) for ScanBookings;
     /// The resource; and in order when a booking with what it needs before and after it fits.
     Free((ResourceId, Vec<FreeView>)) for Free;
+    /// One for each room and series.
+    RoomClashes(Vec<String>) for RoomClashes;
     /// The ticket is good, and leads to this network.
     Invited(NetworkId) for Invite;
     /// It is as wanted.

@@ -29,8 +29,8 @@ use crate::state::approvals::{self, What};
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Access, Audience, Presented, Versions, present, tombstone};
-use crate::state::rules::{conflicts, effective, history, meetings};
+use crate::state::present::{Access, Audience, Presented, RoomNotes, Versions, present, tombstone};
+use crate::state::rules::{conflicts, effective, history, meetings, room_status};
 
 /// An event's current state, for any subscription.
 pub(super) struct Current<'a> {
@@ -397,7 +397,17 @@ impl<'a> Current<'a> {
             let heads = history::heads(self.log, self.calendars, &self.uid);
             json!([[heads, has_conflict], state, event::etag(self.event_for(interest).object())])
         };
+        let rooms = self.room_notes(interest);
+        let revision = if rooms.is_empty() { revision } else { json!([revision, rooms]) };
         Sha256::digest(revision.to_string()).into()
+    }
+
+    fn room_notes(&self, interest: Interest<'_>) -> RoomNotes {
+        if !interest.shows_effective || self.state_for(interest) == DeliveryState::Cancelled {
+            return RoomNotes::default();
+        }
+        let (event, room) = (self.event_for(interest), interest.filter.room);
+        room_status::notes(self.log, self.calendars, &self.uid, event, room)
     }
 
     /// `selected` is the type that the subscription's filter selects now, if any.
@@ -414,6 +424,7 @@ impl<'a> Current<'a> {
             let description = readable::description(&event, &[]);
             event.extend(description.map(|text| ("description".to_owned(), json!(text))));
         }
+        self.room_notes(interest).apply(&mut event);
         // An event can be private through its calendar alone, which the mail code cannot see.
         if subscription.target.is_mail()
             && Privacy::of(&event) == Privacy::Public

@@ -18,7 +18,7 @@ use crate::state::calendars::changes::Change;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::conflicts::{detect, moved};
-use crate::state::rules::{bookings, history, invitations, policies};
+use crate::state::rules::{bookings, history, meeting_rooms, policies, room_status};
 
 /// The results of a step.
 #[derive(Default)]
@@ -59,7 +59,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     note_booking_changes(log, calendars);
     note_private_changes(log, calendars, &mut edited);
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
-    let responded = changed_responses(calendars, &rebooked, &edited);
+    let responded = changed_responses(log, calendars, &rebooked, &edited);
     let edited: Vec<(String, Changed, Projected)> = edited
         .into_iter()
         .map(|(uid, changed)| {
@@ -130,7 +130,11 @@ fn note_rebooking(log: &Replica, calendars: &mut CalendarState, uid: &str) {
 /// An entry about a resource can change other events' bookings without naming them.
 fn note_booking_changes(log: &Replica, calendars: &mut CalendarState) {
     let uids = calendars.bookings_mut().take_changed(log.graph());
-    calendars.conflicts_mut().recheck_bookings(uids.iter().cloned());
+    // An office's choice of a room shows in all series of a meeting.
+    let meetings = uids.iter().filter(|uid| parts::is_meeting(uid));
+    let series: Vec<String> =
+        meetings.flat_map(|uid| meeting_rooms::series(calendars, uid)).collect();
+    calendars.conflicts_mut().recheck_bookings(uids.iter().cloned().chain(series));
     if let Some(cause) = calendars.changes().last_cause()
         && !is(Mutation::Untold)
     {
@@ -157,6 +161,7 @@ fn note_private_changes(
 
 /// The unedited events whose resources now respond differently.
 fn changed_responses(
+    log: &Replica,
     calendars: &CalendarState,
     rebooked: &BTreeSet<String>,
     edited: &[(String, Changed)],
@@ -168,7 +173,8 @@ fn changed_responses(
     let gist = |rsvp: &Rsvp| (rsvp.occurrence.clone(), rsvp.attendance, rsvp.reason.clone());
     let changed = |uid: &String| {
         let (copy, before) = calendars.projection().with_rsvps(uid)?;
-        let now = invitations::responses(calendars, uid, &copy.event);
+        let now =
+            responses(log, calendars, &effective::versions(log, calendars, Some(copy.clone())));
         now.iter().map(gist).ne(before.iter().map(gist)).then(|| (uid.clone(), copy))
     };
     unedited.into_iter().filter_map(changed).collect()
@@ -250,9 +256,18 @@ fn store(
         let validity = versions.as_ref().and_then(|(_, effective)| effective.validity.as_ref());
         calendars.dated_mut().set_validity(uid, validity);
     }
-    let rsvps =
-        versions.as_ref().map(|(copy, _)| invitations::responses(calendars, uid, &copy.event));
-    if calendars.projection_mut().store(uid, number, versions, rsvps.unwrap_or_default()) {
+    let rsvps = responses(log, calendars, &versions);
+    if calendars.projection_mut().store(uid, number, versions, rsvps) {
         calendars.approvals_mut().note_found_anew(uid);
     }
+}
+
+fn responses(log: &Replica, calendars: &CalendarState, versions: &Projected) -> Vec<Rsvp> {
+    let Some((copy, effective)) = versions else { return Vec::new() };
+    room_status::responses(
+        log,
+        calendars,
+        &copy.uid,
+        &effective.event.as_ref().unwrap_or(copy).event,
+    )
 }

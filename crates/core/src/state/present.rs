@@ -3,8 +3,11 @@
 //! Storage hands out [`Versions`], whose content is private to this module. Every output therefore
 //! has to name its [`Audience`] and call [`present`].
 
+mod rooms;
+
 use serde_json::json;
 
+pub(crate) use self::rooms::RoomNotes;
 use crate::base::error::Object;
 use crate::base::ids::OfficeId;
 use crate::events::event;
@@ -55,6 +58,7 @@ pub(crate) struct Versions {
     approved: Option<Object>,
     /// `None` for the office as a whole.
     user: Option<UserInput>,
+    rooms: RoomNotes,
 }
 
 /// How one user's view of an event differs from the office's.
@@ -96,7 +100,7 @@ pub(crate) enum Content {
 
 /// The version that an audience sees, or `None` if it must not learn of the event.
 pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
-    let Versions { working_copy, local_privacy, effective, approved, user } = versions;
+    let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
     let EventView { uid, etag, office, approval, event } = working_copy;
     let (etag, event) = match audience {
         Audience::Office
@@ -138,6 +142,7 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
             Content::Parsed(event)
         }
     };
+    let event = rooms.shown_to(audience, event);
     let (etag, event) = match user {
         Some(user) => personalize(etag, event, &user, audience)?,
         None => (etag, event),
@@ -181,7 +186,18 @@ impl Versions {
     pub(crate) fn new(uid: &str, etag: String, creator: Option<OfficeId>, event: Content) -> Self {
         let working_copy =
             EventView { uid: uid.to_owned(), etag, office: creator, approval: None, event };
-        Self { working_copy, local_privacy: None, effective: None, approved: None, user: None }
+        Self {
+            working_copy,
+            local_privacy: None,
+            effective: None,
+            approved: None,
+            user: None,
+            rooms: RoomNotes::default(),
+        }
+    }
+
+    pub(crate) fn with_rooms(self, rooms: RoomNotes) -> Self {
+        Self { rooms, ..self }
     }
 
     /// Applies a user's access and personal data.

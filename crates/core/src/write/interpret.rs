@@ -37,6 +37,7 @@ use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::Personal;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::events::policy_terms::Policy;
+use crate::events::room_label::remove_room_labels;
 use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
@@ -115,7 +116,14 @@ pub(crate) fn interpret(
     calendars: &CalendarState,
     input: Input<'_>,
 ) -> Result<Interpretation, CommandError> {
-    let Input { uid, change, actor, condition, time, predicted, is_catching_up } = input;
+    let Input { uid, mut change, actor, condition, time, predicted, is_catching_up } = input;
+    if let Change::Replace(event)
+    | Change::ReplaceFromFile(event)
+    | Change::Patch(event)
+    | Change::Upload { event, .. } = &mut change
+    {
+        remove_room_labels(event);
+    }
     if parts::is_part(uid) && matches!(change, Change::Import { .. }) {
         return Ok(Interpretation::Outdated(Vec::new()));
     }

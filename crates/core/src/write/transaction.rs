@@ -230,6 +230,8 @@ impl<'a> Transaction<'a> {
     /// Records that an event's bookings match its current time.
     pub(crate) fn mark_followed(&mut self, uid: &str) {
         self.calendars.bookings_mut().mark_followed(uid);
+        // Earlier releases stored no notes about rooms.
+        self.calendars.conflicts_mut().recheck_bookings([uid.to_owned()]);
     }
 
     /// Announces an event again, to a calendar that kept a change which it must not show.

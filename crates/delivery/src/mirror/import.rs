@@ -11,6 +11,7 @@ use fasti_core::command::{CopyOwner, ImportEdit, Version};
 use fasti_core::domain::{Status, is_external_meeting};
 use fasti_core::outbox::{Direction, Subscription, all_agreed};
 use fasti_core::query::Reader;
+use fasti_core::scheduling::remove_room_labels;
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -664,10 +665,11 @@ impl Importer {
         } else if let Some((before, _)) = &mut before
             && !is_held
             && receipt.owner.invitee().is_none()
-            && let Ok(Some(here)) = Reader::office(&*mirror.disk).event_in(&uid, Version::Effective)
+            && let Ok(Some(mut here)) = Reader::office(&*mirror.disk).event_in(&uid, Version::Effective)
             // The organizer's copy replaces such a meeting as a whole.
             && !(receipt.owner == CopyOwner::Organizer && is_external_meeting(&here.event))
         {
+            remove_room_labels(&mut here.event);
             mirror.remote.align(&here.event, before, &mut event);
         }
         let is_taken = self.import(&uid, Some(event), before, receipt).await?;
@@ -741,6 +743,7 @@ impl Importer {
 
     fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {
         let mut event = self.mirror.remote.event_in(text)?;
+        remove_room_labels(&mut event);
         if self.subscription.filter.room.is_some() {
             room::read(&mut event, &self.mirror.options.zone());
         }

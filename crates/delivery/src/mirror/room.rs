@@ -1,10 +1,10 @@
-//! In a room's calendar, an event that doesn't have the room says so in its title: that is what every program shows. The mark is
-//! no part of the event, and is taken off whatever is read there.
+//! A room's calendar, where the label of a displaced event also names the next free time.
 
 use fasti_calendar::{Object, Zone};
 use fasti_core::collection::ZONE;
 use fasti_core::domain::{Privacy, Schedule};
 use fasti_core::outbox::RoomTaken;
+use fasti_core::scheduling::remove_room_labels;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -25,28 +25,20 @@ pub(super) fn mark(event: &mut Object, taken: &RoomTaken) {
     };
     let free =
         taken.next_free.map(|at| format!(": free {}{named}", local(at).strftime("%F %H:%M")));
-    let title = event.get("title").and_then(Value::as_str).unwrap_or_default();
+    let mut plain = event.clone();
+    remove_room_labels(&mut plain);
+    let title = plain.get("title").and_then(Value::as_str).unwrap_or_default();
     let marked = format!("{MARK}{when}{}] {title}", free.unwrap_or_default());
     event.insert("title".into(), json!(marked.trim_end()));
 }
 
-/// An event of a room's calendar as it is meant: without marks, and booked on the office's clock if it has none.
+/// An event of a room's calendar as it is meant: booked on the office's clock if it has none.
 pub(super) fn read(event: &mut Object, zone: &Zone) {
-    unmark(event);
-    let overrides = event.get_mut("recurrenceOverrides").and_then(Value::as_object_mut);
-    overrides.into_iter().flatten().filter_map(|it| it.1.as_object_mut()).for_each(unmark);
     // All offices see when a room is booked.
     if Privacy::of(event) == Privacy::Secret {
         event.insert("privacy".into(), json!(Privacy::Private.as_str()));
     }
     if Schedule::of(event).is_floating() {
         event.insert(ZONE.into(), json!(zone.name()));
-    }
-}
-
-fn unmark(event: &mut Object) {
-    let marked = event.get("title").and_then(|it| it.as_str()?.strip_prefix(MARK)?.split_once(']'));
-    if let Some(title) = marked.map(|it| json!(it.1.trim_start())) {
-        event.insert("title".into(), title);
     }
 }

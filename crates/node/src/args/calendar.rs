@@ -360,13 +360,16 @@ pub enum BookingCall {
     ///
     ///   fasti booking add "Room 1" --start 2024-05-06T09:00 --duration 1h --title Review
     ///   fasti booking add Van --event UID
+    ///   fasti booking add "Room 1" --policy YSP-001
     #[command(verbatim_doc_comment)]
     Add(BookArgs),
     /// List bookings and their states
     List(BookingsArgs),
     /// Release all of an event's bookings and cancel the event
+    ///
+    /// For a policy's meeting, release this office's own rooms and leave the meeting as it is.
     Cancel {
-        /// The event UID
+        /// The event UID, or a policy's ID
         uid: String,
     },
 }
@@ -376,8 +379,8 @@ pub enum BookingCall {
 pub struct BookArgs {
     /// The resource's name or ID
     pub resource: String,
-    /// Book the times of this existing event
-    #[arg(long, value_name = "UID")]
+    /// Book the times of this existing event. With a policy's ID, book this office's own room for its meeting
+    #[arg(long, visible_alias = "policy", value_name = "UID")]
     pub event: Option<String>,
     /// The new event's start, such as 2024-05-06T09:00
     #[arg(long, required_unless_present = "event", conflicts_with = "event", value_name = "WHEN")]

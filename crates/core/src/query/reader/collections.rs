@@ -20,7 +20,7 @@ use crate::state::calendars::rows::{
     ChangeRow, EffectiveRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored,
     change_place, departure_key, last_in, place_key, uid_key,
 };
-use crate::state::present::{Access, Audience, UserInput, present};
+use crate::state::present::{Access, Audience, RoomNotes, UserInput, present};
 
 /// An event in a calendar.
 #[derive(Clone, Debug, PartialEq)]
@@ -238,10 +238,11 @@ impl Reader<'_> {
     }
 
     fn item_for(&self, uid: &str, audience: Audience) -> Result<Option<Item>, DiskError> {
-        let Some(mut stored) = self.stored(uid)? else { return Ok(None) };
+        let Some(stored) = self.stored(uid)? else { return Ok(None) };
         let Some((calendar, name)) = stored.place.clone() else { return Ok(None) };
         let effective = self.effective_row(uid)?;
-        let (etag, rsvps) = (stored.item_etag(&effective), std::mem::take(&mut stored.rsvps));
+        let (etag, mut rsvps) = (stored.item_etag(&effective), stored.rsvps.clone());
+        rsvps.retain(|response| !RoomNotes::is_note(response));
         Ok(self.presented(uid, stored, effective, audience)?.map(|presented| {
             // The user's version has its own ETag. A stand-in has no participants that could respond.
             let (shared, own) = (Item::etag_of_event(&etag), presented.etag());

@@ -19,13 +19,14 @@ use crate::model::{
     Act, BookingState, BookingView, BookingsQuery, ChoiceView, ConflictKind, ConflictView,
     FreeView, OwnerView, ResourceView, WinnerView, conflict_id,
 };
+use crate::policy::parts;
 use crate::query::viewer::Context;
 use crate::replication::bodies::resource::Slot;
 use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::rules::bookings::{self, state};
-use crate::state::rules::{meetings, permissions};
+use crate::state::rules::{meeting_rooms, meetings, permissions};
 
 /// Most bookings on one page.
 const BOOKINGS_MAX: usize = 1000;
@@ -103,6 +104,7 @@ pub(crate) fn list(
     let registers = calendars.bookings().registers().filter(|register| {
         only.is_none_or(|only| only == register.id) && first <= Some(register.id)
     });
+    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(log, calendars, uid));
     for (resources, register) in registers.enumerate() {
         // One event's bookings are few, and must be consistent across resources.
         if query.uid.is_none() && resources + items.len() >= SLICE_SIZE {
@@ -111,7 +113,7 @@ pub(crate) fn list(
             return Ok(Batch::Partial(items, ListBookings { query, from: Some(register.id) }));
         }
         let last = after.filter(|(resource, _)| *resource == register.id).map(|(_, key)| key);
-        for key in matching(register, &query, last) {
+        for key in matching(register, &query, uids.as_deref(), last) {
             if items.len() == limit {
                 let next = Some(cursor(&items).unwrap_or_default());
                 return Ok(Batch::Last(Page { items, next }));
@@ -126,15 +128,17 @@ pub(crate) fn list(
 fn matching(
     register: ResourceBookings<'_>,
     query: &BookingsQuery,
+    uids: Option<&[String]>,
     last: Option<Key>,
 ) -> impl Iterator<Item = Key> {
     let wanted = Span { start: query.from.unwrap_or(i64::MIN), end: query.to.unwrap_or(i64::MAX) };
     // All later claims end after the start of the last one.
     let start = last.map_or(wanted.start, |last| register.span(last).start.max(wanted.start));
     let with_span = |key| (key, register.span(key));
-    let claims: Vec<(Key, Span)> = match query.uid.as_deref() {
-        Some(uid) => {
-            register.books(uid).flat_map(|book| register.keys(book)).map(with_span).collect()
+    let claims: Vec<(Key, Span)> = match uids {
+        Some(uids) => {
+            let books = uids.iter().flat_map(|uid| register.books(uid));
+            books.flat_map(|book| register.keys(book)).map(with_span).collect()
         }
         None if query.state == Some(BookingState::Displaced) => {
             register.displaced(start).into_iter().map(with_span).collect()
@@ -182,6 +186,12 @@ pub(crate) fn all_of_event(cx: Context<'_>, uid: String) -> Vec<BookingView> {
     page.items
 }
 
+/// Warnings about the rooms that a policy needs while they are taken.
+pub(crate) fn clashes(cx: Context<'_>, uid: &str) -> Result<Vec<String>, CommandError> {
+    meetings::check_visible(cx.log, cx.calendars, cx.actor, uid)?;
+    Ok(meeting_rooms::clashes(cx.log, cx.calendars, uid, cx.now))
+}
+
 /// When a resource is free.
 pub(crate) fn free(
     calendars: &CalendarState,
@@ -199,7 +209,8 @@ pub(crate) fn free(
 /// What an event has or wants of a resource, without what was given up.
 pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<BookingView> {
     let Some(register) = cx.calendars.bookings().register(&resource) else { return Vec::new() };
-    let keys = register.books(uid).flat_map(|book| register.keys(book));
+    let uids = meeting_rooms::booked_uids(cx.log, cx.calendars, uid);
+    let keys = uids.iter().flat_map(|uid| register.books(uid)).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
         keys.filter(|key| state(register, *key) != BookingState::Cancelled).collect();
     keys.sort_by_cached_key(|key| (register.slot(*key), register.id(*key)));
@@ -299,6 +310,7 @@ pub(crate) fn id(register: ResourceBookings<'_>, key: Key) -> String {
 /// Who holds a time that a claim wants, first those who came first.
 fn holders(register: ResourceBookings<'_>, key: Key) -> Vec<(Key, Span)> {
     let mut holders = register.holders(key);
+    holders.retain(|(holder, _)| !register.is_part_of(*holder, key));
     holders.truncate(NAMED_MAX);
     holders
 }
@@ -368,7 +380,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     let booked = register.book(key.book);
     let name = log.name_of(&booked.author);
     let mut choices = Vec::new();
-    if can_move(log, calendars, register, key) {
+    if can_move(cx, &booked.uid) {
         choices.extend(fits(register, key).into_iter().map(|free| ChoiceView {
             does: format!("move the event to this time and book {resource} ({name} only)"),
             keep: json!(free.start),
@@ -400,14 +412,11 @@ fn utc(seconds: i64) -> String {
 }
 
 /// Whether a displaced claim can be moved by moving its event.
-fn can_move(
-    log: &Replica,
-    calendars: &CalendarState,
-    register: ResourceBookings<'_>,
-    key: Key,
-) -> bool {
-    calendars.event(log, &register.book(key.book).uid).is_some_and(|copy| {
-        let schedule = copy.event.schedule();
-        !schedule.is_all_day() && schedule.zone().is_some()
-    })
+fn can_move(Context { log, calendars, .. }: Context<'_>, uid: &str) -> bool {
+    // A policy's meeting moves for all offices, and only with the policy.
+    !parts::is_part(uid)
+        && calendars.event(log, uid).is_some_and(|copy| {
+            let schedule = copy.event.schedule();
+            !schedule.is_all_day() && schedule.zone().is_some()
+        })
 }

@@ -154,9 +154,9 @@ impl Projection {
         is_first
     }
 
-    /// An event and the responses of its resources, as of the last step, if it invites any.
+    /// An event and the responses of its resources, as of the last step.
     pub(crate) fn with_rsvps(&self, uid: &str) -> Option<(WorkingCopy, Vec<Rsvp>)> {
-        let mut row = self.row(uid).filter(|row| !row.rsvps.is_empty())?;
+        let mut row = self.row(uid)?;
         let rsvps = std::mem::take(&mut row.rsvps);
         Some((row.into_working_copy(uid), rsvps))
     }

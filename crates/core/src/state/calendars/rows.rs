@@ -17,7 +17,7 @@ use crate::events::parsed::Event;
 use crate::events::place::{Place, is_calendar, known_as};
 use crate::events::schedule::Schedule;
 use crate::model::{ApprovalStatus, Rsvp, Version};
-use crate::state::present::{Content, Shown, Versions};
+use crate::state::present::{Content, RoomNotes, Shown, Versions};
 
 /// The length of the span of what has no time of its own.
 pub(crate) const UNDATED: u8 = 255;
@@ -148,6 +148,7 @@ impl Stored {
         };
         Versions::new(uid, self.etag, self.office, Content::Json(self.event))
             .with_effective(shown, effective.approval)
+            .with_rooms(RoomNotes::among(&self.rsvps))
     }
 
     pub(super) fn into_working_copy(self, uid: &str) -> WorkingCopy {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_calendar::{Diagnostic, Occurrence, Zone, unknown_zone};
+use fasti_calendar::{Diagnostic, Occurrence, Series, Zone, unknown_zone};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 
@@ -10,7 +10,9 @@ use super::effective;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::ResourceId;
 use crate::booking::{Key, ResourceBookings, State};
+use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
+use crate::events::status::Status;
 use crate::model::BookingState;
 use crate::replication::bodies::resource::{CLAIMS_MAX, Slot};
 use crate::replication::replica::Replica;
@@ -67,17 +69,20 @@ pub(crate) fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
 /// claims differ from the event's time. `None` if it needs none.
 pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64> {
     let (bookings, mut claims) = (calendars.bookings(), Vec::new());
+    let mut follows = false;
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
+        follows |= register.follows(uid, &log.origin());
         claims.extend(register.live(uid, |_| true).map(|key| (register, key)));
     }
-    if claims.is_empty() {
+    if claims.is_empty() && !follows {
         return None;
     }
     let event = effective::scheduled(log, calendars, uid).filter(|event| !event.is_canceled());
-    let Some(event) = event else { return Some(i64::MAX) };
+    let Some(event) = event else { return (!claims.is_empty()).then_some(i64::MAX) };
     let series = event.series().ok()?;
     if series.is_recurring() {
-        return Some(series.last_second().unwrap_or(i64::MAX));
+        let ends = claims.iter().map(|(register, key)| register.span(*key).end);
+        return ends.chain([series.last_second().unwrap_or(i64::MAX)]).max();
     }
     // A single event's times do not depend on the clock.
     let (times, mut seen) = (Times::of(&event, 0).ok()?, BTreeSet::new());
@@ -86,6 +91,18 @@ pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) 
         is_first && times.slots == [register.slot(key)]
     };
     (!claims.into_iter().all(is_current)).then_some(i64::MAX)
+}
+
+/// Whether an occurrence is not canceled on its own.
+pub(super) fn is_live(series: &Series, occurrence: &Occurrence) -> bool {
+    let patch =
+        || series.event().get(OVERRIDES)?.get(local_time(occurrence.recurrence_id))?.as_object();
+    !(occurrence.is_override && patch().is_some_and(Status::has_cancellation))
+}
+
+fn no_time() -> CommandError {
+    let problem = "it has no duration, lasts more than 367 days, or has no future occurrence: give it a duration";
+    invalid("event", problem)
 }
 
 /// A LocalDateTime of RFC 8984.
@@ -117,8 +134,13 @@ impl Times {
         Ok(Self { slots, from: i64::MIN })
     }
 
-    /// An event's time, or a series' upcoming occurrences. `now` is a Unix time in milliseconds.
+    /// Like [`Self::live`], for a request that must book at least one time.
     pub(crate) fn of(event: &Event, now: i64) -> Result<Self, CommandError> {
+        Some(Self::live(event, now)?).filter(|times| !times.slots.is_empty()).ok_or_else(no_time)
+    }
+
+    /// An event's time, or a series' upcoming occurrences that are not canceled. `now` is a Unix time in milliseconds.
+    pub(crate) fn live(event: &Event, now: i64) -> Result<Self, CommandError> {
         let series = event
             .series()
             .map_err(|error| invalid("event", format!("it has no bookable time: {error}")))?;
@@ -144,16 +166,22 @@ impl Times {
                 String::new()
             },
         };
-        let occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences;
+        let mut occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences;
+        occurrences.retain(|occurrence| is_live(series, occurrence));
+        let takes_place = !occurrences.is_empty();
         let mut slots: Vec<Slot> =
             occurrences.into_iter().map(slot).filter(Slot::is_sound).collect();
         slots.sort();
         slots.dedup();
-        if slots.is_empty() {
-            let problem = "it has no duration, lasts more than 367 days, or has no future occurrence: give it a duration";
-            return Err(invalid("event", problem));
+        if slots.is_empty() && takes_place {
+            return Err(no_time());
         }
         Ok(Self { slots, from })
+    }
+
+    /// No times, past or future.
+    pub(crate) fn none() -> Self {
+        Self { slots: Vec::new(), from: i64::MIN }
     }
 
     /// No times after this Unix time in milliseconds.

@@ -7,15 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::{Occurrence, Zone};
 use jiff::Timestamp;
 
-use super::bookings::{Times, state, timestamp};
+use super::bookings::{is_live, state, timestamp};
 use crate::base::ids::ResourceId;
 use crate::booking::{Key, ResourceBookings};
-use crate::events::address;
 use crate::events::parsed::Event;
 use crate::events::participant::Participant;
+use crate::events::{address, overrides};
 use crate::model::{Attendance, BookingState, Rsvp};
 use crate::replication::bodies::resource::CLAIMS_MAX;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// The limit on the resources of one event. Each is looked up whenever the event changes.
@@ -53,11 +52,6 @@ impl Invited {
         Self { addresses, resources, is_truncated }
     }
 
-    /// Whether no participant has a resource's address, known or not.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.resources.is_empty()
-    }
-
     /// Whether there are more than [`INVITED_MAX`].
     pub(crate) fn is_truncated(&self) -> bool {
         self.is_truncated
@@ -73,28 +67,6 @@ impl Invited {
         let mut its = self.resources.iter().filter(|(_, id)| **id == Some(resource));
         invited.is_some_and(|invited| its.any(|(address, _)| invited.contains(address)))
     }
-}
-
-/// Narrows an event's times to those that this office books.
-///
-/// For an invited resource, those are the occurrences that invite it and that no other office has
-/// booked. Existing bookings stay, because any office can edit participants.
-pub(crate) fn times_to_book(
-    log: &Replica,
-    register: ResourceBookings<'_>,
-    uid: &str,
-    invited: &Invited,
-    mut times: Times,
-) -> Times {
-    if invited.ids().contains(&register.id) {
-        let office = log.origin();
-        let ours = register.occurrences(uid, |author| *author == office);
-        let theirs = register.occurrences(uid, |author| *author != office);
-        times.retain(|id| {
-            ours.contains(id) || invited.includes(register.id, id) && !theirs.contains(id)
-        });
-    }
-    times
 }
 
 /// Each invited resource's response to the event, and to each of its overrides.
@@ -134,7 +106,15 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
             claimed.retain(|(occurrence, _)| {
                 invited.includes(register.id, &occurrence.recurrence_id.to_string())
             });
-            responses.push(respond(register, &claimed, declined("")));
+            let mut response = respond(register, &claimed, declined(""));
+            if response.attendance == Attendance::Accepted
+                && let Some((last, _)) = claimed.last()
+                && is_invited_after(event, &invited, register.id, last)
+            {
+                response.attendance = Attendance::Partly;
+                response.reason = format!("booked through {}", last.start.date());
+            }
+            responses.push(response);
             for one in claimed.iter().filter(|(occurrence, _)| occurrence.is_override) {
                 let base = Rsvp { occurrence: one.0.recurrence_id.to_string(), ..declined("") };
                 responses.push(respond(register, std::slice::from_ref(one), base));
@@ -142,6 +122,23 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
         }
     }
     responses
+}
+
+/// Whether a series still needs a resource after an occurrence.
+fn is_invited_after(
+    event: &Event,
+    invited: &Invited,
+    resource: ResourceId,
+    last: &Occurrence,
+) -> bool {
+    event.series().is_ok_and(|series| {
+        // Only an override can cancel an occurrence or change its resources.
+        let limit = overrides::all(event.object()).count() + 1;
+        let later = series.occurrences(last.ends_at..Timestamp::MAX, &last.zone, limit);
+        later.occurrences.iter().any(|next| {
+            is_live(series, next) && invited.includes(resource, &next.recurrence_id.to_string())
+        })
+    })
 }
 
 /// A resource that the event has booked also answers to its former names.
@@ -161,7 +158,11 @@ fn resolve(calendars: &CalendarState, uid: &str, address: &str) -> Option<Resour
 }
 
 /// For a series, the range is that of its last booking, so that the result needs no clock.
-fn claimed_occurrences(register: ResourceBookings<'_>, uid: &str, event: &Event) -> Vec<Claimed> {
+pub(super) fn claimed_occurrences(
+    register: ResourceBookings<'_>,
+    uid: &str,
+    event: &Event,
+) -> Vec<Claimed> {
     let Ok(series) = event.series() else { return Vec::new() };
     let mut keys: Vec<Key> = register.books(uid).flat_map(|book| register.keys(book)).collect();
     // Of several claims for one time, the last in this order wins.
@@ -189,7 +190,8 @@ fn claimed_occurrences(register: ResourceBookings<'_>, uid: &str, event: &Event)
         let time = (occurrence.starts_at.as_second(), occurrence.ends_at.as_second());
         (occurrence, claims.get(&time).copied())
     };
-    series.occurrences(range, &zone, CLAIMS_MAX).occurrences.into_iter().map(with_claim).collect()
+    let occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences.into_iter();
+    occurrences.filter(|occurrence| is_live(series, occurrence)).map(with_claim).collect()
 }
 
 /// Completes a response to these occurrences.

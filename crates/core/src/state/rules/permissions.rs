@@ -216,6 +216,10 @@ pub(crate) fn check_decision(
         }
         (Conflict::Policy { .. }, _) => check_approver(log, actor, "approve policies"),
         (Conflict::Booking { resource, key }, choice) => {
+            if choice != "cancel" {
+                let booked = bookings::register(calendars, resource)?.book(key.book);
+                super::meetings::check_editable(log, calendars, actor, &booked.uid)?;
+            }
             check_claim_change(log, calendars, resource, *key, choice == "cancel")
         }
         (Conflict::Moved { resource, office, .. }, _) => {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use super::claims;
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
@@ -19,7 +20,7 @@ use crate::state::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
     withdraws_as_proposer,
 };
-use crate::state::rules::policies;
+use crate::state::rules::{effective, policies};
 use crate::write::interpret::{Change, check_condition, check_not_part};
 use crate::write::transaction::Transaction;
 
@@ -198,5 +199,7 @@ fn sign(
     supersedes: BTreeSet<String>,
 ) -> Result<(), CommandError> {
     let (content, supersedes) = (content(event.object()), supersedes.into_iter().collect());
-    tx.append(Approval::Approve(Approve { uid, content, supersedes })).map(drop)
+    let before = effective::scheduled(tx.log(), tx.calendars(), &uid);
+    tx.append(Approval::Approve(Approve { uid: uid.clone(), content, supersedes }))?;
+    claims::follow_change(tx, &uid, before.as_ref(), &event)
 }

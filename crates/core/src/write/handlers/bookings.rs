@@ -4,8 +4,9 @@ use fasti_calendar::Zone;
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::claims::{self, Reason};
 use super::events::write;
+use super::reconcile::reconcile;
+use super::{claims, meeting_rooms};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::ResourceId;
 use crate::booking::Key;
@@ -13,8 +14,10 @@ use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
 use crate::events::schedule::{Schedule, ZONE};
 use crate::model::BookRequest;
+use crate::policy::parts;
 use crate::state::rules::bookings::{self, Times, local_time};
-use crate::state::rules::meetings;
+use crate::state::rules::meeting_rooms::find as find_meeting;
+use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -28,14 +31,21 @@ pub(crate) fn book(
     tx.refresh_bookings();
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
+    claims::check_caught_up(tx, &resource)?;
+    if event.is_none()
+        && slots.is_empty()
+        && let Some(meeting) = find_meeting(tx.log(), tx.calendars(), &uid)
+    {
+        return meeting_rooms::choose(tx, &meeting, resource).map(|()| resource);
+    }
     check_not_part(tx.calendars(), &uid)?;
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    claims::check_caught_up(tx, &resource)?;
     let zone = zone.filter(|_| slots.is_empty());
     let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
     let times = if slots.is_empty() {
         let stored = || tx.event(&uid).map(|copy| copy.event.into_object());
-        let mut event = event.clone().map_or_else(stored, Ok)?;
+        let approved = policies::approved(tx.log(), tx.calendars(), &uid);
+        let mut event = approved.or_else(|| event.clone()).map_or_else(stored, Ok)?;
         event.extend(zone.clone());
         Times::of(&Event::new(event), tx.time())?
     } else {
@@ -50,7 +60,7 @@ pub(crate) fn book(
     } else if tx.event(&uid)?.event.schedule().is_floating() && !zone.is_empty() {
         write(tx, &uid, Change::Patch(zone), &Condition::Always)?;
     }
-    claims::claim(tx, resource, &uid, times, Reason::Requested)?;
+    reconcile(tx, resource, vec![(&uid, times)], true)?;
     Ok(resource)
 }
 
@@ -60,12 +70,23 @@ pub(crate) fn cancel(
     uid: &str,
     resource: Option<&str>,
 ) -> Result<(), CommandError> {
+    tx.refresh_bookings();
+    let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
+    if let Some(meeting) = find_meeting(tx.log(), tx.calendars(), uid) {
+        if meeting_rooms::abandon(tx, &meeting, only)? {
+            return Ok(());
+        }
+        // Earlier releases booked a policy's whole period under its own UID.
+        if parts::is_part(uid) || tx.calendars().bookings().of_event(uid).next().is_none() {
+            return Err(CommandError::NotAllowed(
+                "this office has no such booking of its own for the policy's meeting; edit the policy to change the room that it names".into(),
+            ));
+        }
+    }
     check_not_part(tx.calendars(), uid)?;
     if resource.is_none() {
         meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), uid)?;
     }
-    tx.refresh_bookings();
-    let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
     let resources = only.map_or_else(|| booked.clone(), |resource| vec![resource]);
     claims::release(tx, uid, &resources)?;
@@ -93,10 +114,13 @@ pub(super) fn resolve_displaced(
     choice: &str,
 ) -> Result<String, CommandError> {
     let register = bookings::register(tx.calendars(), &resource)?;
-    let (uid, claim) = (register.book(key.book).uid.clone(), register.id(key));
+    let uid = register.book(key.book).uid.clone();
     if choice == "cancel" {
-        claims::release_claims(tx, resource, &uid, vec![claim])?;
-        tx.refresh_bookings();
+        let keys = register
+            .live(&uid, |_| true)
+            .filter(|other| register.is_part_of(*other, key))
+            .collect();
+        claims::release_claims(tx, resource, &uid, keys)?;
         return Ok(uid);
     }
     let zone = tx.event(&uid)?.event.schedule().zone().unwrap_or_else(Zone::utc);

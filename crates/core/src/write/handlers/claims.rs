@@ -1,27 +1,23 @@
-//! Claims, grants and releases the times of resources. `booking` decides which claims are held.
+//! Decides when an event's bookings are updated. `rules::wanted` derives the times, and `reconcile` claims them.
 
-use crate::base::error::CommandError;
+use fasti_calendar::Kind;
+
+use super::meeting_rooms;
+use super::reconcile::{self, reconcile};
+use crate::base::error::{CommandError, invalid};
 use crate::base::ids::ResourceId;
-use crate::booking::State;
+use crate::booking::{Flag, Key};
 use crate::events::parsed::Event;
 use crate::policy::parts;
-use crate::replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Grant, Reservation, Slot};
+use crate::replication::bodies::resource::{Grant, Reservation};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::bookings::{self, Times};
-use crate::state::rules::conflicts::moved;
-use crate::state::rules::invitations::{Invited, times_to_book};
+use crate::state::rules::invitations::{INVITED_MAX, Invited};
+use crate::state::rules::permissions::check_claim_change;
+use crate::state::rules::wanted::{self, Demand};
 use crate::state::rules::{effective, history, policies};
 use crate::write::transaction::Transaction;
-
-/// Why times are claimed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reason {
-    /// A user asks for them, even if they were released or refused before.
-    Requested,
-    /// The event moved, or more of its occurrences are within the booking horizon.
-    Following,
-}
 
 /// Whether other offices wait for this one to grant their requests.
 pub(crate) fn has_requests(log: &Replica, calendars: &CalendarState) -> bool {
@@ -51,58 +47,32 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
         return Ok(());
     }
     if parts::is_part(uid) {
-        return book_meeting(tx, uid);
+        return meeting_rooms::follow(tx, uid);
     }
-    let (log, calendars, office) = (tx.log(), tx.calendars(), tx.log().origin());
-    let should_follow = |id: &ResourceId| {
-        calendars.bookings().register(id).is_some_and(|register| {
-            register.live(uid, |author| *author == office).next().is_some()
-                && moved::by_third_party(log, calendars, register, uid, &office).is_none()
-        })
-    };
-    let resources: Vec<ResourceId> =
-        calendars.bookings().of_event(uid).filter(should_follow).collect();
+    let resources = followed(tx, uid);
     if resources.is_empty() {
         return Ok(());
     }
-    let event = match effective::scheduled(log, calendars, uid) {
+    let event = match effective::scheduled(tx.log(), tx.calendars(), uid) {
         Some(event) if !event.is_canceled() => event,
         // The edits of a removed office may be accepted again, so its event keeps its bookings.
-        None if !history::was_erased(log, calendars, uid) => return Ok(()),
+        None if !history::was_erased(tx.log(), tx.calendars(), uid) => return Ok(()),
         _ => return release(tx, uid, &resources),
     };
-    // An event that no longer takes any time keeps its bookings too.
-    let Ok(times) = Times::of(&event, tx.time()) else { return Ok(()) };
-    let invited = Invited::of(calendars, uid, &event);
     for resource in resources {
         let register = bookings::register(tx.calendars(), &resource)?;
-        let times = times_to_book(tx.log(), register, uid, &invited, times.clone());
-        claim(tx, resource, uid, times, Reason::Following)?;
+        if let Some(old) = wanted::approved_when_booked(tx.log(), tx.calendars(), register, uid)
+            && old.ids().contains(&resource)
+        {
+            let new = Invited::of(tx.calendars(), uid, &event);
+            uninvite(tx, resource, uid, &old, &new)?;
+        }
+        update(tx, resource, (uid, &event), Demand::Follow)?;
     }
     Ok(())
 }
 
-/// Books the room of a policy's meeting. The room's owner does this, so that exactly one office does.
-fn book_meeting(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
-    let event = tx.event(uid).ok().map(|copy| copy.event).filter(|event| !event.is_canceled());
-    let room = event.as_ref().and_then(|event| parts::room(event.object()));
-    let others = tx.calendars().bookings().of_event(uid).filter(|id| Some(*id) != room);
-    release(tx, uid, &others.collect::<Vec<_>>())?;
-    let (Some(event), Some(room), office) = (event, room, tx.log().origin()) else { return Ok(()) };
-    let Some(register) = tx.calendars().bookings().register(&room) else { return Ok(()) };
-    let reason = if register.live(uid, |author| *author == office).next().is_some() {
-        Reason::Following
-    } else if register.owner() == office && register.live(uid, |_| true).next().is_none() {
-        Reason::Requested
-    } else {
-        return Ok(());
-    };
-    // Without upcoming meetings, only the past bookings stay.
-    let times = Times::of(&event, tx.time()).unwrap_or_else(|_| Times::none_after(tx.time()));
-    claim(tx, room, uid, times, reason)
-}
-
-/// Updates the bookings after a local edit. Only the edit that cancels releases them.
+/// Updates the bookings after a local edit from any input.
 pub(super) fn follow_edit(
     tx: &mut Transaction<'_>,
     uid: &str,
@@ -113,61 +83,117 @@ pub(super) fn follow_edit(
     if policies::approved(tx.log(), tx.calendars(), uid).is_some() {
         return Ok(());
     }
+    follow_change(tx, uid, before, after)
+}
+
+/// Updates the bookings after this office changed the effective version. Only the change that cancels releases them.
+pub(super) fn follow_change(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    before: Option<&Event>,
+    after: &Event,
+) -> Result<(), CommandError> {
+    tx.refresh_bookings();
+    let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
     if after.is_canceled() {
-        return if before.is_some_and(Event::is_canceled) { Ok(()) } else { release_all(tx, uid) };
+        return if before.is_some_and(Event::is_canceled) {
+            Ok(())
+        } else {
+            release(tx, uid, &booked)
+        };
+    }
+    let [old, new] =
+        [before, Some(after)].map(|event| wanted::invited_by(tx.calendars(), uid, event));
+    for resource in old.ids() {
+        uninvite(tx, resource, uid, &old, &new)?;
     }
     // A series is expensive to rebook, so it waits until the edits stop.
-    if tx.calendars().bookings().of_event(uid).next().is_some() && !after.schedule().has_rules() {
+    if !booked.is_empty() && !after.schedule().has_rules() {
         follow(tx, uid)?;
+    }
+    for resource in new.ids().into_iter().filter(|_| after.kind() == Kind::Event) {
+        if check_caught_up(tx, &resource).is_ok()
+            && let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid)
+        {
+            update(tx, resource, (uid, &event), Demand::Invitation { before })?;
+        }
     }
     Ok(())
 }
 
-/// Makes these times the ones that this office has booked for an event.
-pub(super) fn claim(
+/// Passes the bookings of a split series' later occurrences to its continuation.
+pub(super) fn continue_series(
+    tx: &mut Transaction<'_>,
+    [old, new]: [&str; 2],
+    resources: &[ResourceId],
+) -> Result<(), CommandError> {
+    let (first, next) = (tx.event(old)?.event, tx.event(new)?.event);
+    let [was_invited, is_invited] =
+        [&first, &next].map(|event| Invited::of(tx.calendars(), old, event).ids());
+    for resource in resources {
+        let mut wanted = Vec::from_iter(times(tx, *resource, (old, &first), Demand::Follow));
+        if is_invited.contains(resource) || !was_invited.contains(resource) {
+            wanted.extend(times(tx, *resource, (new, &next), Demand::Inherit(old)));
+        }
+        reconcile(tx, *resource, wanted, true)?;
+    }
+    Ok(())
+}
+
+/// The resources whose bookings this office moves with an event.
+pub(super) fn followed(tx: &Transaction<'_>, uid: &str) -> Vec<ResourceId> {
+    let bookings = tx.calendars().bookings();
+    let registers = bookings.of_event(uid).filter_map(|id| bookings.register(&id));
+    let followed =
+        registers.filter(|register| wanted::follows(tx.log(), tx.calendars(), *register, uid));
+    followed.map(|register| register.id).collect()
+}
+
+/// Books a resource for an event's effective version, unless that is canceled or over.
+pub(super) fn request(
     tx: &mut Transaction<'_>,
     resource: ResourceId,
     uid: &str,
-    times: Times,
-    reason: Reason,
 ) -> Result<(), CommandError> {
-    tx.refresh_bookings();
-    let (office, register) = (tx.log().origin(), bookings::register(tx.calendars(), &resource)?);
-    let (mut claims, from) = times.into_parts();
-    let mut releases: Vec<ClaimId> = Vec::new();
-    for key in register.live(uid, |author| *author == office) {
-        let slot = register.slot(key);
-        let is_refused = matches!(register.state(key), Some(State::Out(_)));
-        match claims.binary_search(&slot) {
-            // A claim that is refused for good can only be replaced.
-            Ok(_) if reason == Reason::Requested && is_refused => releases.push(register.id(key)),
-            Ok(position) => drop(claims.remove(position)),
-            Err(_) if slot.end > from => releases.push(register.id(key)),
-            Err(_) => {}
-        }
-    }
-    if reason == Reason::Following {
-        // A released occurrence may have been booked again since.
-        let booked = register.occurrences(uid, |author| *author == office);
-        let given_up = register.given_up(uid, &office);
-        claims.retain(|Slot { occurrence, .. }| {
-            booked.contains(occurrence) || !given_up.contains(occurrence)
-        });
-    }
-    releases.sort();
-    releases.truncate(CLAIMS_MAX);
-    if !claims.is_empty() || !releases.is_empty() {
-        tx.append(Reservation::Book(Book { resource, uid: uid.to_owned(), releases, claims }))?;
-    }
-    tx.refresh_bookings();
-    Ok(())
+    let event = effective::scheduled(tx.log(), tx.calendars(), uid);
+    let wanted = event.and_then(|event| times(tx, resource, (uid, &event), Demand::Request));
+    let wanted = wanted.filter(|(_, times)| !times.is_over(tx.time()));
+    reconcile(tx, resource, Vec::from_iter(wanted), true)
 }
 
-/// Applies [`release`] to all of an event's resources.
-pub(super) fn release_all(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
-    tx.refresh_bookings();
-    let resources: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
-    release(tx, uid, &resources)
+/// An event's wanted times, as [`reconcile()`] takes them.
+pub(super) fn times<'a>(
+    tx: &Transaction<'_>,
+    resource: ResourceId,
+    event: (&'a str, &Event),
+    demand: Demand<'_>,
+) -> Option<(&'a str, Times)> {
+    let register = tx.calendars().bookings().register(&resource)?;
+    Some((event.0, wanted::times(tx.log(), tx.calendars(), register, event, demand, tx.time())?))
+}
+
+fn update(
+    tx: &mut Transaction<'_>,
+    resource: ResourceId,
+    event: (&str, &Event),
+    demand: Demand<'_>,
+) -> Result<(), CommandError> {
+    let wanted = Vec::from_iter(times(tx, resource, event, demand));
+    reconcile(tx, resource, wanted, !matches!(demand, Demand::Follow))
+}
+
+fn uninvite(
+    tx: &mut Transaction<'_>,
+    resource: ResourceId,
+    uid: &str,
+    old: &Invited,
+    new: &Invited,
+) -> Result<(), CommandError> {
+    if !new.ids().contains(&resource) {
+        return release(tx, uid, &[resource]);
+    }
+    let keys = wanted::uninvited(bookings::register(tx.calendars(), &resource)?, uid, old, new);
+    release_claims(tx, resource, uid, keys)
 }
 
 /// Releases an event's claims that this office made, and all claims on resources that it owns.
@@ -181,24 +207,50 @@ pub(super) fn release(
         // A resource whose definition is rejected has no claims.
         let Some(register) = tx.calendars().bookings().register(resource) else { continue };
         let is_owner = register.owner() == office;
-        let keys = register.live(uid, |author| is_owner || *author == office);
-        let claims = keys.map(|key| register.id(key)).collect();
-        release_claims(tx, *resource, uid, claims)?;
+        let keys: Vec<Key> = register.live(uid, |author| is_owner || *author == office).collect();
+        if !keys.is_empty() || register.follows(uid, &office) {
+            reconcile::release(tx, *resource, uid, &keys, Some(Flag::Abandon))?;
+        }
     }
-    tx.refresh_bookings();
     Ok(())
 }
 
+/// Cancels those of these claims that this office may cancel. Their occurrences stay unbooked.
 pub(super) fn release_claims(
     tx: &mut Transaction<'_>,
     resource: ResourceId,
     uid: &str,
-    mut claims: Vec<ClaimId>,
+    mut keys: Vec<Key>,
 ) -> Result<(), CommandError> {
-    claims.sort();
-    for releases in claims.chunks(CLAIMS_MAX) {
-        let (uid, releases) = (uid.to_owned(), releases.to_vec());
-        tx.append(Reservation::Book(Book { resource, uid, releases, claims: Vec::new() }))?;
+    keys.retain(|key| check_claim_change(tx.log(), tx.calendars(), &resource, *key, true).is_ok());
+    reconcile::release(tx, resource, uid, &keys, None)
+}
+
+/// Refuses an app's change of resources that this office cannot carry out, because an app cannot show a warning.
+pub(super) fn check_invitations(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    before: Option<&Event>,
+    after: &Event,
+) -> Result<(), CommandError> {
+    tx.refresh_bookings();
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let (old, new) =
+        (wanted::invited_by(calendars, uid, before), Invited::of(calendars, uid, after));
+    if new.is_truncated() && !old.is_truncated() {
+        return Err(invalid(
+            "participants",
+            format!("an event can invite at most {INVITED_MAX} resources"),
+        ));
+    }
+    if policies::approved(log, calendars, uid).is_some() {
+        return Ok(());
+    }
+    new.ids().iter().try_for_each(|resource| check_caught_up(tx, resource))?;
+    for resource in old.ids() {
+        for key in wanted::uninvited(bookings::register(calendars, &resource)?, uid, &old, &new) {
+            check_claim_change(log, calendars, &resource, key, true)?;
+        }
     }
     Ok(())
 }

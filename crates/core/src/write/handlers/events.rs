@@ -1,6 +1,6 @@
 //! Commands that write one event or calendar.
 
-use super::{approvals, claims, invitations};
+use super::{approvals, claims};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
 use crate::events::place::{CALENDAR_UIDS, Place};
@@ -8,8 +8,7 @@ use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
 use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::invitations::Invited;
-use crate::state::rules::{history, meetings, policies};
+use crate::state::rules::{history, meeting_rooms, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply};
 use crate::write::transaction::Transaction;
 
@@ -42,6 +41,7 @@ pub(crate) fn publish(
     if dating::is_proposal(publication) {
         approvals::submit(tx, &uid, true)?;
     }
+    warnings.extend(meeting_rooms::clashes(tx.log(), tx.calendars(), &uid, tx.time()));
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
 }
 
@@ -75,16 +75,13 @@ pub(super) fn upload(
         tx.resend(&uid);
     }
     let before = before.filter(|event| is_approved || Place::of(&uid, event.object()).is_some());
-    let invites = |event| !Invited::of(tx.calendars(), &uid, event).is_empty();
     let created = before.is_none();
-    if !before.into_iter().chain([after]).any(invites) {
-        return Ok(Written { created, ..apply(tx, &uid, interpretation)? });
+    claims::check_invitations(tx, &uid, before, after)?;
+    if matches!(interpretation, Interpretation::Unchanged(_)) {
+        // An invited resource may have been added since the last save.
+        claims::follow_edit(tx, &uid, before, after)?;
     }
-    invitations::claims_to_release(tx, &uid, before, after)?;
-    let before = before.cloned();
-    let written = apply(tx, &uid, interpretation)?;
-    invitations::update_bookings(tx, &uid, before.as_ref())?;
-    Ok(Written { created, ..written })
+    Ok(Written { created, ..apply(tx, &uid, interpretation)? })
 }
 
 /// Records an attendee's response. A user responds for themselves, and the node's token for anyone.

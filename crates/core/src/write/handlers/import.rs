@@ -3,8 +3,7 @@
 use fasti_calendar::ical;
 use serde_json::json;
 
-use super::claims::{self, Reason};
-use super::{attachments, events};
+use super::{attachments, claims, events};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};
 use crate::events::origin::{EXTERNAL, INVITE, is_external_meeting, is_invited_elsewhere};
@@ -16,8 +15,7 @@ use crate::model::{CopyOwner, ImportEdit};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::bookings::{self, Times};
-use crate::state::rules::{history, policies};
+use crate::state::rules::{bookings, history, policies};
 use crate::write::interpret::{Change, Interpretation, Responses, is_bystander};
 use crate::write::transaction::Transaction;
 
@@ -207,13 +205,8 @@ pub(crate) fn import_from_room(
     }
     // A released booking may still be in the room's calendar, which is not a new request.
     let is_added = edit.before.as_ref().is_none_or(|(before, _)| is_canceled(before));
-    if (is_added || !was_booked)
-        && !tx.calendars().bookings().is_booked(&room, uid)
-        && let Some(copy) = tx.event(uid).ok().filter(|copy| !copy.event.is_canceled())
-        && let Ok(times) = Times::of(&copy.event, tx.time())
-        && !times.is_over(tx.time())
-    {
-        claims::claim(tx, room, uid, times, Reason::Requested)?;
+    if (is_added || !was_booked) && !tx.calendars().bookings().is_booked(&room, uid) {
+        claims::request(tx, room, uid)?;
     }
     Ok(heads)
 }
@@ -246,16 +239,17 @@ fn import_invitation(
             Object::from_iter([(Privacy::FIELD.into(), json!(Privacy::Private.as_str()))]);
         events::write(tx, uid, Change::Patch(private), &Condition::Always)?;
     }
-    if is_request
-        && !tx.calendars().private().is_secret(uid)
-        && let Some(copy) = tx.event(uid).ok().filter(|copy| !copy.event.is_canceled())
-        && let Ok(mut times) = Times::of(&copy.event, tx.time())
-        && !times.is_over(tx.time())
-    {
+    if is_request {
         // Only a released occurrence stays free when the booking later follows the series.
-        claims::claim(tx, room, uid, times.clone(), Reason::Requested)?;
-        times.retain(|id| !responses.declines(id));
-        claims::claim(tx, room, uid, times, Reason::Following)?;
+        claims::request(tx, room, uid)?;
+        let (register, now) =
+            (bookings::register(tx.calendars(), &room)?, tx.time().div_euclid(1000));
+        let declined = register.live(uid, |_| true).filter(|key| {
+            let slot = register.slot(*key);
+            slot.end > now && responses.declines(&slot.occurrence)
+        });
+        let declined = declined.collect();
+        claims::release_claims(tx, room, uid, declined)?;
     }
     Ok(heads)
 }

@@ -3,28 +3,26 @@
 use fasti_calendar::{SplitError, ical};
 use serde_json::Value;
 
-use super::claims::{self, Reason};
-use super::events::write;
+use super::claims;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::ResourceId;
 use crate::base::person::User;
+use crate::booking::Key;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::privacy::Privacy;
+use crate::events::room_label::remove_room_labels;
 use crate::events::{exclusions, responses};
 use crate::model::EventView;
 use crate::model::command::Split;
 use crate::policy;
 use crate::query::views;
-use crate::replication::bodies::resource::ClaimId;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};
 use crate::state::retention::Kept;
-use crate::state::rules::bookings::{self, Times};
-use crate::state::rules::invitations::{Invited, times_to_book};
 use crate::state::rules::{holds, meetings, permissions, policies, privacy};
-use crate::write::interpret::{Change, Target, check_uid};
+use crate::write::interpret::{Change, Interpretation, Target, check_uid};
 use crate::write::transaction::Transaction;
 
 /// Room for the UID and for the fields that writing an event adds.
@@ -45,6 +43,7 @@ pub(crate) fn split(
     let first_id = recurrence_id.to_string();
     detach(&mut following, &first_id);
     remove_derived(&mut patch);
+    remove_room_labels(&mut patch);
     let fields = event::flatten(&following)?;
     let mut edits = event::merge_patch(&fields, &patch)?;
     let editor = meetings::user(tx.log(), tx.actor());
@@ -69,7 +68,11 @@ pub(crate) fn split(
         remove_derived(&mut event);
         let target = Target::load(tx.log(), tx.calendars(), uid);
         let edits = event::replace(target.fields(), &event::flatten(&event)?);
-        write(tx, uid, Change::Fields(edits), condition)
+        // The bookings of both parts change together, below.
+        match tx.interpret(uid, Change::Fields(edits), condition)? {
+            Interpretation::Edit(edit) => tx.commit(*edit).map(drop),
+            Interpretation::Unchanged(_) | Interpretation::Outdated(_) => Ok(()),
+        }
     };
     replace(tx, &uid, preceding, &Condition::Always)?;
     if let Err(error) = replace(tx, &new_uid, following.clone(), &Condition::Absent) {
@@ -78,10 +81,13 @@ pub(crate) fn split(
         return Err(error);
     }
     tx.continue_series(&uid, &new_uid);
-    let following = Event::new(following);
-    for (resource, claims) in rooms {
-        transfer(tx, resource, claims, [&uid, &new_uid], &following)?;
+    let mut resources = claims::followed(tx, &uid);
+    for (resource, of_others) in rooms {
+        claims::release_claims(tx, resource, &uid, of_others)?;
+        resources.extend((!resources.contains(&resource)).then_some(resource));
     }
+    claims::continue_series(tx, [&uid, &new_uid], &resources)?;
+    claims::follow_edit(tx, &new_uid, Some(&Event::new(original)), &Event::new(following))?;
     let view = |uid: &str| views::event(tx.log(), tx.calendars(), tx.actor(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
 }
@@ -137,12 +143,12 @@ fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, C
     Target::load(tx.log(), tx.calendars(), uid).after(&edits)
 }
 
-/// The upcoming bookings from an occurrence on. Fails if this office may not release one.
+/// The resources that are booked from an occurrence on, with other offices' claims. Fails if this office may not release one.
 fn claims_from(
     tx: &mut Transaction<'_>,
     uid: &str,
     first_id: &str,
-) -> Result<Vec<(ResourceId, Vec<ClaimId>)>, CommandError> {
+) -> Result<Vec<(ResourceId, Vec<Key>)>, CommandError> {
     tx.refresh_bookings();
     let (bookings, mut rooms) = (tx.calendars().bookings(), Vec::new());
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
@@ -151,36 +157,16 @@ fn claims_from(
             let slot = register.slot(key);
             if slot.occurrence.as_str() >= first_id && slot.end > tx.time().div_euclid(1000) {
                 permissions::check_claim_change(tx.log(), tx.calendars(), &register.id, key, true)?;
-                claims.push(register.id(key));
+                claims.push(key);
             }
         }
         if !claims.is_empty() {
             claims::check_caught_up(tx, &register.id)?;
+            claims.retain(|key| register.author(*key) != tx.log().origin());
             rooms.push((register.id, claims));
         }
     }
     Ok(rooms)
-}
-
-/// Releases the old series' claims and books the same resource for the new series.
-fn transfer(
-    tx: &mut Transaction<'_>,
-    resource: ResourceId,
-    claims: Vec<ClaimId>,
-    [old, new]: [&str; 2],
-    following: &Event,
-) -> Result<(), CommandError> {
-    let (office, register) = (tx.log().origin(), bookings::register(tx.calendars(), &resource)?);
-    let booked = register.occurrences(old, |_| true);
-    let times = Times::of(following, tx.time()).ok().filter(|_| !following.is_canceled());
-    let times = times.map(|mut times| {
-        let given_up = register.given_up(old, &office);
-        times.retain(|id| booked.contains(id) || !given_up.contains(id));
-        times_to_book(tx.log(), register, new, &Invited::of(tx.calendars(), new, following), times)
-    });
-    claims::release_claims(tx, resource, old, claims)?;
-    tx.refresh_bookings();
-    times.map_or(Ok(()), |times| claims::claim(tx, resource, new, times, Reason::Requested))
 }
 
 /// Removes the original's identity, and the preserved iCalendar lines of earlier occurrences.

@@ -18,7 +18,7 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::meetings::{self, Role};
-use crate::state::rules::policies;
+use crate::state::rules::{policies, room_status};
 
 /// A change, by layer.
 pub(super) struct Layers<'a> {
@@ -141,7 +141,9 @@ impl Divider<'_> {
         };
         self.check_listed(listed)?;
         let (uid, stored) = (target.uid(), listed.event.object());
-        let shown = ical::as_read(&content(stored));
+        let mut shown = content(stored);
+        room_status::notes(log, calendars, uid, &listed.event, None).set_location(&mut shown);
+        let shown = ical::as_read(&shown);
         let is_in_place = Place::of(uid, stored).as_ref() == Some(&place)
             || calendars.projection().uid_at(&place).as_deref() == Some(uid);
         let role = meetings::role(calendars, uid, stored, user);

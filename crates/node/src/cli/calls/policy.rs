@@ -171,6 +171,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(answer));
     }
+    crate::cli::print::warnings(answer);
     let DatedPolicy { policy, terms, adopted, .. } = read(answer)?;
     let mut facts = vec![("state", state(&policy))];
     for (by, when) in signatures(&policy) {

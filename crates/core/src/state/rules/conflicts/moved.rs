@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::base::ids::OfficeId;
 use crate::booking::ResourceBookings;
 use crate::events::place::says_when;
+use crate::events::privacy::is_shared;
 use crate::events::status::Status;
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::replica::Replica;
@@ -15,7 +16,7 @@ use crate::replication::statement::EDIT;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::history;
+use crate::state::rules::{history, policies};
 
 /// The last move or cancellation since an office booked, if neither it nor the owner made it.
 pub(crate) fn by_third_party(
@@ -78,6 +79,10 @@ fn last_moves(
     uid: &str,
     office: &OfficeId,
 ) -> Vec<Index> {
+    // Bookings follow the approved version, whichever office wrote it.
+    if policies::approved(log, calendars, uid).is_some() {
+        return Vec::new();
+    }
     let graph = log.graph();
     let books = register.books(uid).map(|book| register.book(book));
     let books: Vec<Index> =
@@ -105,5 +110,10 @@ fn tips(graph: &Graph, entries: impl Iterator<Item = Index>) -> Vec<Index> {
 fn is_move(graph: &Graph, at: Index) -> bool {
     graph.node(at).kind == EDIT
         && edit_of(graph, at)
-            .is_some_and(|edit| edit.fields.iter().any(|(path, _)| says_when(path)))
+            .is_some_and(|edit| edit.fields.iter().any(|(path, _)| is_about_time(path)))
+}
+
+/// An occurrence's responses and details do not count. They are the fields that a private event does not share.
+fn is_about_time(path: &str) -> bool {
+    says_when(path) && is_shared(path)
 }

@@ -13,7 +13,7 @@ use crate::events::time_fields::RULES;
 use crate::events::timing;
 use crate::state::calendars::recent::Half;
 use crate::state::rules::policies;
-use crate::write::handlers::events;
+use crate::write::handlers::{claims, events};
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
@@ -40,13 +40,11 @@ pub(super) fn link_halves(tx: &mut Transaction<'_>, uid: &str, before: Option<&O
     tx.note_upload(uid, half);
 }
 
-/// A shared series whose edits take effect at once.
+/// A series whose edits take effect at once.
 fn series(tx: &Transaction<'_>, uid: &str) -> Option<Event> {
     let calendars = tx.calendars();
     let event = tx.event(uid).ok()?.event;
-    let is_special = event.policy().is_some()
-        || policies::has_approvals(calendars, uid)
-        || calendars.private().contains(uid);
+    let is_special = event.policy().is_some() || policies::has_approvals(calendars, uid);
     (event.schedule().has_rules() && !event.is_canceled() && !is_special).then_some(event)
 }
 
@@ -62,6 +60,13 @@ fn is_continuation(tx: &Transaction<'_>, first: &str, next: &str) -> bool {
 }
 
 fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
+    let mut resources = claims::followed(tx, first);
+    resources.retain(|resource| claims::check_caught_up(tx, resource).is_ok());
+    claims::continue_series(tx, [first, next], &resources)?;
+    // Private details have no concurrent edits.
+    if [first, next].iter().any(|uid| tx.calendars().private().contains(uid)) {
+        return Ok(());
+    }
     for (uid, other, relation) in [(next, first, "first"), (first, next, "next")] {
         let target = Target::load(tx.log(), tx.calendars(), uid);
         let related =

@@ -1,0 +1,116 @@
+//! Compares an event's effective version with its bookings, for the notes that calendars show.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::bookings::{local_time, state};
+use super::conflicts::moved;
+use super::invitations::{self, Invited, claimed_occurrences};
+use super::meeting_rooms;
+use crate::base::ids::{OfficeId, ResourceId};
+use crate::booking::{Key, ResourceBookings};
+use crate::events::parsed::Event;
+use crate::events::room_label::{self, TAKEN, UNBOOKED};
+use crate::model::{BookingState, Rsvp};
+use crate::policy::parts;
+use crate::replication::bodies::resource::ResourceKind;
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::present::RoomNotes;
+
+/// The responses of the invited resources, and the notes in their stored form.
+pub(crate) fn responses(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+) -> Vec<Rsvp> {
+    let mut responses = invitations::responses(calendars, uid, event);
+    responses.extend(notes(log, calendars, uid, event, None).into_responses());
+    responses
+}
+
+/// The notes for this office's calendars or, with `only`, for one room's calendar.
+pub(crate) fn notes(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+    only: Option<ResourceId>,
+) -> RoomNotes {
+    let rooms_among = |ids: Vec<ResourceId>| -> Vec<ResourceBookings<'_>> {
+        let registers = ids.iter().filter_map(|id| calendars.bookings().register(id));
+        registers.filter(|register| register.description().kind == ResourceKind::Room).collect()
+    };
+    let is_meeting = parts::is_meeting(uid);
+    let mut rooms = rooms_among(match only {
+        Some(room) => vec![room],
+        None if is_meeting => {
+            meeting_rooms::chosen(calendars, &meeting_rooms::base_uid(uid), &log.origin())
+        }
+        None => calendars.bookings().of_event(uid).collect(),
+    });
+    let mut location = None;
+    if is_meeting && rooms.is_empty() {
+        rooms = rooms_among(Vec::from_iter(parts::room(event.object())));
+    } else if is_meeting {
+        let names: Vec<&str> = rooms.iter().map(|room| &*room.description().name).collect();
+        location = Some(names.join(", "));
+    }
+    let is_shown_there = is_meeting || only.is_some();
+    let mut rooms = rooms.into_iter().filter(|_| !event.is_canceled());
+    let label = rooms.find_map(|room| label(log, calendars, room, (uid, event), is_shown_there));
+    RoomNotes { label, location }
+}
+
+/// A booking that only awaits a grant, or is about to follow its event, needs no label.
+fn label(
+    log: &Replica,
+    calendars: &CalendarState,
+    room: ResourceBookings<'_>,
+    (uid, event): (&str, &Event),
+    is_shown_there: bool,
+) -> Option<String> {
+    let is_taken = |key: Key| match state(room, key) {
+        BookingState::Displaced => true,
+        BookingState::Tentative => !room.fits(room.span(key), |other| room.is_given_up(other)),
+        BookingState::Settled | BookingState::Cancelled => false,
+    };
+    let offices: BTreeSet<OfficeId> =
+        room.live(uid, |_| true).map(|key| room.author(key)).collect();
+    let is_moved = offices
+        .iter()
+        .any(|office| moved::by_third_party(log, calendars, room, uid, office).is_some());
+    let given_up = room.given_up(uid, |_| true);
+    if !is_moved && given_up.is_empty() && !room.live(uid, |_| true).any(is_taken) {
+        return None;
+    }
+    let (series, invited) = (event.series().ok()?, Invited::of(calendars, uid, event));
+    let booked = room.occurrences(uid, |_| true);
+    let claimed = claimed_occurrences(room, uid, event);
+    let (mut days, mut opening) = (Vec::new(), TAKEN);
+    for (occurrence, key) in &claimed {
+        let id = if series.is_recurring() {
+            local_time(occurrence.recurrence_id)
+        } else {
+            String::new()
+        };
+        let is_location = || {
+            let instance = series.instance(occurrence.recurrence_id);
+            let mut places =
+                instance.get("locations").and_then(Value::as_object).into_iter().flatten();
+            places.any(|(_, place)| place["name"] == room.description().name)
+        };
+        let names_room = || is_shown_there || invited.includes(room.id, &id) || is_location();
+        let is_canceled = offices.is_empty() || given_up.contains(&id) && !booked.contains(&id);
+        match key.filter(|key| !room.is_given_up(*key)) {
+            Some(key) if is_taken(key) => {}
+            None if is_canceled && names_room() || !is_canceled && is_moved => opening = UNBOOKED,
+            _ => continue,
+        }
+        days.push(occurrence.start.date());
+    }
+    let listed = if days.len() == claimed.len() { &[][..] } else { &days };
+    (!days.is_empty()).then(|| room_label::label(opening, listed))
+}

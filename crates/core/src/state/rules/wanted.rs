@@ -1,0 +1,127 @@
+//! The bookings that this office wants for an event. They follow from the live occurrences of its effective version.
+
+use super::bookings::Times;
+use super::conflicts::moved;
+use super::invitations::Invited;
+use crate::base::ids::OfficeId;
+use crate::booking::{Key, ResourceBookings};
+use crate::events::parsed::Event;
+use crate::policy::parts;
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::approvals::{What, object};
+
+/// Why an event's bookings are derived.
+#[derive(Clone, Copy)]
+pub(crate) enum Demand<'a> {
+    /// An existing booking follows the event.
+    Follow,
+    /// A user asks for all occurrences, including those that were canceled or refused before.
+    Request,
+    /// This office changed the effective version, which may now invite the resource to more occurrences.
+    Invitation { before: Option<&'a Event> },
+    /// The event takes the resource from the series with this UID, or from its policy.
+    Inherit(&'a str),
+}
+
+/// The times that this office wants. `None` leaves its bookings as they are. `now` is a Unix time in milliseconds.
+pub(crate) fn times(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: ResourceBookings<'_>,
+    (uid, event): (&str, &Event),
+    demand: Demand<'_>,
+    now: i64,
+) -> Option<Times> {
+    let (office, resource) = (log.origin(), register.id);
+    let is_ours = |author: &OfficeId| *author == office;
+    let applies = match demand {
+        Demand::Follow => follows(log, calendars, register, uid),
+        // A booking would reveal a secret event's time to all offices.
+        _ => !calendars.private().is_secret(uid),
+    };
+    if !applies || event.is_canceled() {
+        return applies.then(|| Times::none_after(now));
+    }
+    // An event without a duration keeps the times that were listed for it.
+    let mut times = Times::live(event, now).ok()?;
+    let ours = register.occurrences(uid, is_ours);
+    let theirs = register.occurrences(uid, |author| !is_ours(author));
+    let invited = Invited::of(calendars, uid, event);
+    let is_by_invitation = invited.ids().contains(&resource);
+    let is_open = |id: &String| match is_by_invitation {
+        true => invited.includes(resource, id) && !theirs.contains(id),
+        false => !(parts::is_part(uid) && theirs.contains(id)),
+    };
+    let source = if let Demand::Inherit(source) = demand { source } else { uid };
+    let mut given_up = register.given_up(source, is_ours);
+    match demand {
+        Demand::Follow | Demand::Inherit(_) => {}
+        Demand::Request => given_up.clear(),
+        Demand::Invitation { before } => {
+            let old = invited_by(calendars, uid, before);
+            let is_moved =
+                || before.and_then(|old| Times::live(old, now).ok()).as_ref() != Some(&times);
+            // After the owner cancels a booking, a new time requests it again, but a new title does not.
+            let is_fresh = ours.is_empty()
+                && theirs.is_empty()
+                && (register.books(uid).next().is_none() || is_moved());
+            let is_new = |id: &String| is_fresh || !old.includes(resource, id);
+            times.occurrences().find(|id| is_new(id) && is_open(id) && !ours.contains(*id))?;
+            given_up.retain(|id| !is_new(id));
+        }
+    }
+    // Existing bookings stay, because any office can edit participants.
+    times.retain(|id| ours.contains(id) || is_open(id) && !given_up.contains(id));
+    Some(times)
+}
+
+/// Whether this office has a booking that follows the event. After a third office's move, a user decides.
+pub(crate) fn follows(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: ResourceBookings<'_>,
+    uid: &str,
+) -> bool {
+    register.follows(uid, &log.origin())
+        && moved::by_third_party(log, calendars, register, uid, &log.origin()).is_none()
+}
+
+/// A canceled event invites nothing, so reinstating it invites its resources again.
+pub(crate) fn invited_by(calendars: &CalendarState, uid: &str, event: Option<&Event>) -> Invited {
+    let event = event.filter(|event| !event.is_canceled());
+    event.map(|event| Invited::of(calendars, uid, event)).unwrap_or_default()
+}
+
+/// The claims, by any office, whose occurrences no longer invite a resource that the old version invited.
+pub(crate) fn uninvited(
+    register: ResourceBookings<'_>,
+    uid: &str,
+    old: &Invited,
+    new: &Invited,
+) -> Vec<Key> {
+    let is_removed = !new.ids().contains(&register.id);
+    let is_dropped = |key: &Key| {
+        let id = &register.slot(*key).occurrence;
+        is_removed || old.includes(register.id, id) && !new.includes(register.id, id)
+    };
+    register.live(uid, |_| true).filter(is_dropped).collect()
+}
+
+/// The resources of the version that was approved when this office last booked, or else of the first approved version.
+pub(crate) fn approved_when_booked(
+    log: &Replica,
+    calendars: &CalendarState,
+    register: ResourceBookings<'_>,
+    uid: &str,
+) -> Option<Invited> {
+    let statements = &calendars.approvals().policy(uid)?.said;
+    let booked = register.live(uid, |author| *author == log.origin()).last()?.book;
+    let mut approvals = statements.iter().filter_map(|(at, said)| match &said.what {
+        What::Approved(content) => Some((*at, content)),
+        _ => None,
+    });
+    let known = approvals.clone().rfind(|(at, _)| log.graph().is_ancestor(*at, &[booked]));
+    let (_, content) = known.or_else(|| approvals.next())?;
+    Some(Invited::of(calendars, uid, &Event::new(object(content))))
+}
