@@ -1,6 +1,7 @@
 //! The three layers of a meeting, with real nodes and several users: shared fields, responses and personal data.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod apps;
 mod calendars;
 mod mine;
 mod network;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::network::{ANN, BOB, CY, Network, User, answered, case, with};
 
 /// An occurrence of `series.ics` as a component of its own.
-fn with_occurrence(text: &str, day: &str, start: &str) -> String {
+pub(super) fn with_occurrence(text: &str, day: &str, start: &str) -> String {
     let series = &text[text.find("BEGIN:VEVENT").unwrap()..text.find("END:VEVENT").unwrap()];
     let occurrence = series
         .replace("RRULE:FREQ=WEEKLY", &format!("RECURRENCE-ID:{day}T160000Z"))
@@ -110,13 +110,15 @@ fn an_attendees_copy_changes_only_their_response() {
 }
 
 #[test]
-fn an_uninvited_editor_edits_a_meeting_but_does_not_delete_it_from_an_app() {
+fn an_uninvited_editor_changes_a_meeting_only_through_the_api() {
     let network = Network::start();
     let Network { ann, cy, .. } = &network;
     network.schedule("series");
     assert_eq!(cy.delete("series"), 403);
     assert_eq!(cy.put("series", &with(&case("series"), "CLASS:PRIVATE"), &[]), 403);
-    cy.edit("series", |text| text.replace("Old hall", "New hall"));
+    assert_eq!(cy.put("series", &case("series").replace("Old hall", "New hall"), &[]), 403);
+    let patch = json!({ "locations": { "1": { "name": "New hall" } } });
+    assert_eq!(cy.api("PATCH /v1/events/series", &patch).0, 200);
     assert!(ann.text("series").contains("LOCATION:New hall"));
 
     cy.save("alone", &case("alone"));

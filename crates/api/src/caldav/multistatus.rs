@@ -136,6 +136,18 @@ pub(crate) fn error(status: StatusCode, name: &str, inner: &str, detail: &str) -
         document.text.push_str(inner);
         document.close(name);
     }
+    described(status, document, detail)
+}
+
+/// A 403 response that also names `need-privileges`. DAVx5 then discards its change, instead of ending the sync.
+pub(crate) fn forbidden_change(precondition: &str, detail: &str) -> Response {
+    let mut document = Xml::document("d:error");
+    document.empty(precondition);
+    document.empty("d:need-privileges");
+    described(StatusCode::FORBIDDEN, document, detail)
+}
+
+fn described(status: StatusCode, mut document: Xml, detail: &str) -> Response {
     // For people who look into what their app shows.
     document.text.push_str("<responsedescription xmlns=\"DAV:\">");
     document.say(detail);

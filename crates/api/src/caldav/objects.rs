@@ -9,13 +9,13 @@ use fasti_calendar::Zone;
 use fasti_core::CommandError;
 use fasti_core::collection::{CalendarObject, ObjectError, Place, is_name};
 use fasti_core::command::{
-    CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext,
+    CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext, Written,
 };
 use fasti_core::query::Reader;
 use fasti_core::reader::Item;
 
 use super::event::Event;
-use super::multistatus::{PREFERENCE_APPLIED, error};
+use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};
 use super::path::Target;
 use super::properties::{content_type, http_date};
 use super::reports::zone_of_calendar;
@@ -116,11 +116,14 @@ fn invalid_object(problem: &ObjectError) -> Refusal {
 /// Maps the core's refusal of a write to its WebDAV form.
 fn refused(refusal: CommandError) -> Refusal {
     let (detail, mut content) = (refusal.to_string(), Xml::fragment());
+    let discard = |precondition, detail: &str| {
+        Refusal::Answer(Box::new(forbidden_change(precondition, detail)))
+    };
     let (status, precondition) = match refusal {
         CommandError::UnknownEvent(_) => return Refusal::not_found(),
         CommandError::TooLarge { .. } => return too_large(&detail),
         CommandError::Invalid { path, problem } => {
-            return forbidden("c:valid-calendar-data", &format!("{path}: {problem}"));
+            return discard("c:valid-calendar-data", &format!("{path}: {problem}"));
         }
         CommandError::Collection(CollectionError::UnknownCalendar(_)) => {
             (StatusCode::CONFLICT, "c:calendar-collection-location-ok")
@@ -136,7 +139,7 @@ fn refused(refusal: CommandError) -> Refusal {
             (StatusCode::FORBIDDEN, "d:cannot-modify-source")
         }
         CommandError::Collection(CollectionError::OrganizerOnly(_)) => {
-            (StatusCode::FORBIDDEN, "c:allowed-attendee-scheduling-object-change")
+            return discard("c:allowed-attendee-scheduling-object-change", &detail);
         }
         other => return other.into(),
     };
@@ -184,7 +187,8 @@ pub(crate) async fn put(
     };
     let schedule_tag = expected_tag(headers);
     let request = PutObject { place: place.clone(), object, condition, schedule_tag, scheduling };
-    let is_new = asked.handle.ask(request).await.map_err(refused)?.created;
+    let Written { created: is_new, pending, .. } =
+        asked.handle.ask(request).await.map_err(refused)?;
     let status = if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
     if prefers(headers, "return=representation") {
         let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
@@ -202,6 +206,10 @@ pub(crate) async fn put(
     // No ETag: lines may come out in another order than they came in, and a strong one would say that they don't
     // (RFC 4791, section 5.3.4).
     let mut response = status.into_response();
+    if pending {
+        // Otherwise Outlook looks up the approved version's ETag, and takes its own copy for that version.
+        response.headers_mut().insert(header::ETAG, HeaderValue::from_static("W/\"pending\""));
+    }
     if has_organizer {
         let look = move |view: &View<'_>| {
             let item = view.reader.item(&place.calendar, &place.name)?;

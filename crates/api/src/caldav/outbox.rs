@@ -74,7 +74,7 @@ fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
     gaps.filter(|(from, to)| from < to).map(|(from, to)| (false, from, to)).collect()
 }
 
-/// A user is busy with their own appointments, and with the meetings that they have not declined, `except` one.
+/// A user is busy with their own appointments, their office's policy meetings, and the meetings that they have not declined, `except` one.
 pub(super) fn of_people(
     view: &View<'_>,
     addresses: &[String],
@@ -90,6 +90,7 @@ pub(super) fn of_people(
     if people.is_empty() {
         return Ok(Vec::new());
     }
+    let required = view.reader.policy_meetings(range)?;
     let of_one = |(person, commitments): (&&str, Commitments)| {
         // Only times leave this function, so it can read a local user's own settings and private events.
         let user = local
@@ -108,6 +109,9 @@ pub(super) fn of_people(
             )
         };
         let Commitments { mut meetings, mut appointments } = commitments;
+        let applicable =
+            required.iter().filter(|(_, is_for_all)| *is_for_all || local.contains_key(*person));
+        appointments.extend(applicable.map(|(uid, _)| uid.clone()));
         for uids in [&mut meetings, &mut appointments] {
             uids.retain(|uid| Some(uid.as_str()) != except);
         }

@@ -196,7 +196,17 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
         let agents = if group == "ATTENDEE" { schedule_agents(&came) } else { BTreeMap::new() };
         let mut lines = match (now == before, came.len() == before.len()) {
             (true, _) => came,
-            // Of a list, such as of participants, what is as it was stays.
+            (false, true) if group == "ATTENDEE" => {
+                // An occurrence can list its attendees in another order than they are written in.
+                let address = |line: &str| Line::parse(line).map(|line| line.value.to_lowercase());
+                let mut came: BTreeMap<_, _> =
+                    came.into_iter().map(|line| (address(&line), line)).collect();
+                let restored = |line: String| {
+                    came.remove(&address(&line)).filter(|_| before.contains(&line)).unwrap_or(line)
+                };
+                now.into_iter().map(restored).collect()
+            }
+            // Of a list, such as of links, what is as it was stays.
             (false, true) => now
                 .into_iter()
                 .map(|line| match before.iter().position(|it| *it == line) {

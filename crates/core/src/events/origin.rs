@@ -10,6 +10,9 @@ pub(crate) const EXTERNAL: &str = "fasti:external";
 /// The connected copies of an external meeting, by participant ID: `false` once a copy is gone.
 pub(crate) const COPIES: &str = "fasti:copies";
 
+/// A connector sets this in an import's earlier version if its calendar has only a copy of the event. It is never stored.
+pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
+
 /// Whether Fasti knows the meeting only from attendees' or rooms' copies. Such a version must never
 /// be written to the organizer's calendar.
 pub fn is_external_meeting(event: &Object) -> bool {

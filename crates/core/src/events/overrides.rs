@@ -9,6 +9,7 @@ use fasti_calendar::lost;
 use serde_json::{Value, json};
 
 use super::event::{self, Flat};
+use super::status::Status;
 use crate::base::error::Object;
 
 pub(crate) const OVERRIDES: &str = "recurrenceOverrides";
@@ -71,4 +72,12 @@ pub(crate) fn without_orphans(mut fields: Flat) -> Flat {
         }
     }
     fields
+}
+
+/// The recurrence IDs of the excluded and the canceled occurrences.
+pub(crate) fn dropped(event: &Object) -> BTreeSet<&String> {
+    let is_dropped = |patch: &Value| {
+        is_excluded(patch) || patch.as_object().is_some_and(Status::has_cancellation)
+    };
+    all(event).filter(|(_, patch)| is_dropped(patch)).map(|(id, _)| id).collect()
 }

@@ -39,12 +39,16 @@ pub(crate) enum Aspect {
     Bookkeeping,
     /// Categories, priority and class. They are personal only in an attendee's calendar app.
     Labels,
+    /// The text, place and links of an outsider's invitation, which differ between recipients. Only apps show them.
+    Details,
 }
 
 impl Aspect {
     /// The aspects that are personal for every user.
     pub(crate) const COMMON: [Self; 4] =
         [Self::Reminders, Self::Availability, Self::Color, Self::Bookkeeping];
+
+    const OF_APPS: [Self; 2] = [Self::Labels, Self::Details];
 
     /// Moves this aspect's fields out of an event or a merge patch. Overrides stay, even if they become empty.
     pub(crate) fn take(self, event: &mut Object) -> Object {
@@ -74,6 +78,11 @@ impl Aspect {
             "freeBusyStatus" => Some(Self::Availability),
             "color" => Some(Self::Color),
             "keywords" | "priority" | "privacy" => Some(Self::Labels),
+            "description"
+            | "descriptionContentType"
+            | "locations"
+            | "virtualLocations"
+            | "links" => Some(Self::Details),
             _ => None,
         }
     }
@@ -88,6 +97,9 @@ impl Aspect {
             "TRANSP" | "X-MICROSOFT-CDO-BUSYSTATUS" => Some(Self::Availability),
             "COLOR" => Some(Self::Color),
             "CATEGORIES" | "PRIORITY" | "CLASS" => Some(Self::Labels),
+            "DESCRIPTION" | "X-ALT-DESC" | "LOCATION" | "CONFERENCE" | "URL" | "ATTACH" => {
+                Some(Self::Details)
+            }
             _ if place != "calendar" && BOOKKEEPING.iter().any(|p| property.starts_with(p)) => {
                 Some(Self::Bookkeeping)
             }
@@ -113,7 +125,9 @@ pub(crate) struct Personal {
 impl Personal {
     /// Replaces an event's or a calendar's defaults.
     pub(crate) fn apply(&self, event: &mut Object) {
-        for (aspect, part) in self.aspects.iter().filter(|(aspect, _)| **aspect != Aspect::Labels) {
+        for (aspect, part) in
+            self.aspects.iter().filter(|(aspect, _)| !Aspect::OF_APPS.contains(aspect))
+        {
             aspect.take(event);
             put(event, part);
         }
@@ -141,9 +155,11 @@ impl Personal {
             }
         }
         self.apply(&mut event);
-        if let Some(labels) = self.aspects.get(&Aspect::Labels) {
-            Aspect::Labels.take(&mut event);
-            put(&mut event, labels);
+        for (aspect, part) in
+            self.aspects.iter().filter(|(aspect, _)| Aspect::OF_APPS.contains(aspect))
+        {
+            aspect.take(&mut event);
+            put(&mut event, part);
         }
         Some(event)
     }

@@ -3,7 +3,7 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
-pub use super::origin::INVITE;
+pub use super::origin::{INVITE, ONLY_A_COPY};
 use super::personal::Aspect;
 pub use super::room_label::remove_room_labels;
 use super::{address, event};

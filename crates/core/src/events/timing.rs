@@ -12,6 +12,9 @@ use super::schedule::Schedule;
 use super::time_fields::{OF_OCCURRENCE, RULES, START};
 use crate::base::error::Object;
 
+/// How many occurrences two rules are compared by.
+const COMPARED_MAX: usize = 4000;
+
 /// Whether the series' first occurrence, or the given one, starts and ends at the same moments in both.
 pub(crate) fn is_same_time(old: &Object, new: &Object, occurrence: Option<&str>) -> bool {
     are_same(&times(old, occurrence), &times(new, occurrence))
@@ -39,6 +42,57 @@ pub(crate) fn is_rescheduled(old: &Object, new: &Object) -> bool {
     !is_same_time(old, new, None)
         || pattern(old) != pattern(new)
         || old.get(RULES) != new.get(RULES) && end(new) > end(old)
+}
+
+/// Whether the rules of two series give the same occurrences, however they are written.
+pub(crate) fn has_same_occurrences(old: &Object, new: &Object) -> bool {
+    if old.get(RULES) == new.get(RULES) {
+        return true;
+    }
+    let expand = |event: &Object| {
+        let series = without_exceptions(event)?;
+        let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), COMPARED_MAX);
+        // Beyond the limit, only the ends can be compared.
+        Some((found.is_partial.then(|| series.last_second()), found.occurrences))
+    };
+    expand(old).zip(expand(new)).is_some_and(|((old_end, old), (new_end, new))| {
+        (old_end, old.len()) == (new_end, new.len())
+            && old
+                .iter()
+                .zip(&new)
+                .all(|(old, new)| old.start == new.start || old.starts_at == new.starts_at)
+    })
+}
+
+/// Undoes an app's rewording of a rule, which would count as rescheduling. A new end stays.
+pub(crate) fn keep_wording(old: &Object, new: &mut Object) {
+    let only_rule = |event: &Object| match event.get(RULES)?.as_array()?.as_slice() {
+        [Value::Object(rule)] => Some(rule.clone()),
+        _ => None,
+    };
+    let Some((stored, saved)) = only_rule(old).zip(only_rule(new)) else { return };
+    if stored == saved || !is_same_time(old, new, None) {
+        return;
+    }
+    let is_end = |name: &str| matches!(name, "until" | "count");
+    let mut with_new_end = stored.clone();
+    with_new_end.retain(|name, _| !is_end(name));
+    with_new_end.extend(saved.into_iter().filter(|(name, _)| is_end(name)));
+    for rule in [stored, with_new_end] {
+        let mut candidate = times(new, None);
+        candidate.insert(RULES.into(), json!([rule]));
+        if has_same_occurrences(&candidate, new) {
+            new.insert(RULES.into(), json!([rule]));
+            return;
+        }
+    }
+}
+
+/// Whether a copy has another time than the event: for the series, or for an occurrence that both have.
+pub(crate) fn is_moved(event: &Object, copy: &Object) -> bool {
+    !is_same_time(event, copy, None)
+        || !has_same_occurrences(event, copy)
+        || moved_occurrences(copy).any(|id| !is_same_time(event, copy, Some(id)))
 }
 
 /// The last second that the rules reach. `None` for a series without an end.

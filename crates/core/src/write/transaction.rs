@@ -241,6 +241,12 @@ impl<'a> Transaction<'a> {
         self.calendars.projection_mut().note_resent(uid);
     }
 
+    /// Lists an unchanged event in apps' next sync. Streams and subscriptions do not hear of it.
+    pub(crate) fn list_again(&mut self, uid: &str) {
+        let number = self.calendars.changes_mut().store_without_entry(vec![uid.to_owned()]);
+        self.calendars.projection_mut().renumber(uid, number);
+    }
+
     /// Gives the continuation of a split series each user's personal data about the original.
     pub(crate) fn continue_series(&mut self, original: &str, continuation: &str) {
         self.calendars.people_mut().copy_personal(original, continuation);

@@ -10,7 +10,9 @@ use crate::base::error::Object;
 use crate::base::person::{PUBLIC, PersonRole, Tag, User};
 use crate::events::address;
 use crate::events::place::CALENDAR_UIDS;
-use crate::policy::POLICIES;
+use crate::events::policy_terms::Policy;
+use crate::model::Version;
+use crate::policy::{POLICIES, parts};
 use crate::state::calendars::dated::is_draft;
 use crate::state::calendars::people::{
     EventPeople, is_private_per_user, read_people, read_personal,
@@ -116,6 +118,27 @@ impl<'a> Reader<'a> {
                     commitments.appointments.push(uid.clone());
                 }
             }
+        }
+        Ok(found)
+    }
+
+    /// The UIDs of this office's policy meetings in a range, each with whether its policy applies to all offices.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn policy_meetings(
+        &self,
+        range: &Range<Timestamp>,
+    ) -> Result<Vec<(String, bool)>, DiskError> {
+        let mut found = Vec::new();
+        for uid in self.near(range)?.into_iter().filter(|uid| parts::is_meeting(uid)) {
+            let Some(meeting) = self.event_in(&uid, Version::Effective)? else { continue };
+            let policy = self
+                .event_in(parts::parent(&meeting.event).unwrap_or_default(), Version::Effective)?;
+            let is_for_all = policy.is_some_and(|policy| {
+                policy.event.get(Policy::FIELD).is_some_and(|terms| terms["offices"].is_null())
+            });
+            found.push((uid, is_for_all));
         }
         Ok(found)
     }

@@ -68,6 +68,25 @@ pub(crate) fn is_external(calendars: &CalendarState, uid: &str, event: &Object) 
     })
 }
 
+/// Whether a user saved an outsider's invitation. Its other recipients share its time, and keep their own details.
+pub(crate) fn is_saved_invitation(calendars: &CalendarState, uid: &str, event: &Object) -> bool {
+    calendars.people().of(uid).author.is_some() && is_external(calendars, uid, event)
+}
+
+/// Whether a copy is this user's own invitation to an outsider's meeting that does not list them yet.
+pub(crate) fn joins(
+    calendars: &CalendarState,
+    uid: &str,
+    [event, copy]: [&Object; 2],
+    user: &User,
+) -> bool {
+    let (old, new) = (Meeting::of(event), Meeting::of(copy));
+    new.find(None, user.address()).is_some()
+        && old.organizer() == new.organizer()
+        && role(calendars, uid, event, user) == Role::Bystander
+        && is_saved_invitation(calendars, uid, event)
+}
+
 /// Whether an address belongs to a user at any office.
 pub(crate) fn is_user(calendars: &CalendarState, address: &str) -> bool {
     calendars.directory().knows(address)

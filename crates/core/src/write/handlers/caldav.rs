@@ -33,6 +33,32 @@ pub(crate) fn put(
     request: PutObject,
     mails_invitations: bool,
 ) -> Result<Written, CommandError> {
+    let place = request.place.clone();
+    store(tx, request, mails_invitations).inspect_err(|error| list_again(tx, &place, error))
+}
+
+pub(crate) fn delete(
+    tx: &mut Transaction<'_>,
+    request: DeleteObject,
+) -> Result<Written, CommandError> {
+    let place = request.place.clone();
+    remove(tx, request).inspect_err(|error| list_again(tx, &place, error))
+}
+
+/// An app has already changed its own copy. After a refusal, its next sync must fetch the true version.
+fn list_again(tx: &mut Transaction<'_>, place: &Place, error: &CommandError) {
+    if !matches!(error, CommandError::Precondition { .. })
+        && let Some(view) = find(tx, place)
+    {
+        tx.list_again(&view.uid);
+    }
+}
+
+fn store(
+    tx: &mut Transaction<'_>,
+    request: PutObject,
+    mails_invitations: bool,
+) -> Result<Written, CommandError> {
     let PutObject { place, object, mut condition, schedule_tag, scheduling } = request;
     let (existing, occupant) = (find(tx, &place), occupant(tx, &place));
     check_schedule_tag(tx, schedule_tag.as_deref(), existing.as_ref())?;
@@ -52,7 +78,7 @@ pub(crate) fn put(
     };
     check_component(&calendar, &event)?;
     let client_uid = client_uid(&event).to_owned();
-    if occupant.is_none() && is_invitation(tx, &client_uid) {
+    if is_mailed_copy(tx, &event, occupant.as_ref()) {
         // An app that answers a mailed invitation chooses its own calendar and name.
         let request = Save { uid: client_uid, event, place, condition: Condition::Always };
         return Ok(Written { created: true, ..events::save(tx, request)? });
@@ -86,10 +112,7 @@ pub(crate) fn put(
     Ok(Written { created, ..written })
 }
 
-pub(crate) fn delete(
-    tx: &mut Transaction<'_>,
-    request: DeleteObject,
-) -> Result<Written, CommandError> {
+fn remove(tx: &mut Transaction<'_>, request: DeleteObject) -> Result<Written, CommandError> {
     let DeleteObject { place, condition, schedule_tag } = request;
     let existing = find(tx, &place).ok_or(CommandError::UnknownEvent(place.name))?;
     check_schedule_tag(tx, schedule_tag.as_deref(), Some(&existing))?;
@@ -194,14 +217,18 @@ fn find_for(tx: &Transaction<'_>, place: &Place, actor: &Actor) -> Option<EventV
     Some(present(versions, Audience::CalendarApp)?.into_view())
 }
 
-/// Whether this UID is a listed meeting that the actor attends.
-fn is_invitation(tx: &Transaction<'_>, uid: &str) -> bool {
+/// Whether an upload is the actor's invitation to a listed meeting, and not an edit of the version that they synced.
+fn is_mailed_copy(tx: &Transaction<'_>, upload: &Object, occupant: Option<&EventView>) -> bool {
+    let uid = client_uid(upload);
     let Some((user, copy)) = meetings::user(tx.log(), tx.actor()).zip(tx.event(uid).ok()) else {
         return false;
     };
     let event = copy.event.object();
     Place::of(uid, event).is_some()
-        && meetings::role(tx.calendars(), uid, event, &user) == Role::Attendee
+        && occupant.is_none_or(|view| view.uid == uid)
+        && (meetings::joins(tx.calendars(), uid, [event, upload], &user)
+            || occupant.is_none()
+                && meetings::role(tx.calendars(), uid, event, &user) == Role::Attendee)
 }
 
 fn as_uploaded(event: &Object) -> Result<Object, CommandError> {

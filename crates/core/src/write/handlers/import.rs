@@ -1,8 +1,11 @@
 //! The command that applies an external system's copy of an event.
 
+mod copies;
+
 use fasti_calendar::ical;
 use serde_json::json;
 
+use self::copies::Scope;
 use super::{attachments, claims, events};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};
@@ -11,6 +14,7 @@ use crate::events::participant::Response;
 use crate::events::place::says_when;
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
+use crate::events::timing;
 use crate::model::{CopyOwner, ImportEdit};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
@@ -29,7 +33,22 @@ pub(crate) fn import(
         return moved_away(tx, edit);
     }
     mark_earlier_import(tx, edit)?;
-    attachments::retry_copy_without(tx, edit, |tx, edit| apply_copy(tx, edit, branch_log))
+    let permitted = copies::permitted(edit, copies::scope(tx, edit))?;
+    let is_limited = permitted.event.as_ref().is_some_and(|kept| {
+        Some(kept) != edit.event.as_ref() && looks_different(kept, edit.event.as_ref())
+    });
+    if is_limited || is_dragged_invitation(tx, edit) {
+        tx.resend(&edit.uid);
+    }
+    attachments::retry_copy_without(tx, &permitted, |tx, edit| apply_copy(tx, edit, branch_log))
+}
+
+/// Whether an invitee moved their copy of a meeting that is organized in Fasti.
+fn is_dragged_invitation(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
+    let versions = edit.before.as_ref().zip(edit.event.as_ref());
+    edit.owner.invitee().is_some()
+        && versions.is_some_and(|((before, _), after)| timing::is_moved(before, after))
+        && tx.event(&edit.uid).is_ok_and(|copy| !is_invited_elsewhere(copy.event.object()))
 }
 
 /// The event continues in another calendar. A meeting follows its invitees' copies until the new
@@ -146,11 +165,15 @@ fn was_created_by_system(tx: &Transaction<'_>, uid: &str) -> bool {
 /// Whether a user's change makes the system show something else. Other differences may be the
 /// server's own, and writing over those would never end.
 fn is_moved_or_renamed(edit: &ImportEdit) -> bool {
-    let Some((before, _)) = &edit.before else { return false };
-    edit.event.as_ref().is_none_or(|after| {
+    edit.before.as_ref().is_some_and(|(before, _)| looks_different(before, edit.event.as_ref()))
+}
+
+fn looks_different(before: &Object, after: Option<&Object>) -> bool {
+    after.is_none_or(|after| {
         let mut changed = ical::changed(before, after).into_iter();
-        changed.any(|name| name == "title" || name != "status" && says_when(name))
-            || Status::has_cancellation(before) != Status::has_cancellation(after)
+        changed.any(|name| {
+            matches!(name, "title" | "locations") || name != "status" && says_when(name)
+        }) || Status::has_cancellation(before) != Status::has_cancellation(after)
     })
 }
 
@@ -187,7 +210,11 @@ pub(crate) fn import_from_room(
         // A room's calendar cannot cancel another office's event, or one that has another room.
         let rooms: Vec<_> =
             all_bookings.of_event(uid).filter(|id| all_bookings.is_booked(id, uid)).collect();
-        if is_ours && !is_guest && (rooms == [room] || rooms.is_empty() && !was_booked) {
+        if is_ours
+            && !is_guest
+            && copies::scope(tx, edit) == Scope::All
+            && (rooms == [room] || rooms.is_empty() && !was_booked)
+        {
             return import(tx, edit, branch_log);
         }
         claims::release(tx, uid, &[room])?;

@@ -10,8 +10,9 @@ use crate::base::person::User;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::meeting::Meeting;
 use crate::events::overrides::{self, OVERRIDES};
-use crate::events::participant::{Participant, Response};
+use crate::events::participant::{PARTICIPANTS, Participant, Response};
 use crate::events::personal::Personal;
+use crate::events::privacy::Privacy;
 use crate::events::responses::{self, Slot};
 use crate::events::status::Status;
 use crate::events::timing;
@@ -114,7 +115,7 @@ pub(super) fn upload(
     let rescheduled = || Err(CollectionError::OrganizerOnly("change its time").into());
     personal.is_deleted = false;
 
-    // A mailed invitation to one occurrence has only that occurrence.
+    // A mailed invitation to single occurrences has only those. The first stands in for the series.
     if let Some(id) = copy.get("recurrenceId").and_then(Value::as_str)
         && !shown.contains_key("recurrenceId")
     {
@@ -123,11 +124,16 @@ pub(super) fn upload(
         }
         personal.deleted_occurrences.remove(id);
         response(&new, None).map(|answer| responder.set(Some(id), answer));
+        for (id, _) in overrides::all(copy) {
+            if !has_occurrence(shown, id) || !timing::is_same_time(shown, copy, Some(id)) {
+                return rescheduled();
+            }
+            personal.deleted_occurrences.remove(id);
+            response(&new, Some(id)).map(|answer| responder.set(Some(id), answer));
+        }
         return Ok(responder.edits);
     }
-    if !timing::is_same_time(shown, copy, None)
-        || timing::last_second(shown) != timing::last_second(copy)
-    {
+    if !timing::is_same_time(shown, copy, None) || !timing::has_same_occurrences(shown, copy) {
         return rescheduled();
     }
     if let Some(answer) = response(&new, None).filter(|new| Some(*new) != response(&old, None)) {
@@ -160,13 +166,65 @@ pub(super) fn upload(
     Ok(responder.edits)
 }
 
-/// Whether an attendee's copy is a later revision from the same organizer (RFC 5546, section 2.1.5).
+/// Refuses the changes of an uninvited user that [`upload`] would take for an attendee's own.
+pub(super) fn check_uninvited(shown: &Object, copy: &Object) -> Result<(), CollectionError> {
+    let (old, new) = (Meeting::of(shown), Meeting::of(copy));
+    let addresses = |meeting: &Meeting| -> BTreeSet<String> {
+        let all = meeting.at(None).iter().filter_map(Participant::address);
+        all.chain(meeting.organizer()).map(str::to_owned).collect()
+    };
+    let is_detail_changed = |(id, patch): (&String, &Value)| {
+        let old = shown.get(OVERRIDES).and_then(|all| all.get(id)?.as_object());
+        !overrides::is_excluded(patch)
+            && patch.as_object().map(summary).unwrap_or_default()
+                != old.map(summary).unwrap_or_default()
+    };
+    let action = if old.organizer() != new.organizer() {
+        "replace its organizer"
+    } else if addresses(&old) != addresses(&new) {
+        "change its attendees"
+    } else if overrides::dropped(shown) != overrides::dropped(copy)
+        || Status::has_cancellation(shown) != Status::has_cancellation(copy)
+    {
+        "cancel or restore it"
+    } else if Privacy::of(shown) != Privacy::of(copy) || overrides::all(copy).any(is_detail_changed)
+    {
+        "change its details"
+    } else {
+        return Ok(());
+    };
+    Err(CollectionError::OrganizerOnly(action))
+}
+
+/// Copies the participants that `is_wanted` selects by address into a version that lacks them.
+pub(super) fn add_missing(from: &Object, to: &mut Object, is_wanted: impl Fn(&str) -> bool) {
+    let known = Meeting::of(to);
+    for one in Participant::all(from) {
+        if one
+            .address()
+            .is_some_and(|address| is_wanted(address) && known.find(None, address).is_none())
+            && let Value::Object(all) = to.entry(PARTICIPANTS).or_insert(Object::new().into())
+        {
+            all.entry(one.id()).or_insert(from[PARTICIPANTS][one.id()].clone());
+        }
+    }
+}
+
+/// Whether an attendee's copy is a later revision from the same organizer (RFC 5546, section 2.1.5). Outlook also
+/// raises the sequence number when an attendee saves a note, so the number alone does not count.
 pub(super) fn is_organizers_update(shown: &Object, copy: &Object) -> bool {
     let sequence = |event: &Object| {
         let all = overrides::all(event).filter_map(|(_, patch)| patch["sequence"].as_i64());
         [event.get("sequence").and_then(Value::as_i64).unwrap_or(0), all.sum()]
     };
+    let is_revised = || {
+        timing::is_moved(shown, copy)
+            || shown.get("title") != copy.get("title")
+            || Status::has_cancellation(shown) != Status::has_cancellation(copy)
+            || overrides::dropped(shown) != overrides::dropped(copy)
+    };
     sequence(copy) > sequence(shown)
+        && is_revised()
         && copy.contains_key("recurrenceId") == shown.contains_key("recurrenceId")
         && Meeting::of(copy).organizer() == Meeting::of(shown).organizer()
 }

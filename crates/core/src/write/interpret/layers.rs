@@ -9,11 +9,13 @@ use super::personal::{self, Split};
 use super::target::{Target, check_condition};
 use crate::base::error::{CollectionError, CommandError, Condition, Object};
 use crate::base::person::User;
-use crate::events::event::FieldEdits;
-use crate::events::meeting::Meeting;
+use crate::events::event::{FieldEdits, replace_members};
+use crate::events::meeting::has_participants;
+use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::{Aspect, ETAG_SEPARATOR, Personal};
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
 use crate::events::status::Status;
+use crate::events::timing;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -127,13 +129,14 @@ impl Divider<'_> {
 
     fn upload<'a>(
         &mut self,
-        event: Object,
+        mut event: Object,
         place: Place,
         merges_responses: bool,
     ) -> Result<Replicated<'a>, CommandError> {
         let Self { log, calendars, target, user, .. } = *self;
         let effective = target.effective(log, calendars);
         let Some(listed) = target.listed(effective.as_ref()) else {
+            self.check_restoration()?;
             self.personal = Personal::default();
             let event = personal::split(event, None, &mut self.personal).shared;
             let upload = Change::Upload { event, place, merges_responses };
@@ -146,25 +149,50 @@ impl Divider<'_> {
         let shown = ical::as_read(&shown);
         let is_in_place = Place::of(uid, stored).as_ref() == Some(&place)
             || calendars.projection().uid_at(&place).as_deref() == Some(uid);
-        let role = meetings::role(calendars, uid, stored, user);
+        let joins = meetings::joins(calendars, uid, [stored, &event], user);
+        let role = match meetings::role(calendars, uid, stored, user) {
+            _ if joins => Role::Attendee,
+            Role::Bystander if listed.event.policy().is_some() => Role::Colleague,
+            role => role,
+        };
         let is_update = role == Role::Attendee
             && meetings::is_external(calendars, uid, stored)
             && attendee::is_organizers_update(&shown, &event);
-        if role == Role::Attendee && !is_update {
-            let edits = attendee::upload(target, user, &shown, &event, &mut self.personal)?;
+        let is_whole = !event.contains_key("recurrenceId") || shown.contains_key("recurrenceId");
+        if role == Role::Attendee
+            && is_whole
+            && meetings::is_saved_invitation(calendars, uid, stored)
+        {
+            // Each recipient's copy may name only them, and have their own joining link.
+            attendee::add_missing(&shown, &mut event, |address| {
+                meetings::is_user(calendars, address)
+            });
+            if is_update && calendars.people().of(uid).belongs_to(user) {
+                self.personal.aspects.remove(&Aspect::Details);
+            } else {
+                personal::split_aspect(Aspect::Details, &mut event, &shown, &mut self.personal);
+            }
+        }
+        if role == Role::Bystander {
+            attendee::check_uninvited(&shown, &event)?;
+        }
+        if matches!(role, Role::Attendee | Role::Bystander) && !is_update {
+            let mut edits = FieldEdits::new();
+            if joins {
+                let mut joined = shown.clone();
+                attendee::add_missing(&event, &mut joined, |address| address == user.address());
+                edits = replace_members(&[PARTICIPANTS].into(), &shown, &joined)?;
+                event.shift_remove(PARTICIPANTS);
+            }
+            edits.extend(attendee::upload(target, user, &shown, &event, &mut self.personal)?);
             if !is_in_place && edits.is_empty() {
                 return Err(CollectionError::OrganizerOnly("move it to another calendar").into());
             }
-            if !event.contains_key("recurrenceId") || shown.contains_key("recurrenceId") {
+            if is_whole {
                 let mut shared = personal::split(event, Some(&shown), &mut self.personal).shared;
                 personal::split_aspect(Aspect::Labels, &mut shared, &shown, &mut self.personal);
             }
             return Ok(Replicated::Responses(edits));
-        }
-        if role == Role::Bystander
-            && Meeting::of(&event).organizer() != Meeting::of(stored).organizer()
-        {
-            return Err(CollectionError::OrganizerOnly("replace its organizer").into());
         }
         let Split { shared: mut event, has_news } =
             personal::split(event, Some(&shown), &mut self.personal);
@@ -175,10 +203,30 @@ impl Divider<'_> {
         attendee::keep_responses(&shown, &mut event, &is_kept)?;
         let is_official =
             listed.event.policy().is_some() || policies::has_approvals(calendars, uid);
+        if is_official || has_news || has_participants(stored) {
+            timing::keep_wording(&shown, &mut event);
+        }
         if is_in_place && personal::is_only_rewritten(&shown, &event, has_news, is_official) {
             return Ok(Replicated::Responses(FieldEdits::new()));
         }
         Ok(Replicated::Shared(Change::Upload { event, place, merges_responses }, Condition::Always))
+    }
+
+    /// A late response to a deleted meeting must not bring it back (RFC 5546, section 2.1.5).
+    fn check_restoration(&self) -> Result<(), CollectionError> {
+        let Self { calendars, target, user, .. } = *self;
+        let Some(copy) = target.current().filter(|copy| copy.event.policy().is_none()) else {
+            return Ok(());
+        };
+        let (uid, event) = (target.uid(), copy.event.object());
+        match meetings::role(calendars, uid, event, user) {
+            Role::Attendee | Role::Bystander
+                if !meetings::is_saved_invitation(calendars, uid, event) =>
+            {
+                Err(CollectionError::OrganizerOnly("restore it after its deletion"))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// An attendee's deletion declines (RFC 6638, section 3.2.2.4).
