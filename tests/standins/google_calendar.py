@@ -388,7 +388,11 @@ def recipients(request, *versions):
     unsaid = "all" if request.query.get("sendNotifications") == "true" else "none"
     if request.query.get("sendUpdates", unsaid) == "none":
         return 0
-    return len({one["email"] for event in versions for one in event.get("attendees", []) if "self" not in one})
+    guests = {one["email"] for event in versions for one in event.get("attendees", []) if "self" not in one}
+    if request.query.get("sendUpdates") == "externalOnly":
+        # This domain stands for guests who do not use Google Calendar.
+        return sum(address.endswith("@outside.example") for address in guests)
+    return len(guests)
 
 
 def cancelled(event):

@@ -181,10 +181,11 @@ class Event:
         fields, day, master_id = self.fields, self.day, event_id(self.serial)
         text = plain(fields["body"])
         # Exchange's global object id, which has the day of an occurrence in it.
-        stamp = f"{day.year:04X}{day.month:02X}{day.day:02X}" if day else "0" * 8
+        stamp = f"{day.year:04X}{day.month:02X}{day.day:02X}" if day else self.global_id[32:40]
         is_online, organizer = fields["isOnlineMeeting"] and MEETING_BLOB in fields["body"], self.organizer or self.owner
         answer = without(fields, [PROPERTIES]) | {
-            **dict.fromkeys(["hasAttachments", "isDraft"], False),
+            "hasAttachments": False,
+            "isDraft": fields.get("isDraft", False),
             "isCancelled": self.is_called_off,
             "isOnlineMeeting": is_online,
             "onlineMeeting": {"joinUrl": JOIN_URL} if is_online else None,
@@ -231,7 +232,7 @@ def split_id(text):
 
 def read(request):
     """The changes in a request, in the form that events keep."""
-    body = only(checked(request.json(), WRITABLE | FIXED, odata=True), WRITABLE)
+    body = only(checked(request.json(), WRITABLE | FIXED, odata=True), [*WRITABLE, "isDraft"])
     changes = {}
     for name, value in body.items():
         if value is None and name not in ("subject", "recurrence", "body", "location", "transactionId"):

@@ -21,6 +21,7 @@ Reported by users:
 
 - If a series has more occurrences than `odata.maxpagesize`, delta repeats a page forever, each time with a new link
   (msgraph-sdk-dotnet, issues 3070 and 3082). Here pages under ten items are exempt, so that tests can page cheaply.
+- DELETE ignores `If-Match`.
 - A deleted occurrence gets no `@removed`: delta repeats the master and the occurrences that are left.
 - A `transactionId` used for a different event gives `ErrorDuplicateTransactionId`, but can be reused after a while
   (blog.rykoma.net/2020/10/05/1559).
@@ -30,6 +31,7 @@ Assumed:
 - Delta gives masters and exceptions whole, occurrences slim, and no extended properties. An event that changes
   outside the window, or leaves it, comes as `@removed` although it exists. Pages show the state at the first.
 - The same POST again answers 201 with the event. Deleting the event frees its `transactionId`.
+- `isDraft` can be written, which stands for saving a meeting in Outlook without sending it.
 - Events can be filtered by `iCalUId`.
 - A stale `If-Match` gives 412. A series and its occurrences have one `changeKey`, which a change of any renews.
 - A new time, pattern or range drops exceptions and cancellations; sending the same again doesn't. Exceptions follow
@@ -225,7 +227,7 @@ class Microsoft(Service):
         return view.show(calendar.events[event.serial], with_properties=False)
 
     def change(self, request, view, calendar, old):
-        if not request.matches(old.etag):
+        if request.method != "DELETE" and not request.matches(old.etag):
             raise Refusal(412, "ErrorIrresolvableConflict", "The event has changed.")
         master = calendar.events[old.serial]
         if request.method == "DELETE":

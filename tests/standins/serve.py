@@ -8,6 +8,7 @@ import argparse
 import json
 import sys
 import threading
+import time
 import traceback
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -55,6 +56,7 @@ class Handler(BaseHTTPRequestHandler):
         except Exception:
             traceback.print_exc()
             answer = Answer(500, {"error": {"message": "A bug of the stand-in: see its standard error."}})
+        time.sleep(request.latency)
         if answer is None:
             self.close_connection = True
             return

@@ -10,6 +10,8 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"throttle": n`: the next n API requests give 429.
 - `"lose_answers": n`: the next n writes that succeed are applied, and then the connection is dropped.
 - `"delay_creates": n`: the next n POSTs give 504, and take effect only with `"commit": true`.
+- `"throttle_after_create": n`: after each of the next n POSTs, one API request gives 429.
+- `"item_ms": n`: a list takes n milliseconds for each event that it gives in full.
 - `"stale_searches": true`: Graph's filtered lists are empty, as for clients that all search before any of them creates.
 - `"forget_transactions": true`: Graph ignores `transactionId`, as it does after a while.
 - `"over_quota": true`: API requests meet the service's rate limit, until it is set to false.
@@ -18,6 +20,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 `POST /control/invite?to=&organizer=&uid=` delivers the event in its body as another system's invitation.
 `GET /control/log` lists the latest API `requests`, each as its method and path.
 `GET /control` counts API `requests`, successful `writes`, and the `mails` they would have sent, one for each recipient.
+It also counts the events that lists gave in full, as `listed`.
 """
 
 import base64
@@ -41,6 +44,7 @@ class Request:
         self.pairs = parse_qsl(url.query, keep_blank_values=True)
         self.query = dict(self.pairs)
         self.mails = 0
+        self.latency = 0.0
 
     def json(self):
         if self.headers.get_content_type() != "application/json":
@@ -83,11 +87,11 @@ class Service:
         self.lock = threading.Lock()
         self.access_tokens = {}
         self.states = {}
-        self.troubles = {"throttle": 0, "lose_answers": 0, "delay_creates": 0}
+        self.troubles = {"throttle": 0, "lose_answers": 0, "delay_creates": 0, "throttle_after_create": 0, "item_ms": 0}
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(["over_quota", "ignore_if_match", "stale_searches", "forget_transactions"], False)
         self.log = deque(maxlen=10_000)
-        self.counts = {"writes": 0, "requests": 0, "mails": 0}
+        self.counts = {"writes": 0, "requests": 0, "mails": 0, "listed": 0}
 
     def handle(self, request):
         """The answer, or None if it is to be lost."""
@@ -163,7 +167,13 @@ class Service:
             raise Refusal(504, "GatewayTimeout", "The request timed out, and may still take effect.")
         answer = self.route(request)
         if request.method == "GET":
+            body = answer.body or {}
+            listed = sum("subject" in item or "summary" in item for item in body.get("value", body.get("items", [])))
+            self.counts["listed"] += listed
+            request.latency = listed * self.troubles["item_ms"] / 1000
             return answer
+        if request.method == "POST" and self.spend("throttle_after_create"):
+            self.troubles["throttle"] += 1
         self.counts["writes"] += 1
         self.counts["mails"] += request.mails
         return None if self.spend("lose_answers") else answer

@@ -495,6 +495,19 @@ fn an_attendees_calendar_only_responds() {
     world.wait_until_delivered();
     let response = || event(world.core(), "m")["participants"]["bob"]["participationStatus"].take();
 
+    world.radicale.write("m.ics", &world.there("m.ics").replace("20360310T", "20360311T")).unwrap();
+    world.wait_there("the organizer's time", "m.ics", |text| text.contains("20360310T"));
+    world.wait_until_delivered();
+
+    let mut uninvited = meeting.clone();
+    uninvited["participants"]["bob"] = person("cy", "attendee");
+    world.core().api().send("PUT", "/v1/events/u", &uninvited).unwrap();
+    world.wait_there("another meeting", "u.ics", |text| text.contains("SUMMARY:Budget"));
+    world.wait_until_delivered();
+    world.radicale.delete("u.ics").unwrap();
+    world.wait_there("its return", "u.ics", |text| text.contains("SUMMARY:Budget"));
+    assert!(event(world.denver(), "u")["status"].is_null());
+
     let edited = world.there("m.ics").replace("SUMMARY:Budget", "SUMMARY:Mine");
     world
         .radicale

@@ -254,11 +254,13 @@ impl CalDav {
             }
         };
         if answer.status.is_success() {
-            return match answer.etag() {
-                Some(etag) => Ok(Resource::new(etag, text.to_owned())),
+            let mut written = match answer.etag() {
+                Some(etag) => Resource::new(etag, text.to_owned()),
                 // It is another text there than what was sent (RFC 4791, 5.3.4).
-                None => Ok(self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?),
+                None => self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?,
             };
+            written.identity.is_new = etag.is_none();
+            return Ok(written);
         }
         let is_conflict = matches!(
             answer.status,

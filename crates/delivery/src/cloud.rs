@@ -12,7 +12,8 @@ mod pattern;
 mod teams;
 mod throttle;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use fasti_calendar::{Object, Zone, ical};
 use fasti_core::command::CopyOwner;
@@ -30,7 +31,7 @@ pub(crate) use self::microsoft::Microsoft;
 use crate::error::{CalendarError, CheckError, DeliveryError, EventError, Retry};
 use crate::remote::{
     Asked, Changes, CreationId, Fetched, Identity, Options, Remote, Resource, Write, Written,
-    event_in,
+    event_in, hashed,
 };
 
 /// In what the two differ.
@@ -39,6 +40,9 @@ pub(crate) trait Service: Send + Sync {
 
     /// See [`Remote::address`].
     fn address(&self) -> &str;
+
+    /// See [`Remote::interval`].
+    fn interval(&self, token: Option<&str>) -> Duration;
 
     /// See [`Remote::test`].
     fn test(&self) -> impl Future<Output = Result<String, DeliveryError>> + Send;
@@ -119,6 +123,8 @@ impl Item {
 pub(crate) struct Stored {
     id: String,
     etag: String,
+    /// Covers the ETags of the changed occurrences too.
+    revision: String,
     uid: String,
     identity: Identity,
     owner: CopyOwner,
@@ -133,6 +139,7 @@ impl Stored {
         Self {
             id: item.id.clone(),
             etag: item.etag.clone(),
+            revision: item.etag.clone(),
             uid: uid.to_owned(),
             identity: Identity::default(),
             owner: item.meeting.as_ref().map(|meeting| meeting.owner.clone()).unwrap_or_default(),
@@ -143,12 +150,14 @@ impl Stored {
 
     fn resource(&self) -> Option<Resource> {
         let event = self.event.as_ref()?;
-        let (owner, identity) = (self.owner.clone(), self.identity.clone());
+        let owner = self.owner.clone();
+        let identity = Identity { revision: Some(self.revision.clone()), ..self.identity.clone() };
         Some(Resource { etag: event.tag(), text: event.text(&self.uid), owner, identity })
     }
 
     /// Records a changed occurrence.
     fn set(&mut self, id: DateTime, occurrence: Item) {
+        self.revision = hashed(&format!("{}{}", self.revision, occurrence.etag));
         let Some(event) = &mut self.event else { return };
         if let Some(meeting) = &mut event.meeting
             && occurrence.fields.is_some()
@@ -284,6 +293,23 @@ impl<S: Service> Remote for Cloud<S> {
         Ok(event)
     }
 
+    fn interval(&self, token: Option<&str>) -> Duration {
+        self.service.interval(token)
+    }
+
+    fn is_unfinished(&self, here: &Object, there: &Object) -> bool {
+        let [Ok(mut ours), Ok(theirs)] = [here, there].map(|event| Event::of(event, &self.zone))
+        else {
+            return false;
+        };
+        ours.spell_as(&theirs);
+        let unwritten = self.occurrences_to_write(&theirs, &ours);
+        !Status::has_cancellation(here)
+            && !ours.changed.is_empty()
+            && unwritten.iter().all(|id| !theirs.changed.contains_key(id))
+            && self.difference(Some(&theirs.main), &ours.main).is_ok_and(|patch| patch.is_empty())
+    }
+
     fn align(&self, here: &Object, before: &mut Object, after: &mut Object) {
         let read = [here, &*before, &*after].map(|it| Event::of(it, &self.zone));
         if let [Ok(mut ours), Ok(old), Ok(new)] = read {
@@ -390,9 +416,11 @@ impl<S: Service> Cloud<S> {
             }
             (_, stored) => stored,
         };
-        let Some(Stored { id, event: Some(event), owner, identity, .. }) = stored else {
+        let Some(Stored { id, event: Some(event), owner, mut identity, revision, .. }) = stored
+        else {
             return Ok(Written::Absent);
         };
+        identity.revision = Some(revision);
         let imported = expected.map(|(text, _)| event_in(text)).transpose()?.unwrap_or_default();
         let (etag, text) = event.as_written(write.uid, write.etag.unwrap_or_default(), &imported);
         Ok(Written::There(id, Resource { etag, text, owner, identity }))
@@ -426,7 +454,7 @@ impl<S: Service> Cloud<S> {
         let creation = self.service.identify(&mut body, uid, previous, replaces);
         let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
         let mut stored = Stored::new(self.service.item(&made, None)?, uid);
-        stored.identity.creation = creation;
+        (stored.identity.creation, stored.identity.is_new) = (creation, true);
         self.write_occurrences(stored, wanted).await
     }
 
@@ -488,6 +516,10 @@ impl<S: Service> Cloud<S> {
             Some(unfinished) => Box::pin(self.update(unfinished, wanted)).await?,
             None => self.create(&old.uid, Some(&old.id), Some(&old.id), wanted).await?,
         };
+        // Graph ignores `If-Match` on DELETE, and the last read was several requests ago.
+        if self.service.get(&old.id).await??.is_some_and(|now| now.etag != old.etag) {
+            return Err(changed_there());
+        }
         api.delete(&old.id, Some(&old.etag)).await?;
         Ok(new)
     }
@@ -498,28 +530,53 @@ impl<S: Service> Cloud<S> {
         mut stored: Stored,
         wanted: &Event,
     ) -> Result<Stored, DeliveryError> {
-        let (api, mut there) =
-            (self.service.api(), stored.event.clone().ok_or_else(changed_there)?);
-        for id in self.occurrences_to_write(&there, wanted) {
-            let found = self.service.occurrence(&stored, id).await?;
-            let found = found.ok_or(CalendarError::MissingOccurrence(id))?;
-            let item = self.service.item(&found, Some(&there.main))?;
-            if item.fields != there.occurrence(id) {
-                return Err(changed_there());
-            }
-            let now = match wanted.occurrence(id) {
-                Some(wanted) => {
-                    let body = self.difference(item.fields.as_ref(), &wanted)?;
-                    let patched =
-                        self.patch((&item.id, &item.etag), item.fields.as_ref(), body).await?;
-                    self.service.item(&patched, Some(&there.main))?.fields
+        let mut there = stored.event.clone().ok_or_else(changed_there)?;
+        // Outlook refuses to move an occurrence past another one. So deletions go first, and a refused move is retried
+        // for as long as others succeed.
+        let mut queue = VecDeque::from_iter(self.occurrences_to_write(&there, wanted));
+        queue.make_contiguous().sort_by_key(|id| wanted.occurrence(*id).is_some());
+        let mut refusals = 0;
+        while let Some(id) = queue.pop_front() {
+            match self.write_occurrence(&stored, &mut there, wanted, id).await {
+                Ok(()) => refusals = 0,
+                Err(DeliveryError::Status { response, .. })
+                    if response.status == StatusCode::BAD_REQUEST && refusals < queue.len() =>
+                {
+                    refusals += 1;
+                    queue.push_back(id);
                 }
-                None => api.delete(&item.id, Some(&item.etag)).await.map(|()| None)?,
-            };
-            there.set(id, now);
+                Err(error) => return Err(error),
+            }
         }
         stored.event = Some(there);
         Ok(stored)
+    }
+
+    async fn write_occurrence(
+        &self,
+        stored: &Stored,
+        there: &mut Event,
+        wanted: &Event,
+        id: DateTime,
+    ) -> Result<(), DeliveryError> {
+        let api = self.service.api();
+        let found = self.service.occurrence(stored, id).await?;
+        let found = found.ok_or(CalendarError::MissingOccurrence(id))?;
+        let item = self.service.item(&found, Some(&there.main))?;
+        if item.fields != there.occurrence(id) {
+            return Err(changed_there());
+        }
+        let now = match wanted.occurrence(id) {
+            Some(wanted) => {
+                let body = self.difference(item.fields.as_ref(), &wanted)?;
+                let patched =
+                    self.patch((&item.id, &item.etag), item.fields.as_ref(), body).await?;
+                self.service.item(&patched, Some(&there.main))?.fields
+            }
+            None => api.delete(&item.id, Some(&item.etag)).await.map(|()| None)?,
+        };
+        there.set(id, now);
+        Ok(())
     }
 
     fn occurrences_to_write(&self, there: &Event, wanted: &Event) -> BTreeSet<DateTime> {

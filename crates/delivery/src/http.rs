@@ -127,7 +127,7 @@ impl Http {
     ) -> Self {
         let https =
             |tls| HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1();
-        let proxied = proxy::Connector::new(reach, proxy).map(|connector| {
+        let proxied = proxy::Connector::new(reach, proxy, timeout).map(|connector| {
             let client = client(https(tls.clone()).wrap_connector(connector.clone()));
             Box::new(Proxied { connector, client })
         });

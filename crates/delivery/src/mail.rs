@@ -54,6 +54,8 @@ pub(crate) const EXAMPLE: &str = "smtps://name:password@mail.example.org";
 
 /// The ports for submission (RFC 8314).
 const PORT: u16 = 587;
+/// A retry after the message was sent would duplicate it (RFC 5321, section 4.5.3.2.6).
+const DATA_TIMEOUT: Duration = Duration::from_secs(600);
 const TLS_PORT: u16 = 465;
 /// As many as servers take at once (RFC 5321, 4.5.3.1.8).
 const RECIPIENTS_MAX: usize = 100;
@@ -359,20 +361,24 @@ impl Mail {
     async fn send(&self, message: Vec<u8>, to: &[Mailbox]) -> Result<Refused, DeliveryError> {
         // The wait for a connection does not count toward the timeout.
         let _connection = self.connections.acquire().await.map_err(DeliveryError::transport)?;
-        self.within(async {
-            let mut server = self.connect().await?;
-            let refused = self.address(&mut server, to).await?;
-            if refused.len() == to.len() {
-                drop(server.quit().await);
-                return Ok(refused);
-            }
-            server.command(Data).await.map_err(DeliveryError::transport)?;
-            server.message(&message).await.map_err(DeliveryError::transport)?;
-            // It has it, whatever becomes of the connection.
-            drop(server.quit().await);
-            Ok(refused)
-        })
-        .await
+        let (mut server, refused) = self
+            .within(async {
+                let mut server = self.connect().await?;
+                let refused = self.address(&mut server, to).await?;
+                if refused.len() < to.len() {
+                    server.command(Data).await.map_err(DeliveryError::transport)?;
+                }
+                Ok((server, refused))
+            })
+            .await?;
+        if refused.len() < to.len() {
+            let sent = tokio::time::timeout(DATA_TIMEOUT, server.message(&message)).await;
+            let late = |_| MailError::Timeout { host: self.host.clone(), timeout: DATA_TIMEOUT };
+            sent.map_err(late)?.map_err(DeliveryError::transport)?;
+        }
+        // The server has the message, whatever becomes of the connection.
+        drop(tokio::time::timeout(self.timeout, server.quit()).await);
+        Ok(refused)
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, DeliveryError> {

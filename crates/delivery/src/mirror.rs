@@ -6,6 +6,7 @@ mod check;
 mod guard;
 mod identity;
 mod import;
+mod loops;
 mod preview;
 mod roles;
 mod room;
@@ -24,6 +25,7 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
+use self::loops::{Loops, Subject};
 use crate::envelope;
 use crate::error::DeliveryError;
 use crate::import::Obstacle;
@@ -49,6 +51,9 @@ pub(crate) struct Mirror {
     rereads: Mutex<BTreeSet<String>>,
     /// Meetings whose copies here do not follow a change in Fasti, each with its warning.
     unsent: Mutex<BTreeMap<String, &'static str>>,
+    loops: Mutex<Loops>,
+    /// Invitations to single occurrences, as the UID of the series and the href.
+    occurrences: Mutex<BTreeSet<(String, String)>>,
     /// Why it can't be read, or what of it.
     obstacle: Obstacle,
 }
@@ -78,8 +83,23 @@ struct Receipt {
     owner: CopyOwner,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     creation: Option<CreationId>,
+    /// See [`crate::remote::Identity::revision`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    revision: Option<String>,
+    /// `None` if the item was there first, or Fasti 0.2 wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    origin: Option<Origin>,
     #[serde(flatten)]
     trail: Trail,
+}
+
+/// How an event came into the calendar.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Origin {
+    /// Fasti wrote it.
+    Copy,
+    /// The original moved here, and replaced the copy.
+    Moved,
 }
 
 impl Receipt {
@@ -117,7 +137,9 @@ impl Receipt {
     }
 
     fn next_trail(&self) -> Trail {
-        self.trail.after(&self.text, self.etag.as_deref(), self.is_held())
+        let prints =
+            guard::fingerprints(&self.text, self.etag.as_deref(), self.revision.as_deref());
+        self.trail.after(prints, self.is_held())
     }
 
     fn encode(&self) -> Vec<u8> {
@@ -137,6 +159,8 @@ impl Mirror {
             conflict: Notify::new(),
             rereads: Mutex::default(),
             unsent: Mutex::default(),
+            loops: Mutex::default(),
+            occurrences: Mutex::default(),
             obstacle: Obstacle::default(),
         }
     }
@@ -183,7 +207,10 @@ impl Mirror {
         let _turn = self.turn.read().await;
         let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
         let Some((mut before, _)) = self.agreed(id, uid)? else {
-            return match is_cancelled || self.awaits_invitation(&delivery.event) {
+            return match is_cancelled
+                || self.awaits_invitation(&delivery.event)
+                || self.reread_occurrences(uid)
+            {
                 true if is_cancelled => Ok(confirmed(None)),
                 true => Ok(skipped(None)),
                 false => self.write(delivery, &written(delivery), None).await,
@@ -233,6 +260,8 @@ impl Mirror {
         before: Option<Receipt>,
     ) -> Result<Confirmation, DeliveryError> {
         let uid = &delivery.uid;
+        let subject = Subject::of(uid, Some(&delivery.event), before.is_some());
+        lock(&self.loops).check(subject, tokio::time::Instant::now())?;
         let result = self.write_on(uid, text, before.clone()).await;
         if self.is_read() || !matches!(result, Err(DeliveryError::Conflict(_))) {
             return result.map(confirmed);
@@ -283,7 +312,9 @@ impl Mirror {
                 self.set_known(&href, uid, Some(&there.etag));
                 let sent = (there.text != text).then(|| hashed(text));
                 let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
-                Some(Receipt { sent, trail, ..self.new_receipt(&href, there) })
+                let new = self.new_receipt(&href, there);
+                let origin = before.map_or(new.origin, |before| before.origin);
+                Some(Receipt { sent, trail, origin, ..new })
             }
             Written::Absent => before.map(Receipt::deleted),
         })
@@ -344,6 +375,8 @@ impl Mirror {
             text,
             sent: None,
             creation: identity.creation,
+            revision: identity.revision,
+            origin: identity.is_new.then_some(Origin::Copy),
             trail: Trail::default(),
         }
     }

@@ -38,13 +38,18 @@ type BoxError = Box<dyn Error + Send + Sync>;
 pub(crate) struct Connector {
     reach: Reach,
     proxy: Proxy,
+    /// The time that the proxy has to open a tunnel.
+    timeout: Duration,
 }
 
 impl Connector {
     /// `None` if there is no proxy.
-    pub(crate) fn new(reach: Reach, proxy: &Proxy) -> Option<Self> {
+    pub(crate) fn new(reach: Reach, proxy: &Proxy, request_timeout: Duration) -> Option<Self> {
+        // Leaves time for a direct attempt, or for an error that names the proxy.
+        let timeout =
+            if proxy.is_optional() { request_timeout / 3 } else { request_timeout * 9 / 10 };
         let is_set = proxy.server(Traffic::Encrypted).or(proxy.server(Traffic::Plain)).is_some();
-        is_set.then(|| Self { reach, proxy: proxy.clone() })
+        is_set.then(|| Self { reach, proxy: proxy.clone(), timeout })
     }
 
     /// The proxy for a URL, unless its host is bypassed.
@@ -84,9 +89,9 @@ impl Connector {
         let stream = if forwards {
             server.connect().await?
         } else if self.pins_addresses() {
-            tunnel_to_any(server, &addresses, port(&uri)).await?
+            tunnel_to_any(server, &addresses, port(&uri), self.timeout).await?
         } else {
-            server.tunnel(host(&uri), port(&uri)).await?
+            server.tunnel_within(host(&uri), port(&uri), self.timeout).await?
         };
         Ok(Stream { io: TokioIo::new(stream), forwards })
     }
@@ -126,10 +131,12 @@ async fn tunnel_to_any(
     server: &Server,
     addresses: &[IpAddr],
     port: u16,
+    timeout: Duration,
 ) -> Result<TcpStream, BoxError> {
+    let timeout = if addresses.len() > 1 { timeout / 2 } else { timeout };
     let mut last: BoxError = AddressError::Unchecked.into();
     for ip in addresses {
-        match server.tunnel(&ip.to_string(), port).await {
+        match server.tunnel_within(&ip.to_string(), port, timeout).await {
             Err(error)
                 if matches!(error.failure, Failure::Refused { .. } | Failure::Timeout(_)) =>
             {

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
@@ -35,6 +36,10 @@ pub(crate) const EVENTS_MAX: usize = 100_000;
 /// Longest text of an event that is read: what no entry can hold need not be understood.
 const TEXT_BYTES_MAX: usize = fasti_core::event::ICALENDAR_BYTES_MAX;
 const LOOK_EVERY_S_MAX: u64 = 3600;
+/// The default time between polls that fetch only changes.
+pub(crate) const INCREMENTAL_INTERVAL: Duration = Duration::from_secs(2);
+/// The default time between polls that list all events, and after an error.
+pub(crate) const LISTING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// An answer to come.
 pub(crate) type Asked<'a, T> = BoxFuture<'a, Result<T, DeliveryError>>;
@@ -105,6 +110,16 @@ pub(crate) trait Remote: Send + Sync {
         event_in(text)
     }
 
+    /// Whether a series is the event as it is here, except for occurrences that are yet to be written.
+    fn is_unfinished(&self, _here: &Object, _there: &Object) -> bool {
+        false
+    }
+
+    /// The default time between polls, given the token that the next one uses.
+    fn interval(&self, token: Option<&str>) -> Duration {
+        if token.is_some() { INCREMENTAL_INTERVAL } else { LISTING_INTERVAL }
+    }
+
     /// For servers that keep an event in a form of their own: makes the difference between two readings fit the event as it is here.
     fn align(&self, _here: &Object, _before: &mut Object, _after: &mut Object) {}
 }
@@ -166,6 +181,14 @@ pub(crate) struct Identity {
     pub(crate) created: Option<jiff::Timestamp>,
     /// Absent from items that users or Fasti 0.2 created.
     pub(crate) creation: Option<CreationId>,
+    /// Whether the write that returned it created it.
+    pub(crate) is_new: bool,
+    /// Changes with every edit, on a server whose [`Resource::etag`] is only a hash of the content.
+    pub(crate) revision: Option<String>,
+    /// Whether it must not be imported in this state, such as an unsent draft.
+    pub(crate) is_ignored: bool,
+    /// For an invitation to a single occurrence: the UID of its series.
+    pub(crate) series: Option<String>,
 }
 
 /// Identifies the request that created an item, as `TRANSACTION.NONCE`. A user's copy inherits it.
@@ -224,7 +247,7 @@ pub(crate) struct Options {
     #[serde(skip)]
     pub(crate) proxy: Proxy,
     /// How often to look what was changed there.
-    pub(crate) look_every_s: u64,
+    look_every_s: Option<u64>,
     /// The calendar of the network that events belong to which were made there.
     pub(crate) calendar: Option<String>,
     /// What the calendar is called there, if the URL names a CalDAV server and no more.
@@ -247,7 +270,7 @@ impl Default for Options {
             timeout_s: TIMEOUT_S,
             ca: None,
             proxy: Proxy::default(),
-            look_every_s: 10,
+            look_every_s: None,
             calendar: None,
             name: None,
             api: None,
@@ -265,7 +288,7 @@ impl Options {
         let mut options: Self = parse_options(target)?;
         options.direction = target.direction();
         options.refresh_tokens = refresh_tokens.clone();
-        if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
+        if options.look_every_s.is_some_and(|seconds| !(1..=LOOK_EVERY_S_MAX).contains(&seconds)) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));
         }
@@ -282,6 +305,11 @@ impl Options {
         Ok(options)
     }
 
+    /// The configured time between polls, or else a default.
+    pub(crate) fn interval_or(&self, default: Duration) -> Duration {
+        self.look_every_s.map_or(default, Duration::from_secs)
+    }
+
     /// The office's time zone, for events that have none: as it was given, or this machine's.
     pub(crate) fn zone(&self) -> Zone {
         let machine = TimeZone::system();
@@ -292,6 +320,7 @@ impl Options {
     pub(crate) fn shown(&self) -> Value {
         let mut shown = json!(self);
         shown["direction"] = json!(self.direction);
+        shown["look_every_s"] = json!(self.interval_or(INCREMENTAL_INTERVAL).as_secs());
         shown["zone"] = json!(self.zone().name());
         shown
     }

@@ -71,7 +71,7 @@ pub enum Failure {
         status: u16,
     },
     /// The proxy did not open the tunnel in time.
-    #[error("no tunnel to {0} within {seconds} s", seconds = TIMEOUT.as_secs())]
+    #[error("no tunnel to {0} within the timeout")]
     Timeout(String),
     /// The connection broke, or the server does not speak HTTP.
     #[error("no valid HTTP response: {0}")]
@@ -79,6 +79,9 @@ pub enum Failure {
     /// The target's host name cannot be sent in a request.
     #[error("{0:?} is not a valid host name")]
     InvalidHost(String),
+    /// The proxy offers only other authentication schemes than Basic.
+    #[error("it does not offer Basic authentication; Negotiate, NTLM and Digest are not supported")]
+    UnsupportedAuthentication,
 }
 
 impl Server {
@@ -104,7 +107,20 @@ impl Server {
     /// # Errors
     /// See [`Failure`].
     pub async fn tunnel(&self, host: &str, port: u16) -> Result<TcpStream, ProxyError> {
-        let deadline = tokio::time::Instant::now() + TIMEOUT;
+        self.tunnel_within(host, port, TIMEOUT).await
+    }
+
+    /// Like [`Self::tunnel`], with another timeout than five seconds.
+    ///
+    /// # Errors
+    /// See [`Failure`].
+    pub async fn tunnel_within(
+        &self,
+        host: &str,
+        port: u16,
+        timeout: Duration,
+    ) -> Result<TcpStream, ProxyError> {
+        let deadline = tokio::time::Instant::now() + timeout;
         let target = authority(host, port).map_err(|failure| self.error(failure))?;
         let mut stream = self.connect().await?;
         match tokio::time::timeout_at(deadline, self.request_tunnel(&mut stream, &target)).await {
@@ -129,7 +145,9 @@ impl Server {
         let authorization = authorization.unwrap_or_default();
         let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{authorization}\r\n");
         stream.write_all(request.as_bytes()).await.map_err(Failure::Response)?;
-        match read_status(stream).await.map_err(Failure::Response)? {
+        let (status, lacks_basic) = read_status(stream).await.map_err(Failure::Response)?;
+        match status {
+            407 if lacks_basic => Err(Failure::UnsupportedAuthentication),
             200..=299 => Ok(()),
             // Tinyproxy responds to a wrong password with 401.
             401 | 407 => Err(Failure::Authentication),
@@ -187,16 +205,32 @@ fn authority(host: &str, port: u16) -> Result<String, Failure> {
     Ok(format!("{host}:{port}"))
 }
 
+/// The final status, and whether the response has challenges but none for Basic authentication.
 /// Reads one byte at a time, because the bytes after the headers belong to the tunnel.
-async fn read_status(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<u16> {
+async fn read_status(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(u16, bool)> {
     let mut head = Vec::new();
-    while head.len() < HEAD_BYTES_MAX {
+    for _ in 0..HEAD_BYTES_MAX {
         head.push(stream.read_u8().await?);
         if head.ends_with(b"\n") {
             let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
             let mut response = httparse::Response::new(&mut headers);
             if response.parse(&head).map_err(io::Error::other)?.is_complete() {
-                return Ok(response.code.unwrap_or_default());
+                let status = response.code.unwrap_or_default();
+                // RFC 9110, section 15.2: interim responses may come first.
+                if status < 200 {
+                    head.clear();
+                    continue;
+                }
+                let challenges = response
+                    .headers
+                    .iter()
+                    .filter(|header| header.name.eq_ignore_ascii_case("proxy-authenticate"));
+                let mut schemes = challenges
+                    .flat_map(|header| header.value.split(|byte| *byte == b','))
+                    .peekable();
+                let is_basic =
+                    |scheme: &[u8]| scheme.trim_ascii().to_ascii_lowercase().starts_with(b"basic");
+                return Ok((status, schemes.peek().is_some() && !schemes.any(is_basic)));
             }
         }
     }
@@ -233,6 +267,23 @@ mod tests {
             "CONNECT example.com:443 HTTP/1.1\r\nHost: example.com:443\r\nProxy-Authorization: {BASIC}\r\n\r\n"
         );
         assert_eq!((request, rest.as_str()), (expected, "first"));
+    }
+
+    #[tokio::test]
+    async fn interim_responses_are_skipped() {
+        let (result, _, rest) =
+            exchange("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\nfirst").await;
+        assert!(result.is_ok() && rest == "first", "{result:?}");
+    }
+
+    #[tokio::test]
+    async fn the_password_is_blamed_only_if_basic_is_offered() {
+        for (schemes, expected) in
+            [("Negotiate", "does not offer Basic"), ("NTLM, Basic realm=x", "password")]
+        {
+            let response = format!("HTTP/1.1 407 No\r\nProxy-Authenticate: {schemes}\r\n\r\n");
+            assert!(exchange(&response).await.0.unwrap_err().to_string().contains(expected));
+        }
     }
 
     #[tokio::test]

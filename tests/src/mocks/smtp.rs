@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use super::lock;
 use crate::mail::invitation_in;
@@ -17,6 +18,7 @@ struct State {
     messages: Vec<(Vec<String>, Vec<u8>)>,
     /// Reply codes by recipient.
     refusals: BTreeMap<String, u16>,
+    delay: Duration,
     connections: usize,
     peak_connections: usize,
 }
@@ -88,6 +90,11 @@ impl SmtpSink {
         };
     }
 
+    /// Delays the acknowledgment of each stored message.
+    pub fn delay(&self, delay: Duration) {
+        lock(&self.state).delay = delay;
+    }
+
     /// The highest number of concurrent connections so far.
     pub fn peak_connections(&self) -> usize {
         lock(&self.state).peak_connections
@@ -135,6 +142,8 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
                 write!(message, "{}\r\n", line.strip_prefix('.').unwrap_or(&line))?;
             }
             lock(state).messages.push((std::mem::take(&mut recipients), message));
+            let delay = lock(state).delay;
+            std::thread::sleep(delay);
         }
         stream.write_all(b"250 OK\r\n")?;
     }

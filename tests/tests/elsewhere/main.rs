@@ -21,6 +21,7 @@ macro_rules! for_both_services {
 }
 
 mod cloud;
+mod conditions;
 mod duplicates;
 mod meeting_model;
 mod meetings;

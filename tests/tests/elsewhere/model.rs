@@ -68,6 +68,7 @@ struct Model {
 struct Modelled {
     seen: Seen,
     is_series: bool,
+    creator: usize,
     /// Who writes its title, its text and its time.
     writers: [usize; 3],
     /// Of this round, for whoever looks into a failure.
@@ -92,20 +93,25 @@ impl Model {
                 ..Seen::default()
             };
             let writers = [(); 3].map(|()| self.below(5));
-            self.events.insert(title, Modelled { seen, is_series, writers, edits: Vec::new() });
+            self.events.insert(
+                title,
+                Modelled { seen, is_series, creator: anybody, writers, edits: Vec::new() },
+            );
             return;
         }
         let (which, what) = (self.below(EVENTS), self.below(40));
         let (name, it) = self.events.iter_mut().nth(which).unwrap();
+        // One calendar's copy cannot delete another calendar's original.
+        let deleter = if anybody < 2 || it.creator < 2 { anybody } else { it.creator };
         let (side, edit) = match what {
             0..11 => (it.writers[0], Edit::Title(format!("{name} title {number}"))),
             11..22 => (it.writers[1], Edit::Description(format!("text {number}"))),
             22..30 => (anybody, Edit::Location(format!("place {number}"))),
             30..39 if it.is_series => {
-                (anybody, Edit::Skip(hour(1 + number as i64 % (COUNT - 1), 9)))
+                (deleter, Edit::Skip(hour(1 + number as i64 % (COUNT - 1), 9)))
             }
             30..39 => (it.writers[2], Edit::Move(hour(number as i64 % 601, (number % 23) as i8))),
-            _ => (anybody, Edit::Delete),
+            _ => (deleter, Edit::Delete),
         };
         let at = world.sides()[side];
         if !at.find(name).is_some_and(|id| at.edit(&id, &edit)) {

@@ -74,9 +74,10 @@ fn a_looping_delta_query_falls_back_to_the_list() {
         there.requests().unwrap().iter().filter(|request| request.ends_with(end)).count()
     };
     two_polls_pass(node, &there);
-    let fetches = count(&series);
+    let listed = || there.control(&Value::Null).unwrap()["listed"].take();
+    let (fetches, in_full) = (count(&series), listed());
     two_polls_pass(node, &there);
-    assert_eq!((count("/delta"), count(&series)), (2, fetches));
+    assert_eq!((count("/delta"), count(&series), listed()), (2, fetches, in_full));
 
     assert!(there.edit(&series, &Edit::Title("Daily".into())));
     assert!(there.edit(&there.find("Single").unwrap(), &Edit::Delete));

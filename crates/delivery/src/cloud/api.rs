@@ -1,5 +1,6 @@
 //! Requests to one calendar of a service, in JSON.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::Object;
@@ -17,6 +18,8 @@ use crate::target::TargetError;
 
 /// Microsoft takes no more for one mailbox.
 const AT_ONCE: usize = 4;
+const PAGE_SIZE_MAX: usize = 500;
+const PAGE_SIZE_MIN: usize = 20;
 
 pub(crate) struct Api {
     client: Client,
@@ -25,6 +28,9 @@ pub(crate) struct Api {
     /// The calendar's path, after that.
     calendar: String,
     prefer: Option<&'static str>,
+    /// The query of every change to an existing event.
+    pub(super) write_query: &'static [(&'static str, &'static str)],
+    page_size: AtomicUsize,
     places: Semaphore,
     throttle: Mutex<Throttle>,
 }
@@ -51,6 +57,8 @@ impl Api {
             origin,
             calendar,
             prefer,
+            write_query: &[],
+            page_size: AtomicUsize::new(PAGE_SIZE_MAX),
             places: Semaphore::new(AT_ONCE),
             throttle: Mutex::default(),
         })
@@ -65,6 +73,31 @@ impl Api {
     /// None if it is not there, or no more.
     pub(super) async fn get(&self, url: String) -> Result<Option<Value>, DeliveryError> {
         self.get_as(url, self.prefer).await
+    }
+
+    pub(super) fn page_size(&self) -> usize {
+        self.page_size.load(Ordering::Relaxed)
+    }
+
+    /// Like [`Self::get`], for a page of a list. If it is too slow or too large, later lists get smaller pages.
+    pub(super) async fn get_page(&self, url: String) -> Result<Option<Value>, DeliveryError> {
+        let size = self.page_size();
+        let prefer = self.prefer.map(|prefer| format!("{prefer}, odata.maxpagesize={size}"));
+        self.get_as(url, prefer.as_deref()).await.inspect_err(|error| {
+            let is_too_much = match error {
+                DeliveryError::Status { response, .. } => {
+                    response.status == StatusCode::GATEWAY_TIMEOUT
+                }
+                other => matches!(
+                    other,
+                    DeliveryError::Timeout(_)
+                        | DeliveryError::Calendar(CalendarError::IncompleteJson)
+                ),
+            };
+            if is_too_much {
+                self.page_size.store((size / 5).max(PAGE_SIZE_MIN), Ordering::Relaxed);
+            }
+        })
     }
 
     /// Like [`Self::get`], with another `Prefer` header.
@@ -86,7 +119,7 @@ impl Api {
         etag: &str,
         body: Object,
     ) -> Result<Value, DeliveryError> {
-        self.write(Method::PATCH, self.url(&path_of(id), &[]), Some(etag), body).await
+        self.write(Method::PATCH, self.url(&path_of(id), self.write_query), Some(etag), body).await
     }
 
     pub(super) async fn write(
@@ -101,7 +134,13 @@ impl Api {
 
     pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), DeliveryError> {
         let answer = self
-            .send(Method::DELETE, self.url(&path_of(id), &[]), etag, self.prefer, String::new())
+            .send(
+                Method::DELETE,
+                self.url(&path_of(id), self.write_query),
+                etag,
+                self.prefer,
+                String::new(),
+            )
             .await?;
         match answer.status {
             StatusCode::NO_CONTENT | StatusCode::NOT_FOUND | StatusCode::GONE => Ok(()),

@@ -1,5 +1,8 @@
-//! Google Calendar, by its API v3. Our uid is an event's `iCalUID`, and what changed is asked for by sync tokens. Nobody is sent
-//! mail, as we never ask for that.
+//! Google Calendar, by its API v3. Our uid is an event's `iCalUID`, and what changed is asked for by sync tokens.
+//! Google updates its own users' copies, and is asked to mail the other guests.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use fasti_calendar::{Object, Zone, ical};
 use fasti_core::outbox::Direction;
@@ -15,7 +18,9 @@ use super::{Item, Service, Stored, outlook_uid};
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
-use crate::remote::{ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, CreationId, Options, event_in};
+use crate::remote::{
+    ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, CreationId, INCREMENTAL_INTERVAL, Options, event_in,
+};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "google://office@example.org";
@@ -25,6 +30,12 @@ const LINES: [&str; 3] = ["RRULE", "RDATE", "EXDATE"];
 /// Changed occurrences of one series that are read: no entry holds more.
 const EXCEPTIONS_MAX: usize = 5000;
 
+/// Google allows an account 600 requests a minute, and one account may serve all calendars. Polls use at most half.
+const POLL_SPACING: Duration = Duration::from_millis(200);
+
+/// The number of Google calendars in this process.
+static CALENDARS: AtomicU32 = AtomicU32::new(0);
+
 pub(crate) struct Google {
     api: Api,
     /// The calendar's ID, which is its address in invitations.
@@ -32,6 +43,12 @@ pub(crate) struct Google {
     direction: Direction,
     /// For events that name none.
     zone: Zone,
+}
+
+impl Drop for Google {
+    fn drop(&mut self) {
+        CALENDARS.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Service for Google {
@@ -43,6 +60,10 @@ impl Service for Google {
 
     fn address(&self) -> &str {
         &self.address
+    }
+
+    fn interval(&self, _: Option<&str>) -> Duration {
+        INCREMENTAL_INTERVAL.max(POLL_SPACING * CALENDARS.load(Ordering::Relaxed))
     }
 
     async fn test(&self) -> Result<String, DeliveryError> {
@@ -108,7 +129,9 @@ impl Service for Google {
 
     fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["etag"]).to_owned());
-        let meeting = self.meeting(said);
+        let meeting = self
+            .meeting(said)
+            .map(|meeting| meeting.hiding_guests(said["guestsCanSeeOtherGuests"] == false));
         if said["status"] == "cancelled" {
             return Ok(Item { id, etag, fields: None, meeting });
         }
@@ -203,8 +226,10 @@ impl Google {
             id.ok_or_else(|| TargetError::url(format!("expected a calendar ID, as in {EXAMPLE}")))?;
         let id = percent_decode_str(id).decode_utf8_lossy();
         let path = format!("calendar/v3/calendars/{}", escaped(&id));
-        let api = Api::new("https://www.googleapis.com", path, None, options, reach)?;
+        let mut api = Api::new("https://www.googleapis.com", path, None, options, reach)?;
         let address = options.address.clone().unwrap_or_else(|| id.to_lowercase());
+        api.write_query = &[("sendUpdates", "externalOnly")];
+        CALENDARS.fetch_add(1, Ordering::Relaxed);
         Ok(Self { api, address, direction: options.direction, zone: options.zone() })
     }
 
@@ -265,10 +290,11 @@ impl Google {
         query: &[(&str, &str)],
         mut take: impl FnMut(&Value) -> Result<(), DeliveryError>,
     ) -> Result<Option<Value>, DeliveryError> {
-        let first = self.api.url("/events", &[query, &[("maxResults", "500")]].concat());
+        let size = self.api.page_size().to_string();
+        let first = self.api.url("/events", &[query, &[("maxResults", &size)]].concat());
         let mut url = first.clone();
         for _ in 0..ANSWERS_MAX {
-            let Some(page) = self.api.get(url).await? else { return Ok(None) };
+            let Some(page) = self.api.get_page(url).await? else { return Ok(None) };
             list(&page["items"]).iter().try_for_each(&mut take)?;
             let Some(next) = page["nextPageToken"].as_str() else { return Ok(Some(page)) };
             url = format!("{first}&pageToken={}", escaped(next));
@@ -279,6 +305,8 @@ impl Google {
     fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, EventError> {
         let uid = text(&main["iCalUID"]);
         let mut stored = Stored::new(self.item(main, None)?, uid);
+        stored.identity.is_ignored =
+            matches!(text(&main["eventType"]), "birthday" | "workingLocation");
         if outlook_uid::is_global_id(uid) {
             stored.identity.uids = vec![uid.to_owned(), outlook_uid::legacy(uid)];
         }

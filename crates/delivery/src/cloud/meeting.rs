@@ -62,6 +62,14 @@ impl Meeting {
         Self { owner, organizer, attendees, sequence: None, responses: BTreeMap::new() }
     }
 
+    /// If the organizer hides the guest list, keeps only the rooms and the calendar's owner.
+    pub(super) fn hiding_guests(mut self, is_hidden: bool) -> Self {
+        let own = self.owner.invitee();
+        self.attendees
+            .retain(|attendee| !is_hidden || attendee.is_room || own == Some(&attendee.address));
+        self
+    }
+
     /// Records the owner's response in the copy of one occurrence.
     pub(super) fn note_occurrence(&mut self, id: DateTime, occurrence: Option<&Self>) {
         if let Some((series, one)) = self.own().zip(occurrence.and_then(Self::own))

@@ -1,10 +1,11 @@
 //! A calendar of Microsoft 365, by Graph v1.0. Our uid is in an extended property: `iCalUId` is Exchange's to make, and
 //! `transactionId` is unique only briefly. What changed is asked for by a delta query, which covers a window of time and leaves
 //! extended properties out: so it only says what to fetch, and once a day all events are listed. If the delta query repeats
-//! its pages, every poll of that day lists all events instead.
+//! its pages, every poll of that day lists the IDs and ETags of all events instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 use fasti_calendar::{Object, Zone};
 use jiff::civil::{Date, DateTime};
@@ -20,7 +21,10 @@ use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::oauth::Credentials;
 use crate::reach::Reach;
-use crate::remote::{ANSWERS_MAX, Changes, CreationId, Identity, Options, hashed};
+use crate::remote::{
+    ANSWER_BYTES_MAX, ANSWERS_MAX, Changes, CreationId, INCREMENTAL_INTERVAL, Identity,
+    LISTING_INTERVAL, Options, hashed,
+};
 use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "microsoft://room1@example.org";
@@ -33,11 +37,11 @@ const REPLACES: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name Fasti
 const CREATION: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCreation";
 const PROPERTIES: &str = "singleValueExtendedProperties";
 /// Times come in UTC, as no zone is asked for.
-const PREFER: &str =
-    "IdType=\"ImmutableId\", outlook.body-content-type=\"text\", odata.maxpagesize=500";
+const PREFER: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"text\"";
 const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"html\"";
 const FIELDS: &str = "subject,body,location,start,end,isAllDay,isCancelled,showAs,sensitivity,recurrence,type,\
-                      originalStartTimeZone,occurrenceId,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting";
+                      originalStartTimeZone,occurrenceId,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting,\
+                      isDraft,hideAttendees";
 /// Days before and after today in which changes are heard of at once. Each occurrence in them is a line of the day's first list.
 const WINDOW: (i32, i32) = (31, 731);
 /// Stands for the link in a token while the delta query is unusable. The hash of the last list follows.
@@ -64,6 +68,15 @@ impl Service for Microsoft {
 
     fn address(&self) -> &str {
         &self.address
+    }
+
+    /// Graph allows 10,000 requests per mailbox in ten minutes. Incremental polls use 300.
+    fn interval(&self, token: Option<&str>) -> Duration {
+        if token.is_none_or(|token| token.contains(LISTING)) {
+            LISTING_INTERVAL
+        } else {
+            INCREMENTAL_INTERVAL
+        }
     }
 
     async fn test(&self) -> Result<String, DeliveryError> {
@@ -105,9 +118,7 @@ impl Service for Microsoft {
 
     async fn get(&self, id: &str) -> Result<Result<Option<Stored>, EventError>, DeliveryError> {
         let select = format!("{FIELDS},createdDateTime,exceptionOccurrences,cancelledOccurrences");
-        let expand = format!(
-            "exceptionOccurrences,{PROPERTIES}($filter=id eq '{UID}' or id eq '{REPLACES}' or id eq '{CREATION}')"
-        );
+        let expand = format!("exceptionOccurrences,{}", own_properties());
         let url = self.api.url(&path_of(id), &[("$select", &select), ("$expand", &expand)]);
         // A meeting that its organizer has called off can't be made to take place.
         let Some(found) = self.api.get(url).await?.filter(|it| it["isCancelled"] != true) else {
@@ -130,7 +141,7 @@ impl Service for Microsoft {
         for filter in [ours, format!("iCalUId eq '{global_id}'")] {
             let url =
                 self.api.url("/events", &[("$filter", &filter), ("$select", "id,createdDateTime")]);
-            let page = self.api.get(url).await?.ok_or_else(no_calendar)?;
+            let page = self.api.get_page(url).await?.ok_or_else(no_calendar)?;
             items.extend(
                 list(&page["value"])
                     .iter()
@@ -162,7 +173,8 @@ impl Service for Microsoft {
 
     fn item(&self, said: &Value, series: Option<&Fields>) -> Result<Item, EventError> {
         let (id, etag) = (text(&said["id"]).to_owned(), text(&said["@odata.etag"]).to_owned());
-        let meeting = self.meeting(said);
+        let meeting =
+            self.meeting(said).map(|meeting| meeting.hiding_guests(said["hideAttendees"] == true));
         if said["isCancelled"] == true {
             return Ok(Item { id, etag, fields: None, meeting });
         }
@@ -307,28 +319,56 @@ impl Microsoft {
     async fn list_all(&self) -> Result<(Changes, BTreeMap<String, String>), DeliveryError> {
         let (mut changes, mut etags) =
             (Changes { whole: true, ..Changes::default() }, BTreeMap::new());
+        let mut bytes = 0;
         let note = |item: &Value| {
             etags.insert(text(&item["id"]).to_owned(), text(&item["@odata.etag"]).to_owned());
-            self.note(&mut changes, item)
+            self.note(&mut changes, item)?;
+            if item["type"] == "singleInstance"
+                && bytes < ANSWER_BYTES_MAX
+                && let Some(resource) = self.stored(item).ok().and_then(|stored| stored.resource())
+            {
+                bytes += resource.text.len();
+                changes.listed.insert(text(&item["id"]).to_owned(), resource);
+            }
+            Ok(())
         };
-        let all = self.api.url("/events", &[("$select", FIELDS), ("$top", "500")]);
+        let (select, size) =
+            (format!("{FIELDS},createdDateTime"), self.api.page_size().to_string());
+        let all = self.api.url(
+            "/events",
+            &[("$select", &select), ("$expand", &own_properties()), ("$top", &size)],
+        );
         self.each(all, note).await?.ok_or_else(no_calendar)?;
         Ok((changes, etags))
     }
 
     /// Compares the list with the previous one, so that unchanged series are not fetched on every poll.
     async fn changes_by_list(&self, today: Date, previous: &str) -> Result<Changes, DeliveryError> {
-        let (mut changes, etags) = self.list_all().await?;
+        let last_list = || self.last_list.lock().unwrap_or_else(PoisonError::into_inner);
+        let (last_hash, before) = last_list().clone();
+        let (mut changes, mut etags) = (Changes::default(), BTreeMap::new());
+        if previous.is_empty() || last_hash != previous {
+            tracing::warn!(
+                "Outlook's list of changes repeats its pages, so each poll lists all event IDs today"
+            );
+            (changes, etags) = self.list_all().await?;
+        } else {
+            let note = |item: &Value| {
+                let [id, etag] = ["id", "@odata.etag"].map(|name| text(&item[name]).to_owned());
+                if before.get(&id) != Some(&etag) {
+                    changes.note(id.clone(), Some(String::new()))?;
+                }
+                etags.insert(id, etag);
+                Ok(())
+            };
+            let size = (2 * self.api.page_size()).to_string();
+            let ids = self.api.url("/events", &[("$select", "id"), ("$top", &size)]);
+            self.each(ids, note).await?.ok_or_else(no_calendar)?;
+            changes.deleted.extend(before.into_keys().filter(|id| !etags.contains_key(id)));
+        }
         let hash = hashed(&json!(etags).to_string());
         changes.token = Some(format!("{today}{LISTING}{hash}"));
-        let mut last_list = self.last_list.lock().unwrap_or_else(PoisonError::into_inner);
-        let (last_hash, before) = &*last_list;
-        if !previous.is_empty() && last_hash == previous {
-            changes.whole = false;
-            changes.changed.retain(|id, _| before.get(id) != etags.get(id));
-            changes.deleted.extend(before.keys().filter(|id| !etags.contains_key(*id)).cloned());
-        }
-        *last_list = (hash, etags);
+        *last_list() = (hash, etags);
         Ok(changes)
     }
 
@@ -364,7 +404,7 @@ impl Microsoft {
     ) -> Result<Option<Value>, DeliveryError> {
         let mut pages = BTreeSet::new();
         for _ in 0..ANSWERS_MAX {
-            let Some(page) = self.api.get(url).await? else { return Ok(None) };
+            let Some(page) = self.api.get_page(url).await? else { return Ok(None) };
             list(&page["value"]).iter().try_for_each(&mut take)?;
             let Some(next) = page["@odata.nextLink"].as_str() else { return Ok(Some(page)) };
             // The links of a looping delta query differ, so only the contents show the loop.
@@ -404,11 +444,16 @@ impl Microsoft {
                 replaces: property(REPLACES).map(str::to_owned),
                 created: created(said),
                 creation: property(CREATION).map(|id| CreationId(id.to_owned())),
+                ..Identity::default()
             },
             None => {
                 Identity { uids: vec![outlook_uid::legacy(global_id), own], ..Identity::default() }
             }
         };
+        // This also marks unsent changes to a meeting, so it is not a deletion.
+        stored.identity.is_ignored = said["isDraft"] == true;
+        stored.identity.series =
+            outlook_uid::series(global_id).filter(|_| said["isOrganizer"] == false);
         let Some(series) = stored.event.as_ref().map(|event| event.main.clone()) else {
             return Ok(stored);
         };
@@ -437,6 +482,11 @@ fn unknown_zone(event: &Value) -> Option<&str> {
         [&event["recurrence"]["range"]["recurrenceTimeZone"], &event["originalStartTimeZone"]];
     let name = names.into_iter().map(text).find(|name| !name.is_empty()).unwrap_or_default();
     zone(name).is_none().then_some(name)
+}
+
+/// The `$expand` option for Fasti's extended properties.
+fn own_properties() -> String {
+    format!("{PROPERTIES}($filter=id eq '{UID}' or id eq '{REPLACES}' or id eq '{CREATION}')")
 }
 
 fn created(item: &Value) -> Option<Timestamp> {

@@ -22,6 +22,12 @@ pub(super) fn of(global_id: &str) -> String {
     unwrapped(global_id).unwrap_or_else(|| fitted(global_id, UID_BYTES_MAX))
 }
 
+/// The UID of the series, if the ID names one of its occurrences.
+pub(super) fn series(global_id: &str) -> Option<String> {
+    let (date, rest) = global_id.strip_prefix(CLASS)?.split_at_checked(NO_DATE.len())?;
+    (date != NO_DATE).then(|| of(&format!("{CLASS}{NO_DATE}{rest}")))
+}
+
 /// The UID that Fasti 0.1 gave the event.
 pub(super) fn legacy(global_id: &str) -> String {
     fitted(global_id, UID_BYTES_MAX - LEGACY_SUFFIX.len()) + LEGACY_SUFFIX

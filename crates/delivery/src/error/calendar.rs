@@ -56,6 +56,10 @@ pub enum CalendarError {
         "a deleted occurrence of a meeting with guests cannot be restored in this calendar; create a separate event"
     )]
     DeletedOccurrence,
+    #[error(
+        "this event keeps coming back changed or duplicated, so Fasti has stopped writing it for an hour; check for another program that syncs this calendar"
+    )]
+    Loop,
 }
 
 /// A followed iCalendar feed cannot be imported.

@@ -64,9 +64,9 @@ pub(super) struct Deletion {
 }
 
 impl Trail {
-    /// The trail of the version that replaces this text and ETag.
-    pub(super) fn after(&self, text: &str, etag: Option<&str>, was_held: bool) -> Self {
-        let (mut versions, newest) = (self.versions.clone(), fingerprints(text, etag));
+    /// The trail of the version that replaces the one with these [`fingerprints`].
+    pub(super) fn after(&self, newest: Vec<String>, was_held: bool) -> Self {
+        let mut versions = self.versions.clone();
         versions.retain(|version| !newest.contains(version));
         versions.extend(newest);
         versions.drain(..versions.len().saturating_sub(FINGERPRINTS_MAX));
@@ -75,7 +75,7 @@ impl Trail {
 
     /// Whether the server had this version before.
     pub(super) fn contains(&self, found: &Resource) -> bool {
-        fingerprints(&found.text, Some(&found.etag))
+        fingerprints(&found.text, Some(&found.etag), found.identity.revision.as_deref())
             .iter()
             .any(|print| self.versions.contains(print))
     }
@@ -150,7 +150,11 @@ pub(super) fn now() -> i64 {
 
 /// Identifies a version by its ETag, and by its content and time stamps. Either may change in a
 /// restore. The raw text is no use, because servers reformat what they store.
-fn fingerprints(text: &str, etag: Option<&str>) -> Vec<String> {
+/// A `revision` replaces both, because such a server's text has no time stamps.
+pub(super) fn fingerprints(text: &str, etag: Option<&str>, revision: Option<&str>) -> Vec<String> {
+    if let Some(revision) = revision {
+        return vec![hashed(revision)[..FINGERPRINT_LENGTH].to_owned()];
+    }
     let content = event_in(text).ok().map(|mut event| {
         event.retain(|name, _| name != ical::KEPT && name != "prodId");
         let mut event = Value::Object(event);

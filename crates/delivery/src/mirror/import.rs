@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_calendar::Object;
+use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit, Version};
 use fasti_core::domain::{Status, is_external_meeting};
 use fasti_core::outbox::{Direction, Subscription, all_agreed};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::remove_room_labels;
+use fasti_core::scheduling::{ONLY_A_COPY, remove_room_labels};
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -19,11 +19,12 @@ use tokio::time::Instant;
 
 use super::guard::{self, Burst, Deletion};
 use super::identity::Claim;
-use super::{KnownResource, Mirror, Receipt, check, lock, roles, room};
+use super::loops::Subject;
+use super::{KnownResource, Mirror, Origin, Receipt, check, lock, roles, room};
 use crate::Report;
 use crate::error::{DeliveryError, ImportError, Retry};
 use crate::import::{Refusal, import};
-use crate::remote::{Changes, Fetched, Resource, is_same};
+use crate::remote::{Changes, Fetched, LISTING_INTERVAL, Resource, is_same};
 
 /// Resources that are asked for at a time, and taken over in one step of the core.
 pub(super) const FETCHED_MAX: usize = 100;
@@ -108,11 +109,17 @@ impl Importer {
     }
 
     pub(crate) async fn run(mut self) {
-        let every = Duration::from_secs(self.mirror.options.look_every_s);
         loop {
-            let (pause, problem) = match self.poll().await {
+            let result = self.poll().await;
+            let default = if result.is_ok() {
+                self.mirror.remote.interval(self.token.as_deref())
+            } else {
+                LISTING_INTERVAL
+            };
+            let every = self.mirror.options.interval_or(default);
+            let (pause, problem) = match result {
                 Ok(()) if self.pending.is_empty() => (every, self.refusals()),
-                Ok(()) if self.is_waiting => (self.quiet(), self.refusals()),
+                Ok(()) if self.is_waiting => (self.quiet().min(every), self.refusals()),
                 Ok(()) => (RETRY_PAUSE, self.refusals()),
                 Err(error) => {
                     let pause = match error.retry() {
@@ -132,7 +139,7 @@ impl Importer {
     }
 
     fn quiet(&self) -> Duration {
-        (Duration::from_secs(self.mirror.options.look_every_s) / 2).min(QUIET_MAX)
+        (self.mirror.options.interval_or(LISTING_INTERVAL) / 2).min(QUIET_MAX)
     }
 
     /// See [`crate::Deliverer::resolve_held`].
@@ -472,8 +479,23 @@ impl Importer {
         href: &str,
         found: Resource,
     ) -> Result<Option<(Resource, Object, Claim)>, DeliveryError> {
+        if found.identity.is_ignored {
+            return Ok(None);
+        }
         let mut event = self.identified(href, &found)?;
         let uid = uid_of(&event).to_owned();
+        // A room's invitation must stay an event, so that it books the room.
+        if let Some(series) =
+            found.identity.series.as_ref().filter(|_| self.subscription.filter.room.is_none())
+        {
+            lock(&self.mirror.occurrences).insert((series.clone(), href.to_owned()));
+            if !self.is_canceled_here(series)? {
+                if self.is_canceled_here(&uid)? {
+                    return Ok(None);
+                }
+                Status::cancel(&mut event);
+            }
+        }
         let claim = self.mirror.claim(&uid, href, &found).await?;
         match &claim {
             Claim::Original | Claim::Supersedes => {}
@@ -629,6 +651,18 @@ impl Importer {
         {
             return Ok(false);
         }
+        let has_arrived = !mirror.remote.takes_invitations()
+            && found.identity.if_copied.is_none()
+            && agreed.as_ref().is_some_and(|(last, _)| last.href != href);
+        let origin = match &agreed {
+            _ if has_arrived => Some(Origin::Moved),
+            Some((last, _)) => last.origin,
+            None => {
+                let identity = &found.identity;
+                let is_ours = identity.if_copied.as_ref().is_some_and(|own| *own != uid);
+                (is_ours && identity.replaces.is_none()).then_some(Origin::Copy)
+            }
+        };
         // Duplicates have no common version: the remaining one may be outdated rather than edited.
         let agreed = agreed.filter(|(last, _)| {
             let is_duplicate = moved_from.is_some()
@@ -636,11 +670,11 @@ impl Importer {
                 && found.identity.creation != last.creation
                 && found.identity.replaces != moved_from;
             // Nor does a private event that moved here have one with its placeholder.
-            let replaces_placeholder = moved_from.is_some()
+            let replaces_placeholder = (has_arrived || moved_from.is_some())
                 && self.event_in(&last.text).is_ok_and(|last| roles::is_placeholder(&last));
             !(is_duplicate || replaces_placeholder) || is_same(&last.text, &found.text)
         });
-        let mut receipt = mirror.new_receipt(&href, found);
+        let mut receipt = Receipt { origin, ..mirror.new_receipt(&href, found) };
         let is_held = self.holding.contains(&href);
         match &agreed {
             // Only the ETag advances, so that a delivery can overwrite the older version.
@@ -662,15 +696,21 @@ impl Importer {
             // Another calendar has organized the meeting since that version, so this copy replaces it as a whole.
             before.insert("fasti:external".into(), json!(true));
             before.shift_remove("replyTo");
-        } else if let Some((before, _)) = &mut before
-            && !is_held
+        } else if !is_held
             && receipt.owner.invitee().is_none()
             && let Ok(Some(mut here)) = Reader::office(&*mirror.disk).event_in(&uid, Version::Effective)
             // The organizer's copy replaces such a meeting as a whole.
             && !(receipt.owner == CopyOwner::Organizer && is_external_meeting(&here.event))
         {
             remove_room_labels(&mut here.event);
-            mirror.remote.align(&here.event, before, &mut event);
+            if let Some((before, _)) = &mut before {
+                mirror.remote.align(&here.event, before, &mut event);
+            } else if receipt.owner == CopyOwner::Shared
+                && mirror.remote.is_unfinished(&here.event, &event)
+            {
+                // An interrupted write is not a user's edit. The next delivery completes it.
+                event = ical::as_read(&here.event);
+            }
         }
         let is_taken = self.import(&uid, Some(event), before, receipt).await?;
         if let (true, Some(old)) = (is_taken, moved_from) {
@@ -708,9 +748,18 @@ impl Importer {
         &self,
         uid: &str,
         event: Option<Object>,
-        before: Option<(Object, Vec<EntryHash>)>,
+        mut before: Option<(Object, Vec<EntryHash>)>,
         mut receipt: Receipt,
     ) -> Result<bool, Refusal> {
+        lock(&self.mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
+        if let Some((before, _)) = &mut before {
+            let here = Reader::office(&*self.mirror.disk)
+                .event(uid)
+                .map_err(|error| Refusal::Temporary(error.into()))?;
+            if here.is_some_and(|here| self.mirror.has_only_a_copy(&receipt, &here.event)) {
+                before.insert(ONLY_A_COPY.into(), json!(true));
+            }
+        }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {
             // A room's calendar needs the event again if it books the room again.

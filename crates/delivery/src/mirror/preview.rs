@@ -108,6 +108,8 @@ impl Mirror {
                 resources.insert(href, Ok(resource));
             }
             for (href, resource) in resources {
+                let resource =
+                    resource.map(|found| found.filter(|found| !found.identity.is_ignored));
                 let Some(resource) = resource.transpose() else { continue };
                 if let Err(error) = resource.and_then(|found| self.identify(&mut all, &href, found))
                 {

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
+use fasti_core::address;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
 use serde_json::Value;
 
-use super::{Mirror, Receipt, lock, written};
+use super::{Mirror, Origin, Receipt, lock, written};
 use crate::error::DeliveryError;
 use crate::remote::event_in;
 
@@ -39,6 +40,26 @@ impl Mirror {
         is_invited_elsewhere(event) && Participant::all(event).iter().any(is_owner)
     }
 
+    /// Whether the calendar has invitations to single occurrences of a series. Those that were imported before the series
+    /// are now duplicates, so they are read again.
+    pub(super) fn reread_occurrences(&self, uid: &str) -> bool {
+        let all = lock(&self.occurrences);
+        let hrefs = all.iter().filter(|(series, _)| series == uid).map(|(_, href)| href);
+        lock(&self.rereads).extend(hrefs.clone().cloned());
+        hrefs.count() > 0
+    }
+
+    /// Whether the item is neither the event's original nor in its organizer's calendar.
+    pub(super) fn has_only_a_copy(&self, receipt: &Receipt, here: &Object) -> bool {
+        let organizer =
+            here.get("replyTo").and_then(|uris| uris["imip"].as_str()).map(address::in_uri);
+        let is_organized_in_fasti =
+            here.contains_key("participants") && !is_invited_elsewhere(here);
+        receipt.owner == CopyOwner::Shared
+            && (receipt.origin == Some(Origin::Copy) || is_organized_in_fasti)
+            && organizer.is_none_or(|organizer| Some(&*organizer) != self.remote.address())
+    }
+
     /// Whether a missing copy went to another calendar. Only its owner can move an event.
     pub(super) async fn has_moved(&self, receipt: &Receipt) -> Result<bool, DeliveryError> {
         Ok(receipt.owner.invitee().is_none() && self.remote.has_moved(&receipt.href).await?)
@@ -60,10 +81,10 @@ impl Mirror {
         must_wait
     }
 
-    /// Whether the delivery would replace a private meeting's details with "Busy" for all its guests.
+    /// Whether the delivery would replace a private original's details with "Busy".
     /// A new organizer's subscription may not be entitled to the details.
     pub(super) fn would_erase_details(receipt: &Receipt, delivery: &Delivery) -> bool {
-        receipt.owner == CopyOwner::Organizer
+        (receipt.owner == CopyOwner::Organizer || receipt.origin == Some(Origin::Moved))
             && is_placeholder(&delivery.event)
             && event_in(&receipt.text)
                 .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy))
