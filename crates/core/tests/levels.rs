@@ -47,6 +47,7 @@ fn two_admins() -> (World, [OfficeId; 3]) {
 #[test]
 fn activation_waits_for_outdated_and_silent_members() {
     let (mut world, ids) = World::of(3);
+    install(&mut world, ids[0], 2);
     install(&mut world, ids[1], 1);
     let entries = world.status(ids[0]).entries;
     let offices = vec!["Office 2".into(), "Office 3".into()];
@@ -87,7 +88,7 @@ fn lower_and_unsupported_levels_are_refused() {
 fn an_office_admitted_after_activation_is_not_outdated() {
     let (mut world, founder) = World::new();
     world.join(founder, 2, "Before");
-    world.ask(founder, FORCE).unwrap();
+    world.ask(founder, ActivateLevel { level: Level::NEWEST, force: true }).unwrap();
     world.join(founder, 3, "After");
     assert_eq!(waiting(&mut world, founder), ["Before"]);
 }

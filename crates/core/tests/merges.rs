@@ -1,6 +1,8 @@
 //! Concurrent edits either both survive, or give one conflict whose choices are whole schedules.
 #![allow(clippy::unwrap_used)]
 
+mod newer;
+
 use fasti_core::command::{
     ActivateLevel, AgendaQuery, Approve, AsOf, Condition, ConflictKind, ConflictView, Resolve,
     Restore, Split,

@@ -496,7 +496,7 @@ pub struct InitArgs {
     /// This office's name
     #[arg(long, value_name = "NAME")]
     pub office: String,
-    /// The network's feature level; use 1 if offices that run Fasti 0.1 must join
+    /// The network's feature level; use 1 if offices that run Fasti 0.1 must join, or 2 for Fasti 0.2
     #[arg(long, default_value_t = Level::NEWEST.0, value_parser = level_parser())]
     pub level: u16,
 }

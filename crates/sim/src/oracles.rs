@@ -15,6 +15,7 @@ pub(crate) mod readers;
 pub(crate) mod receipts;
 pub(crate) mod roles;
 pub(crate) mod views;
+mod winners;
 pub(crate) mod witness;
 
 use std::any::Any;
@@ -56,6 +57,8 @@ pub enum Invariant {
     ErasedIsGone,
     /// 11: reports show the receipts, confirmations and sign-offs that happened, and never lose them.
     EvidenceIsTrueAndLasts,
+    /// 12: of concurrent values the newest shows, and no policy ends before it starts.
+    NewerEditWins,
     /// Honest offices never see an alarm, a rejected entry or a fork.
     HonestRunsAreQuiet,
 }
@@ -74,6 +77,7 @@ impl std::fmt::Display for Invariant {
             Self::ReadersMissNothing => "invariant 9 (readers miss nothing)",
             Self::ErasedIsGone => "invariant 10 (what is erased is gone)",
             Self::EvidenceIsTrueAndLasts => "invariant 11 (evidence is true and lasts)",
+            Self::NewerEditWins => "invariant 12 (the newer edit wins)",
             Self::HonestRunsAreQuiet => "honest runs raise no alarm",
         })
     }

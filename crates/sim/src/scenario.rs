@@ -130,6 +130,8 @@ pub struct Clients {
     pub publish_only: bool,
     /// Only change the titles of ordinary events, to measure traffic.
     pub titles_only: bool,
+    /// Publications move a first or last day alone, so that concurrent ones can be out of order.
+    pub crosses_days: bool,
     /// Mean interval of bookings, and of changes of what can be booked, over all offices, in milliseconds.
     pub book_every_ms: u64,
     /// How many resources are in use at a time ...
@@ -153,6 +155,7 @@ impl Default for Clients {
             edits_max: 0,
             publish_only: false,
             titles_only: false,
+            crosses_days: false,
             book_every_ms: 0,
             resources: 3,
             hours: 4,
@@ -230,6 +233,8 @@ pub struct Faults {
     pub removals_max: u64,
     /// Admins activate the newest feature level right before they remove a member or are removed.
     pub activates: bool,
+    /// An admin activates the newest feature level after this many edits. Zero means never.
+    pub activate_after_edits: u64,
     /// An admin changes an office's role or name, in milliseconds. Needs level 2 and removals.
     pub edit_member_every_ms: u64,
     /// An office goes on under a new key.
@@ -259,6 +264,7 @@ impl Default for Faults {
             remove_every_seconds: 0,
             removals_max: 3,
             activates: false,
+            activate_after_edits: 0,
             edit_member_every_ms: 0,
             rotate_every_seconds: 0,
             liars: 0,

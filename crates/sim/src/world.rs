@@ -191,6 +191,8 @@ pub struct Stats {
     pub rotated: u64,
     /// Successful requests to activate a feature level.
     pub activations: u64,
+    /// Checked fields whose concurrent values were written below level 3, at mixed levels, and at level 3.
+    pub winners_checked: [u64; 3],
     /// Successful requests to change an office's role or name.
     pub member_edits: u64,
     /// The most entries that one office rejected because their authors lacked a role.

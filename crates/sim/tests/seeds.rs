@@ -74,6 +74,7 @@ scenarios! {
     liars: 12,
     lossy: 6,
     members: 40,
+    newer: 20,
     partitions: 8,
     receipts: 10,
     replicas: 10,

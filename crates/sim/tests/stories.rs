@@ -200,6 +200,17 @@ fn the_levels_scenario_activates_a_level() {
 }
 
 #[test]
+fn the_newer_scenario_has_conflicts_at_old_mixed_and_new_levels() {
+    let mut found = [false; 3];
+    let completes = |seed| {
+        let counts = live(include_str!("../scenarios/newer.toml"), seed).stats.winners_checked;
+        found = std::array::from_fn(|at| found[at] || counts[at] > 0);
+        found == [true; 3]
+    };
+    assert!((2..10).any(completes), "{found:?}");
+}
+
+#[test]
 fn the_receipts_scenario_signs_off_and_checks_reports() {
     let stats = live(include_str!("../scenarios/receipts.toml"), 2).stats;
     assert!(stats.signed_off > 0 && stats.receipts_checked > 100, "{stats:?}");

@@ -4,8 +4,8 @@
 //! ([`Document::edit`]). Automerge trusts its input: crafted changes that hash right panic it or corrupt what it
 //! saves. So no bytes of a peer's reach it.
 //!
-//! An edit's operations have numbers that its entry states, and an actor that is half of the entry's hash. So which value
-//! shows, and which values an edit replaces, is Automerge's own rule, and follows from the entries alone. What has been
+//! An edit's operations have numbers that its entry states, and an actor that is half of the entry's hash. So the order
+//! of values, and which of them an edit replaces, is Automerge's own rule, and follows from the entries alone. What has been
 //! replaced can be forgotten at any time ([`Document::begin_anew`]): what remains keeps its names.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,7 +40,7 @@ pub(crate) fn author(hash: &EntryHash) -> Author {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Written {
     pub(crate) leaf: Leaf,
-    /// The operation's number, which with its author decides which value shows: the highest.
+    /// The operation's number, which with its author is the value's ID.
     pub(crate) counter: u64,
     pub(crate) by: Author,
 }
@@ -119,7 +119,7 @@ impl Document {
         Some(doc.save_with_options(SaveOptions { deflate: false, ..SaveOptions::default() }))
     }
 
-    /// The values of a field that nobody has overwritten: ascending, the last one shows.
+    /// The values of a field that nobody has overwritten: ascending by ID.
     pub(crate) fn values(&self, path: &str) -> Vec<Written> {
         let doc = match &self.content {
             Content::New => return Vec::new(),
@@ -140,7 +140,7 @@ impl Document {
         items.map(|item| item.key.into_owned()).collect()
     }
 
-    /// The winning values by path, and the result of [`Document::contested`].
+    /// The values with the highest IDs by path, and the result of [`Document::contested`].
     pub(crate) fn fields(&self) -> (BTreeMap<String, Written>, BTreeSet<String>) {
         let mut contested = BTreeSet::new();
         let fields = match &self.content {

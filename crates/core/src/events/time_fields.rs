@@ -25,6 +25,10 @@ pub(crate) const OPEN_END: [&str; 2] =
 /// The time of one occurrence.
 pub(crate) const OF_OCCURRENCE: [&str; 5] = [START, DUE, DURATION, TIME_ZONE, ALL_DAY];
 
+/// The parts of a path before and after the UID of a split series' continuation.
+pub(crate) const RELATIONS: &str = "relatedTo/";
+const NEXT: &str = "/relation/next";
+
 /// The path of a field in an override, or in the event itself for an empty recurrence ID.
 pub(crate) fn path(recurrence_id: &str, name: &str) -> String {
     if recurrence_id.is_empty() { name.to_owned() } else { overrides::prefix(recurrence_id) + name }
@@ -41,4 +45,9 @@ pub(crate) fn is_exception(path: &str) -> bool {
         && overrides::field_of(path).is_none_or(|name| {
             OF_OCCURRENCE.contains(&name) || name == EXCLUDED || name == fasti_calendar::ADDED
         })
+}
+
+/// Whether a field links a series to its continuation.
+pub(crate) fn is_split_link(path: &str) -> bool {
+    path.starts_with(RELATIONS) && path.ends_with(NEXT) && path.matches('/').count() == 3
 }

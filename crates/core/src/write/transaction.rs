@@ -191,11 +191,18 @@ impl<'a> Transaction<'a> {
 
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
-        let Parts { uid, shared, private, personal, branch, effect } = edit.into_parts();
+        let Parts { uid, mut shared, private, personal, branch, effect } = edit.into_parts();
         // Only this can fail, so it comes first: a refused edit must not cost the private details.
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
         } else {
+            if branch.is_none() {
+                self.calendars.documents_mut().complete_schedule(
+                    self.log.graph(),
+                    &uid,
+                    &mut shared,
+                );
+            }
             self.append_edit(&uid, shared, branch)?
         };
         self.note_people(&uid, &effect, private.as_ref());

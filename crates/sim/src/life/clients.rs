@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 
 use fasti_core::collection::Place;
 use fasti_core::command::{
-    Cancel, Condition, ConflictKind, ConflictView, ConflictsQuery, Discard, EditCalendar, Event,
-    Patch, Put, Resolve, Save, Written,
+    ActivateLevel, Cancel, Condition, ConflictKind, ConflictView, ConflictsQuery, Discard,
+    EditCalendar, Event, Patch, Put, Resolve, Save, Written,
 };
+use fasti_core::level::Level;
 use fasti_core::policy::{PolicyEvent, PolicyKind};
 use fasti_core::{Answer, Command, Reply, RequestId};
 use serde_json::{Value, json};
@@ -38,6 +39,13 @@ impl Life {
         }
         self.world
             .some_time(self.world.scenario.clients.edit_every_ms * MILLISECOND, Happening::Edit);
+        if (1..=self.clients.edits).contains(&self.world.scenario.faults.activate_after_edits)
+            && self.world.stats.activations == 0
+            && let Some(admin) = self.world.some_admin()
+        {
+            let request = ActivateLevel { level: Level::NEWEST, force: true };
+            self.request(admin, Asked::Activate, request.into())?;
+        }
         let at = self.world.rng.below(self.world.offices.len() as u64) as usize;
         if self.world.offices[at].core.is_none() {
             return Ok(());
@@ -197,6 +205,11 @@ impl Life {
         }
         if self.world.rng.chance(0.3) {
             payload["note"] = json!({ "level": self.world.rng.below(5) });
+        }
+        if self.world.scenario.clients.crosses_days && kind != PolicyKind::Start {
+            let name = if kind == PolicyKind::End { "end_date" } else { "start_date" };
+            let day = day(5 + self.world.rng.below(4), 0);
+            payload = json!({ "policy_id": payload["policy_id"], name: day });
         }
         let payload = payload.as_object().cloned().unwrap_or_default();
         PolicyEvent::new(kind, payload)

@@ -46,6 +46,7 @@ impl Oracles {
         self.check_roles(world, at, &status)?;
         self.check_believed(world, at, &status)?;
         self.check_told(world, at, &view)?;
+        super::winners::check(world, at, &status, &view.events)?;
         let small = world.offices.len() <= 64;
         let keep = if small { text.clone() } else { String::new() };
         let (other, seen, before) = self.shown.entry(status.frontier).or_insert((at, hash, keep));

@@ -95,6 +95,11 @@ impl Oracles {
             {
                 Ok(())
             }
+            CommandError::Invalid { path, .. }
+                if path == "end_date" && world.scenario.clients.crosses_days =>
+            {
+                Ok(())
+            }
             CommandError::UnknownEvent(_)
             | CommandError::UnknownConflict(_)
             | CommandError::UnknownPolicy(_)

@@ -2,30 +2,42 @@
 //! entries about it that count, whatever the order in which they come: taking them one by one is the same as folding them
 //! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
 
+pub(crate) mod edits;
+mod newest;
 mod past;
 mod reconcile;
 #[cfg(test)]
 mod tests;
+pub(crate) mod times;
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::base::disk::{Pages, Table};
 use crate::base::ids::NetworkId;
 use crate::base::level::Level;
-use crate::events::document::{Author, Broken, Document, Edit, Written, author, written_by};
+use crate::events::document::{Author, Broken, Document, Edit, Written, author};
+use crate::events::event::FieldEdits;
+use crate::events::time_fields::START;
 use crate::replication::log::entry::About;
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::log::row::Verdict;
 use crate::replication::statement::{EventEdit, Statement};
 
+use self::edits::Edits;
+use self::newest::Newest;
 use self::past::{Noted, Past};
-use self::reconcile::{Merged, RemovedGuest, Source, Texts};
+use self::reconcile::{Merged, RemovedGuest, Rules, Source, Texts};
+use self::times::ScheduleWrites;
 
 /// Events that are kept at hand after a step, as what was edited just now is often edited again.
 const OPEN_MAX: usize = 64;
+
+/// In [`Table::Meta`], followed by an [`About`]: present while [`Open::may_clash`] is true.
+const MAY_CLASH: &[u8] = b"concurrent schedule/";
 
 /// An event's row in [`Table::Events`], by its [`About`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -57,6 +69,12 @@ struct Open {
     known: BTreeMap<Author, Index>,
     /// A cache, because merging a text reads the history.
     texts: RefCell<Texts>,
+    /// A cache until the next edit.
+    newest: OnceCell<Newest>,
+    /// Whether the schedule has concurrent edits that may conflict. Otherwise merging it needs no history.
+    may_clash: bool,
+    /// The stored value of `may_clash`.
+    stored_may_clash: bool,
     changed: Option<Changed>,
     /// The row is to be stored, though the event is what it was.
     is_noted: bool,
@@ -108,9 +126,8 @@ impl Documents {
         self.activations.insert(at, level);
     }
 
-    /// Whether an entry was written under the merge rules of level 2.
-    pub(crate) fn is_level_2(&self, graph: &Graph, at: Index) -> bool {
-        reconcile::is_level_2(graph, &self.activations, at)
+    pub(crate) fn rules<'a>(&'a self, graph: &'a Graph) -> Rules<'a> {
+        Rules { graph, activations: &self.activations }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -256,8 +273,7 @@ impl Documents {
         self.open.insert(about, open);
     }
 
-    /// What an event's fields would be if only what `read` gives counted: found by the rule that a value stands until an edit
-    /// over it says something of its field. That is quicker than a document, where it is only looked at once.
+    /// The fields that the edits which `read` returns merge to. `None` if it returns none.
     pub(crate) fn fields_of(
         &self,
         graph: &Graph,
@@ -274,60 +290,47 @@ impl Documents {
         uid: &str,
         read: impl Fn(Index) -> Option<EventEdit>,
     ) -> Option<(BTreeMap<String, Written>, BTreeSet<String>)> {
-        let mut verdict: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
-        let mut is_there = false;
-        let about = self.about(uid);
-        let past = self.peek(&about, |row| row.past.all(&self.pages, &about));
-        for Noted { at, counter, .. } in past.iter().copied() {
-            let Some(edit) = read(at) else { continue };
-            is_there = true;
-            let node = graph.node(at);
-            let by = author(&node.hash);
-            let mut written = written_by(&Edit { by, counter, fields: &edit.fields });
-            for (path, _) in edit.fields {
-                let new = written.remove(&path);
-                let values = verdict.entry(path).or_default();
-                values.retain(|it| !graph.is_ancestor(it.0, &node.parents));
-                values.extend(new.map(|new| (at, new)));
-            }
+        let edits = Edits { read: Rc::new(read), ..self.edits(graph, uid) };
+        let mut merged = edits.merge()?;
+        let mut disputed = std::mem::take(&mut merged.disputed);
+        if edits.rules.ranks_by_time() {
+            let newest = Newest::find(&merged, || edits);
+            disputed.extend((!newest.is_empty()).then(|| START.to_owned()));
+            newest.apply(&mut merged.fields);
         }
-        let values = |path: &str| {
-            let values = verdict.get(path).into_iter().flatten();
-            let mut values: Vec<Written> = values.map(|(_, value)| value.clone()).collect();
-            values.sort_by_key(|value| (value.counter, value.by));
-            values
-        };
-        let mut merged = Merged::default();
-        for (path, live) in &verdict {
-            merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
-            merged.contested.extend((live.len() > 1).then(|| path.clone()));
-        }
-        let entries = &|| past.iter().map(|noted| noted.at).collect();
-        let activations = &self.activations;
-        Source { graph, activations, entries, read: &read, values: &values }
-            .reconcile(&mut merged, &mut Texts::new());
-        merged
-            .contested
-            .retain(|path| values(path).windows(2).any(|pair| pair[0].leaf != pair[1].leaf));
-        is_there.then_some((merged.fields, merged.contested))
+        Some((merged.fields, disputed))
     }
 
-    /// An event's current fields under all merge rules.
+    /// `None` below level 3. `merged` is the result of [`Self::merged`], if the caller has it.
+    fn newest<'a>(
+        &self,
+        graph: &Graph,
+        open: &'a Open,
+        merged: Option<&Merged>,
+    ) -> Option<&'a Newest> {
+        let find = |merged: &Merged| Newest::find(merged, || self.edits(graph, &open.uid));
+        let compute = || merged.map_or_else(|| find(&self.merged(graph, open)), find);
+        self.rules(graph).ranks_by_time().then(|| open.newest.get_or_init(compute))
+    }
+
+    /// An event's current fields under all merge rules except [`Newest`].
     fn merged(&self, graph: &Graph, open: &Open) -> Merged {
         let Ok(document) = &open.document else { return Merged::default() };
-        let (fields, contested) = document.fields();
-        let mut merged = Merged { fields, contested, removed_guests: Vec::new() };
+        let (rules, (mut fields, contested)) = (self.rules(graph), document.fields());
+        let values = |path: &str| rules.ranked(document.values(path));
+        if rules.ranks_by_time() {
+            fields.extend(
+                contested.iter().filter_map(|path| Some((path.clone(), values(path).pop()?))),
+            );
+        }
+        let mut merged =
+            Merged { fields, contested, may_clash: open.may_clash, ..Merged::default() };
         let entries = || {
             let past = open.row.past.all(&self.pages, &self.about(&open.uid));
             past.into_iter().map(|noted| noted.at).collect()
         };
-        let source = Source {
-            graph,
-            activations: &self.activations,
-            entries: &entries,
-            read: &|at| edit_of(graph, at),
-            values: &|path| document.values(path),
-        };
+        let source =
+            Source { rules, entries: &entries, read: &|at| edit_of(graph, at), values: &values };
         source.reconcile(&mut merged, &mut open.texts.borrow_mut());
         merged
     }
@@ -343,7 +346,8 @@ impl Documents {
     /// The values of a field that nobody has overwritten: ascending, the last one shows.
     pub(crate) fn values(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
         self.look(graph, uid, |open| {
-            open.document.as_ref().map(|it| it.values(path)).unwrap_or_default()
+            let values = open.document.as_ref().map(|document| document.values(path));
+            self.rules(graph).ranked(values.unwrap_or_default())
         })
     }
 
@@ -351,8 +355,41 @@ impl Documents {
     pub(crate) fn fields(&self, graph: &Graph, uid: &str) -> Option<BTreeMap<String, Written>> {
         self.look(graph, uid, |open| {
             open.row.created?;
-            Some(self.merged(graph, open).fields)
+            let mut merged = self.merged(graph, open);
+            if let Some(newest) = self.newest(graph, open, Some(&merged)) {
+                newest.apply(&mut merged.fields);
+            }
+            Some(merged.fields)
         })
+    }
+
+    /// The accepted edits.
+    pub(crate) fn edits<'a>(&'a self, graph: &'a Graph, uid: &str) -> Edits<'a> {
+        let entries = self.past(&self.about(uid));
+        Edits { rules: self.rules(graph), entries, read: Rc::new(move |at| edit_of(graph, at)) }
+    }
+
+    /// The latest writes to the schedule. Reads the whole history.
+    pub(crate) fn schedule<'a>(&'a self, graph: &'a Graph, uid: &str) -> ScheduleWrites<'a> {
+        let merged = self.look(graph, uid, |open| self.merged(graph, open));
+        ScheduleWrites::new(self.edits(graph, uid), merged)
+    }
+
+    /// Whether the newest edit's schedule shows in place of the merged one.
+    pub(crate) fn hides_schedule(&self, graph: &Graph, uid: &str) -> bool {
+        self.look(graph, uid, |open| {
+            self.newest(graph, open, None).is_some_and(|newest| !newest.is_empty())
+        })
+    }
+
+    /// See [`Newest::complete`]. Opens the event, which is about to be edited.
+    pub(crate) fn complete_schedule(&mut self, graph: &Graph, uid: &str, edits: &mut FieldEdits) {
+        self.open(graph, uid);
+        self.look(graph, uid, |open| {
+            if let Some(newest) = self.newest(graph, open, None) {
+                newest.complete(edits);
+            }
+        });
     }
 
     /// The paths of fields that have several values, which no merge rule combines.
@@ -421,6 +458,11 @@ impl Documents {
                 Err(broken) => open.row.broken = Some(broken.to_string()),
             }
             self.pages.put_as(Table::Events, &about.0, &open.row);
+            match (std::mem::replace(&mut open.stored_may_clash, open.may_clash), open.may_clash) {
+                (false, true) => self.pages.put(Table::Meta, &may_clash_key(about), Vec::new()),
+                (true, false) => self.pages.remove(Table::Meta, &may_clash_key(about)),
+                _ => {}
+            }
             all.push((open.uid.clone(), changed));
         }
         // In an order that people can follow.
@@ -453,6 +495,9 @@ impl Open {
             document: Ok(Document::new()),
             known: BTreeMap::new(),
             texts: RefCell::default(),
+            newest: OnceCell::new(),
+            may_clash: false,
+            stored_may_clash: false,
             changed: None,
             is_noted: false,
         }
@@ -461,6 +506,9 @@ impl Open {
     /// As its row has it, with what was left for later.
     fn new(uid: &str, row: Row, pages: &Pages, graph: &Graph, about: &About) -> Self {
         let mut open = Self::empty(uid, row);
+        open.may_clash =
+            open.row.folded > 1 && pages.read(Table::Meta, &may_clash_key(about)).is_some();
+        open.stored_may_clash = open.may_clash;
         open.document = match &open.row.broken {
             Some(why) => Err(Broken::Panicked(why.clone())),
             None if open.row.document.is_empty() => Ok(made(graph, &open.row)),
@@ -513,6 +561,9 @@ impl Open {
             self.document = Err(broken);
         }
         self.known.insert(by, at);
+        self.may_clash &= self.newest.take().is_none_or(|newest| newest.has_clash);
+        self.may_clash |= self.row.latest.len() > 1
+            && edit.fields.iter().any(|(path, _)| times::is_relevant(path));
         let changed = self.changed.get_or_insert_default();
         changed.paths.extend(edit.fields.iter().map(|(path, _)| path.clone()));
         changed.by.push(at);
@@ -535,6 +586,10 @@ pub(crate) fn edit_of(graph: &Graph, at: Index) -> Option<EventEdit> {
         Statement::Edit(edit) => Some(edit),
         _ => None,
     }
+}
+
+fn may_clash_key(about: &About) -> Vec<u8> {
+    [MAY_CLASH, &about.0].concat()
 }
 
 /// An event that one edit made, if there is one.

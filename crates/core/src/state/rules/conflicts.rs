@@ -7,7 +7,6 @@ mod listing;
 pub(crate) mod moved;
 pub(crate) mod schedules;
 pub(crate) mod splits;
-mod times;
 mod writes;
 
 pub(crate) use self::listing::{is_open, open, slice};
@@ -25,7 +24,7 @@ use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
-use crate::state::calendars::documents::{Changed, edit_of};
+use crate::state::calendars::documents::{Changed, edit_of, times};
 
 /// The decision that discards an orphaned override.
 pub(crate) const DROP: &str = "drop";
@@ -105,7 +104,7 @@ pub(crate) fn detect(
     marks.extend(schedule_marks(log, calendars, uid, changed, event, &known));
     marks.extend(guest_marks(log, calendars, uid, changed, &known));
     let may_be_split = changed.is_concurrent
-        && documents.paths(graph, uid).iter().any(|path| splits::is_link(path));
+        && documents.paths(graph, uid).iter().any(|path| time_fields::is_split_link(path));
     if may_be_split || known.contains(&Mark::Split) {
         marks.push((Mark::Split, splits::is_open(log, calendars, uid)));
     }
@@ -174,10 +173,11 @@ fn schedule_marks(
             |path: &&str| calendars.documents().values(log.graph(), uid, path).len() > 1;
         known.iter().any(|mark| matches!(mark, Mark::Field(path) if times::is_relevant(path)))
             || is_policy && DERIVED.iter().any(has_values)
+            || calendars.documents().hides_schedule(log.graph(), uid)
     };
     let mut found = Vec::new();
     if !own.is_empty() || is_edited && (changed.is_concurrent || has_rivals()) {
-        found = times::ScheduleWrites::read(log, calendars, uid).marks();
+        found = calendars.documents().schedule(log.graph(), uid).marks();
     }
     if event.is_some_and(|event| !event.is_canceled() && days::disagree(uid, event.object())) {
         found.push(Mark::Time(String::new()));

@@ -1,20 +1,25 @@
-//! The merge rules of feature level 2, which apply on top of the field-by-field merge.
+//! The order of concurrent values, and the merge rules of feature level 2, which apply on top of the field-by-field merge.
 //!
 //! They read only the live values and the accepted edits, and store nothing. The result is
 //! therefore the same in any order of arrival, and for past states.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::level::Level;
-use crate::events::document::{self, Written};
-use crate::events::event::{self, Leaf};
+use crate::events::document::{self, Author, Written};
+use crate::events::event::{self, Flat, Leaf};
 use crate::events::privacy::Privacy;
 use crate::events::text;
 use crate::events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
-use crate::policy::days;
+use crate::policy::{days, parse_day};
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::statement::EventEdit;
 
+/// The level from which the newer of two concurrent edits wins.
+const NEWER_WINS: Level = Level(3);
+/// The limit on the versions that one conflict offers.
+const SIDES_MAX: usize = 8;
 /// The limit on the texts that are merged in one event.
 const TEXTS_MAX: usize = 8;
 /// The limit on the participants without an address that are examined in one event.
@@ -25,16 +30,21 @@ const PARTICIPANTS: &str = "participants/";
 pub(super) type Texts = BTreeMap<String, Option<String>>;
 
 /// An event's merged state.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Merged {
     /// The winning values.
     pub(super) fields: BTreeMap<String, Written>,
     /// The fields with several live values that no rule combines.
     pub(super) contested: BTreeSet<String>,
+    /// Those among them whose values differ. Set only for past states.
+    pub(super) disputed: BTreeSet<String>,
     pub(super) removed_guests: Vec<RemovedGuest>,
+    /// False only if no concurrent edits of the schedule conflict.
+    pub(super) may_clash: bool,
 }
 
 /// A participant that one edit removed while concurrent edits changed it.
+#[derive(Clone)]
 pub(crate) struct RemovedGuest {
     /// `participants/ID`.
     pub(crate) path: String,
@@ -45,8 +55,7 @@ pub(crate) struct RemovedGuest {
 
 /// The accepted edits of one event, or some of them.
 pub(super) struct Source<'a> {
-    pub(super) graph: &'a Graph,
-    pub(super) activations: &'a BTreeMap<Index, Level>,
+    pub(super) rules: Rules<'a>,
     /// All entries about the event, ancestors first.
     pub(super) entries: &'a dyn Fn() -> Vec<Index>,
     pub(super) read: &'a dyn Fn(Index) -> Option<EventEdit>,
@@ -54,15 +63,69 @@ pub(super) struct Source<'a> {
     pub(super) values: &'a dyn Fn(&str) -> Vec<Written>,
 }
 
-/// Whether an entry was written under the merge rules of level 2.
-pub(super) fn is_level_2(graph: &Graph, activations: &BTreeMap<Index, Level>, at: Index) -> bool {
-    activations.iter().any(|(by, level)| *level >= Level(2) && graph.is_ancestor(*by, &[at]))
+/// The merge rules of each edit, which depend on the activations among its ancestors.
+#[derive(Clone, Copy)]
+pub(crate) struct Rules<'a> {
+    pub(super) graph: &'a Graph,
+    pub(super) activations: &'a BTreeMap<Index, Level>,
+}
+
+impl Rules<'_> {
+    /// Whether an entry was written at level 2 or above.
+    pub(crate) fn is_level_2(self, at: Index) -> bool {
+        self.has_level(at, Level(2))
+    }
+
+    /// Orders concurrent edits by time and ID. `None` below level 3.
+    pub(crate) fn rank(self, at: Index) -> Option<(i64, u32, Author)> {
+        self.has_level(at, NEWER_WINS).then(|| {
+            let node = self.graph.node(at);
+            (node.time, node.counter, document::author(&node.hash))
+        })
+    }
+
+    /// Sorts the live values of a field, so that the winner is last.
+    pub(crate) fn ranked(self, mut values: Vec<Written>) -> Vec<Written> {
+        values.sort_by_cached_key(|value| {
+            let entry = self.ranks_by_time().then(|| self.graph.index_by_prefix(&value.by));
+            let time = entry.flatten().and_then(|at| self.rank(at)).map_or(0, |(time, ..)| time);
+            (time, value.counter, value.by)
+        });
+        values
+    }
+
+    /// The edits that none of the others descends from, newest first. Those below level 3 follow, sorted by hash.
+    pub(crate) fn heads(self, edits: impl IntoIterator<Item = Index>) -> Vec<Index> {
+        let mut heads = Vec::new();
+        for at in BTreeSet::from_iter(edits).into_iter().rev() {
+            if !self.graph.is_ancestor(at, &heads) {
+                heads.push(at);
+            }
+        }
+        heads.sort_by_cached_key(|at| (Reverse(self.rank(*at)), self.graph.node(*at).hash));
+        heads.truncate(SIDES_MAX);
+        heads
+    }
+
+    /// Whether any edit can be of level 3.
+    pub(super) fn ranks_by_time(self) -> bool {
+        self.activations.values().any(|level| *level >= NEWER_WINS)
+    }
+
+    pub(super) fn are_concurrent(self, a: Index, b: Index) -> bool {
+        !self.graph.is_ancestor(a, &[b]) && !self.graph.is_ancestor(b, &[a])
+    }
+
+    fn has_level(self, at: Index, least: Level) -> bool {
+        let mut activations = self.activations.iter();
+        activations.any(|(by, level)| *level >= least && self.graph.is_ancestor(*by, &[at]))
+    }
 }
 
 impl Source<'_> {
     /// `texts` caches results, each of which is valid until its field is edited.
     pub(super) fn reconcile(&self, merged: &mut Merged, texts: &mut Texts) {
-        if self.activations.is_empty() {
+        if self.rules.activations.is_empty() {
             return;
         }
         let paths = merged.contested.iter().filter(|path| text::is_mergeable(path));
@@ -84,13 +147,13 @@ impl Source<'_> {
     fn merge_text(&self, path: &str) -> Option<String> {
         let values = (self.values)(path);
         let writers = self.writers(&values);
-        if values.len() > text::SIDES_MAX || !writers.iter().all(|at| self.is_level_2(*at)) {
+        if values.len() > text::SIDES_MAX || !writers.iter().all(|at| self.rules.is_level_2(*at)) {
             return None;
         }
         let sides = values.iter().map(|value| Some((value.by, value.leaf.as_str()?)));
         let sides: Vec<text::Version<'_>> = sides.collect::<Option<_>>()?;
         let (at, base) = self.base(path, &writers)?;
-        let author = document::author(&self.graph.node(at).hash);
+        let author = document::author(&self.rules.graph.node(at).hash);
         text::merge((author, base.as_str()?), &sides)
     }
 
@@ -98,10 +161,11 @@ impl Source<'_> {
     fn base(&self, path: &str, writers: &[Index]) -> Option<(Index, Leaf)> {
         let mut base: Option<(Index, Leaf)> = None;
         for at in (self.entries)().into_iter().rev() {
-            if base.as_ref().is_some_and(|(base, _)| self.graph.is_ancestor(at, &[*base])) {
+            if base.as_ref().is_some_and(|(base, _)| self.rules.graph.is_ancestor(at, &[*base])) {
                 continue;
             }
-            let knowing = writers.iter().filter(|by| self.graph.is_ancestor(at, &[**by])).count();
+            let knowing =
+                writers.iter().filter(|by| self.rules.graph.is_ancestor(at, &[**by])).count();
             let edit = if knowing > 1 { (self.read)(at) } else { None };
             let mut fields = edit.into_iter().flat_map(|edit| edit.fields);
             if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
@@ -121,7 +185,7 @@ impl Source<'_> {
             return;
         }
         let values = (self.values)(SEQUENCE);
-        if self.writers(&values).iter().all(|at| self.is_level_2(*at))
+        if self.writers(&values).iter().all(|at| self.rules.is_level_2(*at))
             && let Some(highest) =
                 values.iter().filter_map(|value| value.leaf.to_json().as_i64()).max()
         {
@@ -148,9 +212,9 @@ impl Source<'_> {
         let values = (self.values)(path);
         let writers = self.writers(&values);
         let is_unknown = |day: &Written| {
-            self.graph.index_by_prefix(&day.by).is_some_and(|day| {
-                self.is_level_2(day)
-                    && writers.iter().any(|by| !self.graph.is_ancestor(day, &[*by]))
+            self.rules.graph.index_by_prefix(&day.by).is_some_and(|day| {
+                self.rules.is_level_2(day)
+                    && writers.iter().any(|by| !self.rules.graph.is_ancestor(day, &[*by]))
             })
         };
         if !days.any(is_unknown) {
@@ -175,10 +239,8 @@ impl Source<'_> {
             let inside = inside.take_while(|(path, _)| path.starts_with(&prefix));
             let writers: BTreeSet<Index> =
                 inside.clone().flat_map(|(path, _)| self.writers(&(self.values)(path))).collect();
-            let is_concurrent = |at: &Index| {
-                let precedes = |a: Index, b: Index| self.graph.is_ancestor(a, &[b]);
-                writers.iter().all(|by| !precedes(*by, *at) && !precedes(*at, *by))
-            };
+            let is_concurrent =
+                |at: &Index| writers.iter().all(|by| self.rules.are_concurrent(*by, *at));
             let removes = |at: &Index| {
                 (self.read)(*at).is_some_and(|edit| {
                     let mut inside =
@@ -187,10 +249,11 @@ impl Source<'_> {
                         && inside.any(|(path, _)| is_address(&path[prefix.len()..]))
                 })
             };
-            let is_covered = |at: &Index| writers.iter().chain([at]).any(|by| self.is_level_2(*by));
+            let is_covered =
+                |at: &Index| writers.iter().chain([at]).any(|by| self.rules.is_level_2(*by));
             let entries = history.get_or_insert_with(self.entries).iter().copied();
             let removers = entries.filter(is_concurrent).filter(is_covered).filter(removes);
-            let Some(remover) = removers.min_by_key(|at| self.graph.node(*at).hash) else {
+            let Some(remover) = removers.min_by_key(|at| self.rules.graph.node(*at).hash) else {
                 continue;
             };
             let hidden: BTreeMap<String, Written> =
@@ -204,17 +267,23 @@ impl Source<'_> {
     }
 
     fn writers(&self, values: &[Written]) -> Vec<Index> {
-        values.iter().filter_map(|value| self.graph.index_by_prefix(&value.by)).collect()
-    }
-
-    fn is_level_2(&self, at: Index) -> bool {
-        is_level_2(self.graph, self.activations, at)
+        values.iter().filter_map(|value| self.rules.graph.index_by_prefix(&value.by)).collect()
     }
 }
 
 impl Merged {
+    pub(super) fn flat(&self) -> Flat {
+        self.fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect()
+    }
+
+    /// Whether it is a policy whose last day is before its first.
+    pub(super) fn ends_before_start(&self) -> bool {
+        let day = |path: &str| parse_day(self.fields.get(path)?.leaf.as_str()?);
+        day(LAST_DAY).zip(day(FIRST_DAY)).is_some_and(|(last, first)| last < first)
+    }
+
     /// Replaces a field's live values with one, which keeps the winner's ID.
-    fn settle(&mut self, path: &str, leaf: Leaf) {
+    pub(super) fn settle(&mut self, path: &str, leaf: Leaf) {
         self.contested.remove(path);
         if let Some(winner) = self.fields.get_mut(path) {
             winner.leaf = leaf;

@@ -27,7 +27,7 @@ pub(crate) fn find(
     let removed = removed.into_iter().find(|guest| guest.path == path)?;
     let editors =
         removed.hidden.values().filter_map(|value| log.graph().index_by_prefix(&value.by));
-    let editor = *writes::heads(log, editors).first()?;
+    let editor = *calendars.documents().rules(log.graph()).heads(editors).first()?;
     let (mut fields, prefix) = (writes::after(log, calendars, uid, editor), format!("{path}/"));
     fields.retain(|path, _| path.starts_with(&prefix));
     let hidden = removed.hidden.keys().cloned().collect();

@@ -3,7 +3,6 @@
 use fasti_calendar::Rule;
 use sha2::{Digest as _, Sha256};
 
-use super::times::{Clash, ScheduleWrites};
 use super::writes;
 use crate::base::error::Object;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
@@ -16,6 +15,7 @@ use crate::policy::days::{self, Authority};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::calendars::documents::times::Clash;
 
 /// One choice.
 pub(crate) struct WholeTime {
@@ -36,20 +36,27 @@ pub(crate) fn choices(
     uid: &str,
     id: &str,
 ) -> Vec<WholeTime> {
-    let latest = ScheduleWrites::read(log, calendars, uid);
+    let latest = calendars.documents().schedule(log.graph(), uid);
     let (clash, current) = (latest.clash(id), calendars.shared_fields(log.graph(), uid));
     let mut writers = Vec::from_iter(clash.writers.iter().copied());
     if id.is_empty() && days::disagree(uid, &event::unflatten(&current)) {
         writers.extend(latest.writers_of(id, &[FIRST_DAY, LAST_DAY]));
     }
-    let mut heads = writes::heads(log, writers);
+    // The newest side also hides concurrent edits that conflict with nothing, so those must be offered too.
+    let (rules, combined) = (calendars.documents().rules(log.graph()), latest.combined());
+    if id.is_empty() {
+        let hidden = event::replace(&combined, &current);
+        let paths = hidden.keys().map(String::as_str);
+        writers.extend(latest.writers_of(id, &paths.collect::<Vec<_>>()));
+    }
+    let mut heads = rules.heads(writers);
     let movers = latest.writers_of(id, &[START]);
     heads.sort_by_key(|head| !movers.contains(head));
     let sides = heads.iter().map(|head| (Some(*head), writes::side(log, calendars, uid, *head)));
 
     let mut versions: Vec<(Option<Index>, Flat)> = Vec::new();
     if !id.is_empty() {
-        versions.extend(sides.chain((!clash.is_exclusive).then(|| (None, current.clone()))));
+        versions.extend(sides.chain((!clash.is_exclusive).then_some((None, combined))));
         return named(versions.iter().map(|(by, side)| of_occurrence(&current, id, *by, side)));
     }
     if heads.len() > 1 {
@@ -65,11 +72,15 @@ pub(crate) fn choices(
             (Authority::Calendar, &[START, DURATION, RULES][..]),
             (Authority::Terms, &[FIRST_DAY, LAST_DAY]),
         ] {
-            let writer = writes::heads(log, latest.writers_of(id, names)).first().copied();
+            let writer = rules.heads(latest.writers_of(id, names)).first().copied();
             versions.extend(repair(uid, &current, authority).map(|fields| (writer, fields)));
         }
     }
-    versions.extend(combine(uid, &current, &clash).map(|fields| (None, fields)));
+    versions.extend(combine(uid, &combined, &clash).map(|fields| (None, fields)));
+    if heads.iter().any(|head| rules.rank(*head).is_some()) {
+        // Users can always keep the schedule that shows.
+        versions.extend(repair(uid, &current, Authority::Terms).map(|fields| (None, fields)));
+    }
     named(versions.iter().map(|(writer, fields)| of_series(&current, *writer, fields)))
 }
 
@@ -80,7 +91,7 @@ pub(crate) fn dropped(
     uid: &str,
     id: &str,
 ) -> Option<([Index; 2], Flat)> {
-    let [dropper, editor] = ScheduleWrites::read(log, calendars, uid).dropped(id)?;
+    let [dropper, editor] = calendars.documents().schedule(log.graph(), uid).dropped(id)?;
     let (mut fields, prefix) = (writes::side(log, calendars, uid, editor), overrides::prefix(id));
     fields.retain(|path, _| path.starts_with(&prefix) && path[prefix.len()..] != *EXCLUDED);
     Some(([dropper, editor], fields))

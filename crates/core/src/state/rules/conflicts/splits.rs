@@ -8,20 +8,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Rule;
 
 use super::schedules::{self, WholeTime};
-use super::writes::{self, Writes};
+use super::writes;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::origin::INVITE;
 use crate::events::place::{KNOWN_AS, NAME};
 use crate::events::status::Status;
-use crate::events::time_fields::{self, EXCLUDED_RULES, RULES, START};
+use crate::events::time_fields::{self, EXCLUDED_RULES, RELATIONS, RULES, START, is_split_link};
 use crate::events::{overrides, responses};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 
-const RELATIONS: &str = "relatedTo/";
-const NEXT: &str = "/relation/next";
 /// The limit on the splits of one event that are examined, and on the parts that a decision changes.
 const PARTS_MAX: usize = 16;
 
@@ -47,11 +45,6 @@ struct Missed {
     editors: Vec<Index>,
 }
 
-/// Whether a field links a series to its continuation.
-pub(super) fn is_link(path: &str) -> bool {
-    path.starts_with(RELATIONS) && path.ends_with(NEXT) && path.matches('/').count() == 3
-}
-
 pub(super) fn is_open(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
     !find(log, calendars, uid).is_empty()
 }
@@ -69,7 +62,10 @@ pub(crate) fn choices(log: &Replica, calendars: &CalendarState, uid: &str) -> Ve
     };
 
     let (mut outcomes, mut shared_links) = (Vec::<Outcome>::new(), None::<BTreeSet<String>>);
-    let sides: Vec<(Index, Flat)> = writes::heads(log, involved.copied())
+    let sides: Vec<(Index, Flat)> = calendars
+        .documents()
+        .rules(log.graph())
+        .heads(involved.copied())
         .into_iter()
         .map(|head| (head, writes::side(log, calendars, uid, head)))
         .collect();
@@ -87,7 +83,7 @@ pub(crate) fn choices(log: &Replica, calendars: &CalendarState, uid: &str) -> Ve
     let outcome = |writer: Option<Index>, fields: &Flat| {
         let mut time = schedules::of_series(&current, writer, fields);
         // Writing these again records that the decision knew all edits.
-        let decided = |path: &str| is_link(path) || Status::FIELDS.contains(&path);
+        let decided = |path: &str| is_split_link(path) || Status::FIELDS.contains(&path);
         let decided = fields.iter().filter(|(path, _)| decided(path));
         time.edits.extend(decided.map(|(path, leaf)| (path.clone(), Some(leaf.clone()))));
         let kept = new_parts(fields);
@@ -152,7 +148,11 @@ fn distribute(
 /// The continuations that these fields link to, directly or through each other.
 fn parts(log: &Replica, calendars: &CalendarState, uid: &str, fields: &Flat) -> Vec<String> {
     let linked = |fields: &Flat| -> Vec<String> {
-        fields.keys().filter(|path| is_link(path)).filter_map(|p| event::keys(p).nth(1)).collect()
+        fields
+            .keys()
+            .filter(|path| is_split_link(path))
+            .filter_map(|p| event::keys(p).nth(1))
+            .collect()
     };
     let (mut parts, mut pending) = (Vec::new(), linked(fields));
     while let Some(part) = pending.pop().filter(|_| parts.len() < PARTS_MAX) {
@@ -172,16 +172,18 @@ fn parts(log: &Replica, calendars: &CalendarState, uid: &str, fields: &Flat) -> 
 
 fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
     let mut linkers: BTreeMap<String, Vec<Index>> = BTreeMap::new();
-    let latest: Writes = writes::latest(log, calendars, uid, |at, path| {
-        if is_link(path) {
+    let is_level_2 = |at| calendars.documents().rules(log.graph()).is_level_2(at);
+    let latest = calendars.documents().edits(log.graph(), uid).latest(|at, path| {
+        if is_split_link(path) {
             linkers.entry(path.to_owned()).or_default().push(at);
         }
-        is_link(path) || is_content(path)
+        is_split_link(path) || is_content(path)
     });
     let is_live = |link: &String| latest[link].iter().any(|write| write.leaf.is_some());
     let live = linkers.iter().filter(|(link, _)| is_live(link)).take(PARTS_MAX);
     let missed_by = |(link, linkers): (&String, &Vec<Index>)| {
-        let splitter = *writes::heads(log, linkers.iter().copied()).first()?;
+        let splitter =
+            *calendars.documents().rules(log.graph()).heads(linkers.iter().copied()).first()?;
         let fields = edit_of(log.graph(), splitter)?.fields;
         let rules = fields.into_iter().find(|(path, _)| path == RULES)?.1?.to_json();
         let ends =
@@ -191,12 +193,11 @@ fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
         for (path, writes) in &latest {
             let is_earlier =
                 overrides::recurrence_id(path).is_some() && !is_after(path, until.as_deref());
-            for write in writes.iter().filter(|_| !is_earlier && !is_link(path)) {
+            for write in writes.iter().filter(|_| !is_earlier && !is_split_link(path)) {
                 // Equal values count, because two splits at one occurrence write the same rule.
                 let unaware = write.writers.iter().filter(|at| log.is_concurrent(**at, linkers));
-                let mut unaware = unaware
-                    .filter(|at| writes::any_at_level_2(log, calendars, &[**at, splitter]))
-                    .peekable();
+                let mut unaware =
+                    unaware.filter(|at| is_level_2(**at) || is_level_2(splitter)).peekable();
                 if unaware.peek().is_some() {
                     edits.insert(path.clone(), write.leaf.clone());
                     editors.extend(unaware);

@@ -1,24 +1,22 @@
 //! Detects concurrent edits that merge to a schedule that no office wrote.
 //!
 //! Start, duration, zone, rule and exceptions are separate fields, but depend on each other:
-//! "14:00" meant 14:00 in the zone that its author saw. [`super::schedules`] has the choices.
+//! "14:00" meant 14:00 in the zone that its author saw. `rules::conflicts::schedules` has the choices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::writes::{self, Write, Writes};
-use crate::events::event::Leaf;
+use super::edits::{Edits, Write, Writes};
+use super::reconcile::Merged;
+use crate::events::event::{Flat, Leaf};
 use crate::events::exclusions::Move;
 use crate::events::overrides;
 use crate::events::time_fields::{
-    self, ALL_DAY, DUE, DURATION, EXCLUDED, EXCLUDED_RULES, FIRST_DAY, LAST_DAY, OF_SERIES, RULES,
-    START, TIME_ZONE,
+    self, ALL_DAY, DUE, DURATION, EXCLUDED, EXCLUDED_RULES, FIRST_DAY, LAST_DAY, OF_SERIES,
+    OPEN_END, RULES, START, TIME_ZONE,
 };
 use crate::policy::days;
 use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
-use crate::state::calendars::documents::edit_of;
 
 /// The pairs of fields in which one changes the meaning of the other.
 const DEPENDENT: [(&str, &str); 10] = [
@@ -36,40 +34,47 @@ const DEPENDENT: [(&str, &str); 10] = [
 
 /// The conflicting edits of one schedule.
 #[derive(Default)]
-pub(super) struct Clash {
-    pub(super) writers: BTreeSet<Index>,
+pub(crate) struct Clash {
+    pub(crate) writers: BTreeSet<Index>,
     /// Whether they gave one field different values, so that they cannot all apply.
-    pub(super) is_exclusive: bool,
+    pub(crate) is_exclusive: bool,
     /// Exclusions that missed a move: the old recurrence ID, the new one, and the value.
-    pub(super) exclusions: Vec<(String, String, Option<Leaf>)>,
+    pub(crate) exclusions: Vec<(String, String, Option<Leaf>)>,
 }
 
 /// The latest writes to an event's schedule and overrides.
-pub(super) struct ScheduleWrites<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    uid: &'a str,
-    writes: Writes,
-    contested: BTreeSet<String>,
+pub(crate) struct ScheduleWrites<'a> {
+    pub(super) edits: Edits<'a>,
+    pub(super) writes: Writes,
+    pub(super) merged: Merged,
 }
 
 /// Whether an edit of this field can start or end a conflict about the schedule.
-pub(super) fn is_relevant(path: &str) -> bool {
+pub(crate) fn is_relevant(path: &str) -> bool {
     OF_SERIES.contains(&path) || overrides::recurrence_id(path).is_some()
 }
 
 impl<'a> ScheduleWrites<'a> {
-    pub(super) fn read(log: &'a Replica, calendars: &'a CalendarState, uid: &'a str) -> Self {
-        let writes = writes::latest(log, calendars, uid, |_, path| is_relevant(path));
-        let contested = calendars.documents().contested(log.graph(), uid);
-        Self { log, calendars, uid, writes, contested }
+    pub(super) fn read(edits: Edits<'a>) -> Self {
+        let merged = edits.merge().unwrap_or_default();
+        Self::new(edits, merged)
+    }
+
+    /// `merged` is the result of `edits`.
+    pub(super) fn new(edits: Edits<'a>, merged: Merged) -> Self {
+        let writes = edits.latest(|_, path| is_relevant(path) || OPEN_END.contains(&path));
+        Self { edits, writes, merged }
+    }
+
+    /// The event with all edits applied, even those that a newer schedule hides.
+    pub(crate) fn combined(&self) -> Flat {
+        self.merged.flat()
     }
 
     /// The [`Mark::Time`] and [`Mark::Dropped`] marks that these writes cause.
-    pub(super) fn marks(&self) -> Vec<Mark> {
-        let ids = self.writes.keys().filter_map(|path| overrides::recurrence_id(path));
+    pub(crate) fn marks(&self) -> Vec<Mark> {
         let mut marks = Vec::new();
-        for id in ids.chain([""]).collect::<BTreeSet<_>>() {
+        for id in self.recurrence_ids().into_iter().chain([""]) {
             if !self.clash(id).writers.is_empty() {
                 marks.push(Mark::Time(id.to_owned()));
             }
@@ -81,13 +86,14 @@ impl<'a> ScheduleWrites<'a> {
     }
 
     /// The conflict about an occurrence's time, or the event's for an empty ID. It may have no writers.
-    pub(super) fn clash(&self, id: &str) -> Clash {
+    pub(crate) fn clash(&self, id: &str) -> Clash {
         let mut clash = Clash::default();
         for (one, other) in DEPENDENT {
             let (ones, others) = (self.of(id, one), self.of(id, other));
             let is_level_1_rule = (one, other, ones.len(), others.len()) == (START, DURATION, 1, 1);
             for (a, b) in ones.iter().flat_map(|a| others.iter().map(move |b| (a, b))) {
-                if (a.leaf.is_none() && b.leaf.is_none()) || !a.is_concurrent(self.log, &b.writers)
+                if (a.leaf.is_none() && b.leaf.is_none())
+                    || !a.is_concurrent(self.edits.rules, &b.writers)
                 {
                     continue;
                 }
@@ -97,19 +103,30 @@ impl<'a> ScheduleWrites<'a> {
                     is_level_1_rule && a.leaf.is_some() && b.leaf.is_some()
                 };
                 if is_conflict {
-                    clash.writers.extend(a.writers.iter().chain(&b.writers));
+                    // An edit of the last day can have the same duration as a move, by chance.
+                    let is_bystander = |at: &&Index| {
+                        let alone = Write { leaf: b.leaf.clone(), writers: vec![**at] };
+                        (id, one) == ("", START)
+                            && self.edits.rules.rank(**at).is_some()
+                            && self.are_separate_days(a, other, &alone)
+                    };
+                    clash.writers.extend(&a.writers);
+                    clash.writers.extend(b.writers.iter().filter(|at| !is_bystander(at)));
                 }
             }
         }
         if id.is_empty() {
             self.add_exceptions(&mut clash);
+            if self.is_inverted() {
+                clash.writers.extend(self.writers_of("", &[FIRST_DAY, LAST_DAY]));
+            }
         }
         self.add_rivals(id, &mut clash);
         clash
     }
 
     /// The edit that dropped an occurrence, and a concurrent one that changed it.
-    pub(super) fn dropped(&self, id: &str) -> Option<[Index; 2]> {
+    pub(crate) fn dropped(&self, id: &str) -> Option<[Index; 2]> {
         let drop = self.of(id, EXCLUDED).iter().find(|w| w.leaf == Some(Leaf::Bool(true)))?;
         let prefix = overrides::prefix(id);
         let fields = self.writes.range(prefix.clone()..);
@@ -118,15 +135,28 @@ impl<'a> ScheduleWrites<'a> {
         let edits = fields
             .filter(|(name, _)| *name != EXCLUDED && !name.starts_with("participants"))
             .flat_map(|(_, writes)| writes)
-            .filter(|edit| edit.leaf.is_some() && edit.is_concurrent(self.log, &drop.writers))
+            .filter(|edit| {
+                edit.leaf.is_some() && edit.is_concurrent(self.edits.rules, &drop.writers)
+            })
             .filter(|edit| self.is_level_2(edit, drop));
-        let editors = writes::heads(self.log, edits.flat_map(|edit| edit.writers.clone()));
+        let editors = self.edits.rules.heads(edits.flat_map(|edit| edit.writers.clone()));
         Some([drop.writers[0], *editors.first()?])
     }
 
     /// The edits behind the live values of some fields of an override, or of the event.
-    pub(super) fn writers_of(&self, id: &str, names: &[&str]) -> Vec<Index> {
+    pub(crate) fn writers_of(&self, id: &str, names: &[&str]) -> Vec<Index> {
         names.iter().flat_map(|name| self.of(id, name)).flat_map(|w| w.writers.clone()).collect()
+    }
+
+    pub(super) fn recurrence_ids(&self) -> BTreeSet<&str> {
+        self.writes.keys().filter_map(|path| overrides::recurrence_id(path)).collect()
+    }
+
+    /// Whether a policy ends before it starts, and an edit of level 3 wrote one of those days.
+    pub(super) fn is_inverted(&self) -> bool {
+        let is_level_3 = |at: Index| self.edits.rules.rank(at).is_some();
+        self.merged.ends_before_start()
+            && self.writers_of("", &[FIRST_DAY, LAST_DAY]).into_iter().any(is_level_3)
     }
 
     /// Adds the fields that have different values. One such field alone is an ordinary field conflict.
@@ -136,7 +166,8 @@ impl<'a> ScheduleWrites<'a> {
         for name in OF_SERIES {
             let writes = self.of(id, name);
             if writes.len() > 1
-                && (has_removal(writes) || self.contested.contains(&time_fields::path(id, name)))
+                && (has_removal(writes)
+                    || self.merged.contested.contains(&time_fields::path(id, name)))
             {
                 rivals.push((name, writes));
             }
@@ -147,7 +178,7 @@ impl<'a> ScheduleWrites<'a> {
         let is_compound = rivals.len() > 1 || rivals.iter().any(|(_, writes)| has_removal(writes));
         if !clash.writers.is_empty()
             || is_policy
-            || is_compound && writes::any_at_level_2(self.log, self.calendars, &writers)
+            || is_compound && writers.iter().any(|at| self.edits.rules.is_level_2(*at))
         {
             clash.writers.extend(writers);
         }
@@ -171,7 +202,8 @@ impl<'a> ScheduleWrites<'a> {
             })
         };
         let missed = |exception: &Write, change: &Write| {
-            exception.is_concurrent(self.log, &change.writers) && self.is_level_2(exception, change)
+            exception.is_concurrent(self.edits.rules, &change.writers)
+                && self.is_level_2(exception, change)
         };
         for change in self.of("", TIME_ZONE).iter().chain(self.of("", ALL_DAY)) {
             for (_, moved) in exceptions(START) {
@@ -189,13 +221,14 @@ impl<'a> ScheduleWrites<'a> {
                 continue;
             }
             // Reading a past state is slow, so edits that build on each other share the latest one.
-            let heads = writes::heads(self.log, by_writer.keys().copied());
-            let moved = writes::after(self.log, self.calendars, self.uid, start.writers[0]);
+            let heads = self.edits.rules.heads(by_writer.keys().copied());
+            let moved = self.edits.after(start.writers[0]);
             for head in heads {
-                let seen = writes::after(self.log, self.calendars, self.uid, head);
+                let seen = self.edits.after(head);
                 let Some(series) = Move::between(&seen, &moved) else { continue };
-                let known =
-                    by_writer.iter().filter(|(at, _)| self.log.graph().is_ancestor(**at, &[head]));
+                let known = by_writer
+                    .iter()
+                    .filter(|(at, _)| self.edits.rules.graph.is_ancestor(**at, &[head]));
                 let mut known: Vec<_> = known.flat_map(|(_, exclusions)| exclusions).collect();
                 known.sort_by_key(|(id, _)| *id);
                 for (id, write) in known.into_iter().take(series.capacity) {
@@ -212,7 +245,7 @@ impl<'a> ScheduleWrites<'a> {
     fn are_separate_days(&self, start: &Write, name: &str, other: &Write) -> bool {
         let sets = |write: &Write, day: &str| {
             write.writers.iter().all(|at| {
-                let edit = edit_of(self.log.graph(), *at);
+                let edit = (self.edits.read)(*at);
                 edit.is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == day))
             })
         };
@@ -220,7 +253,7 @@ impl<'a> ScheduleWrites<'a> {
             return false;
         }
         name == DURATION || {
-            let seen = writes::after(self.log, self.calendars, self.uid, start.writers[0]);
+            let seen = self.edits.after(start.writers[0]);
             seen.get(RULES).map(days::without_end) == other.leaf.as_ref().map(days::without_end)
         }
     }
@@ -230,6 +263,6 @@ impl<'a> ScheduleWrites<'a> {
     }
 
     fn is_level_2(&self, a: &Write, b: &Write) -> bool {
-        [a, b].iter().any(|write| writes::any_at_level_2(self.log, self.calendars, &write.writers))
+        a.writers.iter().chain(&b.writers).any(|at| self.edits.rules.is_level_2(*at))
     }
 }

@@ -1,0 +1,125 @@
+//! A set of one event's edits: their merged values, and their latest writes, including removals, which a document forgets.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::reconcile::{Merged, Rules, Source, Texts};
+use crate::events::document::{Edit, Written, author, written_by};
+use crate::events::event::{Flat, Leaf};
+use crate::replication::log::graph::Index;
+use crate::replication::statement::EventEdit;
+
+/// The limit on the concurrent writes to one field that are compared.
+const WRITES_MAX: usize = 16;
+
+/// A value or a removal, and the edits that wrote it without being overwritten.
+pub(crate) struct Write {
+    pub(crate) leaf: Option<Leaf>,
+    /// Newest first, and not empty.
+    pub(crate) writers: Vec<Index>,
+}
+
+impl Write {
+    /// Whether each of its edits is concurrent with all of these.
+    pub(super) fn is_concurrent(&self, rules: Rules<'_>, others: &[Index]) -> bool {
+        self.writers.iter().all(|at| others.iter().all(|other| rules.are_concurrent(*at, *other)))
+    }
+}
+
+pub(crate) type Writes = BTreeMap<String, Vec<Write>>;
+
+#[derive(Clone)]
+pub(crate) struct Edits<'a> {
+    pub(super) rules: Rules<'a>,
+    /// Ancestors first.
+    pub(super) entries: Vec<Index>,
+    /// Returns `None` for an entry that is not in the set.
+    pub(super) read: Rc<dyn Fn(Index) -> Option<EventEdit> + 'a>,
+}
+
+impl Edits<'_> {
+    /// Reads every edit. `selects` sees each of their fields.
+    ///
+    /// Removals from before level 2 are left out, because they never caused a conflict.
+    pub(crate) fn latest(&self, mut selects: impl FnMut(Index, &str) -> bool) -> Writes {
+        let (rules, graph) = (self.rules, self.rules.graph);
+        let mut live: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
+        for &at in &self.entries {
+            let fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
+            for (path, leaf) in fields.filter(|(path, _)| selects(at, path)) {
+                let writes = live.entry(path).or_default();
+                writes.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
+                if leaf.is_some() || rules.is_level_2(at) {
+                    writes.push((at, leaf));
+                }
+            }
+        }
+        let group = |mut writes: Vec<(Index, Option<Leaf>)>| {
+            writes.sort_by_cached_key(|(at, _)| (Reverse(rules.rank(*at)), graph.node(*at).hash));
+            let mut groups: Vec<Write> = Vec::new();
+            for (at, leaf) in writes.into_iter().take(WRITES_MAX) {
+                match groups.iter_mut().find(|group| group.leaf == leaf) {
+                    Some(group) => group.writers.push(at),
+                    None => groups.push(Write { leaf, writers: vec![at] }),
+                }
+            }
+            groups
+        };
+        live.into_iter().map(|(path, writes)| (path, group(writes))).collect()
+    }
+
+    /// The result of all merge rules except the choice of a whole schedule. `None` without edits.
+    ///
+    /// For a state that is read once, this is quicker than building a document.
+    pub(super) fn merge(&self) -> Option<Merged> {
+        let (rules, graph) = (self.rules, self.rules.graph);
+        let mut live: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
+        let (mut merged, mut previous) = (Merged::default(), None);
+        for &at in &self.entries {
+            let Some(edit) = (self.read)(at) else { continue };
+            let node = graph.node(at);
+            let is_known = |old: Index| graph.is_ancestor(old, &node.parents);
+            merged.may_clash |= previous.replace(at).is_some_and(|old| !is_known(old));
+            let (by, counter) = (author(&node.hash), node.counter);
+            let mut written = written_by(&Edit { by, counter, fields: &edit.fields });
+            for (path, _) in edit.fields {
+                let new = written.remove(&path);
+                let values = live.entry(path).or_default();
+                values.retain(|(old, _)| !is_known(*old));
+                values.extend(new.map(|new| (at, new)));
+            }
+        }
+        let values = |path: &str| {
+            let values = live.get(path).into_iter().flatten();
+            rules.ranked(values.map(|(_, value)| value.clone()).collect())
+        };
+        for (path, all) in &live {
+            merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
+            merged.contested.extend((all.len() > 1).then(|| path.clone()));
+        }
+        Source { rules, entries: &|| self.entries.clone(), read: &*self.read, values: &values }
+            .reconcile(&mut merged, &mut Texts::new());
+        let differs =
+            |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
+        merged.disputed = merged.contested.iter().filter(differs).cloned().collect();
+        previous.map(|_| merged)
+    }
+
+    /// The set without the edits that are concurrent with this one.
+    pub(super) fn side(&self, head: Index) -> Self {
+        self.only(|at| !self.rules.are_concurrent(at, head))
+    }
+
+    /// The fields that an edit and its ancestors merge to.
+    pub(super) fn after(&self, edit: Index) -> Flat {
+        let known = self.only(|at| self.rules.graph.is_ancestor(at, &[edit]));
+        known.merge().unwrap_or_default().flat()
+    }
+
+    fn only(&self, includes: impl Fn(Index) -> bool) -> Self {
+        let mut subset = self.clone();
+        subset.entries.retain(|at| includes(*at));
+        subset
+    }
+}
