@@ -152,6 +152,7 @@ fn other_users_see_neither_confidential_events_nor_private_titles() {
             log.contains("visit") && !log.contains("hearing") && !log.contains("Lawyer"),
             "{log}"
         );
+        assert_eq!(log, read(&bob, "?uid=visit"));
         assert_eq!(read(&bob, "?uid=hearing"), read(&bob, "?uid=unknown"));
     };
     assert_hidden();

@@ -69,8 +69,14 @@ pub(crate) async fn list(
             let is_visible = visible_title(&reader, &uid)?.is_some();
             records.retain(|record| is_visible && record.uid == uid);
         }
+        let mut listed = Vec::new();
+        for record in records {
+            if !reader.hides(&record.uid)? {
+                listed.push(record);
+            }
+        }
         let newest_first = |record: &AttemptRecord| format!("{:016x}", !record.sequence);
-        let (page, next) = Paging::new(limit, after).page(records, newest_first)?;
+        let (page, next) = Paging::new(limit, after).page(listed, newest_first)?;
         let mut titles = BTreeMap::new();
         for uid in page.iter().map(|record| &record.uid).collect::<BTreeSet<_>>() {
             titles.extend(visible_title(&reader, uid)?.map(|title| (uid.clone(), title)));

@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// [`DiskError`]
-    pub(crate) fn hides(&self, uid: &str) -> Result<bool, DiskError> {
+    pub fn hides(&self, uid: &str) -> Result<bool, DiskError> {
         self.hides_tag(Tag::of(uid))
     }
 
