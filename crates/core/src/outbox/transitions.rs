@@ -52,10 +52,10 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
             counter: node.counter,
             fields: &edit.fields,
         });
-        let sets_type = types.add(at, written.remove(Policy::KIND_PATH));
-        statuses.add(at, written.remove(Status::field(Kind::Event)));
-        ends.add(at, written.remove(Policy::END_PATH));
-        let end = ends.seen_by(log, at).and_then(|day| day.parse().ok());
+        let sets_type = types.add(log, at, written.remove(Policy::KIND_PATH));
+        statuses.add(log, at, written.remove(Status::field(Kind::Event)));
+        ends.add(log, at, written.remove(Policy::END_PATH));
+        let end = ends.seen_by(log, calendars, at).and_then(|day| day.parse().ok());
         // Every policy began with a start, even if that entry was erased.
         let is_first = transitions.is_empty();
         let mut add = |kind| transitions.push(Transition { at, kind, office, end });
@@ -63,11 +63,14 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
             add(PolicyKind::Start);
         }
         // An edit stores only the fields that changed, so a repeated type comes from an ancestor.
-        let published = types.seen_by(log, at).and_then(|name| name.parse().ok());
+        let published = types.seen_by(log, calendars, at).and_then(|name| name.parse().ok());
         if sets_type && let Some(published) = published {
             add(published);
         }
-        add(kind(published, statuses.seen_by(log, at) == Some(Status::CANCELED)));
+        add(kind(
+            published,
+            statuses.seen_by(log, calendars, at).as_deref() == Some(Status::CANCELED),
+        ));
     }
     transitions
 }
@@ -170,23 +173,37 @@ fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {
     }
 }
 
-/// Every value written to one field, in the order in which they win a merge.
+/// Every value written to one field, in the order of arrival.
 #[derive(Default)]
-struct FieldHistory(Vec<(Index, Written)>);
+struct FieldHistory {
+    /// With whether each replaced all earlier ones.
+    values: Vec<(Index, Written, bool)>,
+    live: Vec<Index>,
+}
 
 impl FieldHistory {
     /// Returns whether there was a value to add.
-    fn add(&mut self, at: Index, value: Option<Written>) -> bool {
+    fn add(&mut self, log: &Replica, at: Index, value: Option<Written>) -> bool {
         let Some(value) = value else { return false };
-        let place =
-            self.0.partition_point(|(_, old)| (old.counter, old.by) < (value.counter, value.by));
-        self.0.insert(place, (at, value));
+        self.live.retain(|old| !log.graph().is_ancestor(*old, &[at]));
+        self.values.push((at, value, self.live.is_empty()));
+        self.live.push(at);
         true
     }
 
     /// The value that the author of an edit saw after making it.
-    fn seen_by(&self, log: &Replica, edit: Index) -> Option<&str> {
-        let (_, value) = self.0.iter().rfind(|(at, _)| log.graph().is_ancestor(*at, &[edit]))?;
-        value.leaf.as_str()
+    fn seen_by(&self, log: &Replica, calendars: &CalendarState, edit: Index) -> Option<String> {
+        let (graph, mut writers, mut live) = (log.graph(), Vec::new(), Vec::new());
+        let known = self.values.iter().rev().filter(|(at, ..)| graph.is_ancestor(*at, &[edit]));
+        for (at, value, replaced_all) in known {
+            if !graph.is_ancestor(*at, &writers) {
+                writers.push(*at);
+                live.push(value.clone());
+            }
+            if *replaced_all {
+                break;
+            }
+        }
+        calendars.documents().rules(graph).ranked(live).pop()?.leaf.as_str().map(str::to_owned)
     }
 }
