@@ -66,3 +66,4 @@ mod subscription_urls;
 mod timeline;
 mod upgrade;
 mod webhook_auth;
+mod write_backs;

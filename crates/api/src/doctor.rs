@@ -71,6 +71,8 @@ pub(crate) struct Facts {
     pub(crate) status: Result<StatusView, String>,
     /// The names of subscriptions with a flagged attempt that is not resolved.
     pub(crate) flagged: Vec<String>,
+    /// The IDs of the policies with a recent sync loop.
+    pub(crate) loops: Vec<String>,
     /// Each subscription, with the error of its last read.
     pub(crate) subscriptions: Vec<(SubscriptionView, Option<String>)>,
     /// Subscriptions that have a client certificate, by name, with its expiry in Unix milliseconds.
@@ -92,6 +94,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             network::names(status),
             unmatched_names(&facts.unmatched),
             required_approval(status, facts.requires_approval),
+            sync_loops(&facts.loops),
             host::integrations(&facts.subscriptions),
             host::policy_versions(&facts.subscriptions),
         ],
@@ -132,6 +135,22 @@ fn unmatched_names(unmatched: &[String]) -> Check {
         format!("These match nothing at this office: {}.", list(unmatched)),
         "Correct them with `fasti system edit` or `fasti keep`; `fasti calendar list` shows the IDs. A future calendar or \
          another office's private calendar needs no change.",
+    )
+}
+
+fn sync_loops(policies: &[String]) -> Check {
+    const ID: &str = "sync_loops";
+    if policies.is_empty() {
+        return Check::ok(ID, "No system has published in a loop during the last hour.");
+    }
+    Check::warning(
+        ID,
+        format!(
+            "A system has published these policies in a loop during the last hour: {}.",
+            list(policies)
+        ),
+        "Make the system return each delivery's base, and publish only its users' edits. If it stores whole payloads, run \
+         `fasti system edit NAME --keep-options --option two_way=true`, then `fasti system replay NAME --since beginning`.",
     )
 }
 

@@ -11,6 +11,7 @@ pub(crate) mod meeting;
 pub(crate) mod names;
 pub(crate) mod origin;
 pub(crate) mod overrides;
+pub(crate) mod overwrite;
 pub(crate) mod parsed;
 pub(crate) mod participant;
 pub(crate) mod people;

@@ -8,6 +8,7 @@
 //! - How final an event is may change without anybody writing: tentative ones are watched.
 
 mod answers;
+mod bases;
 mod concern;
 mod confirmations;
 mod decisions;
@@ -17,10 +18,12 @@ mod finality;
 mod holding;
 mod keys;
 mod line;
+mod loops;
 mod mailer;
 mod origin;
 mod preview;
 mod progress;
+mod publications;
 pub(crate) mod reach;
 mod refresh_tokens;
 mod repeats;
@@ -120,6 +123,9 @@ pub(crate) struct Outbox {
     /// Whether subscriptions are other than they were when they were last told.
     changed: bool,
     confirmations: Confirmations,
+    /// The senders of this step's write-backs that need a policy again, with the delay in microseconds.
+    corrections: BTreeMap<(SubscriptionId, String), u64>,
+    loops: loops::Loops,
     /// Where [`Outbox::review`] continues. `None` once it is done.
     review_after: Option<String>,
 }
@@ -130,6 +136,8 @@ impl Outbox {
         let mut outbox = Self {
             review_after: upgrade::cursor(&pages),
             confirmations: Confirmations::default(),
+            corrections: BTreeMap::new(),
+            loops: loops::Loops::default(),
             pages,
             lines: stored.subscriptions.into_iter().map(line).collect(),
             entries,
@@ -192,6 +200,7 @@ impl Outbox {
         if self.review_after.is_none() && self.watch_due.is_some_and(|due| due <= now.monotonic) {
             self.look_again(log, calendars, gossip, now);
         }
+        self.correct_senders(log, calendars, now);
         self.take_backlogs(log, calendars, gossip, now);
         if is_paused {
             // Time spent waiting must not expire deliveries before their first attempt.
@@ -520,6 +529,9 @@ impl Outbox {
                         line.put(&uid, owed, now.monotonic.after(MAILER_PAUSE));
                         continue;
                     }
+                }
+                if let Some(base) = bases::issue(&current, &subscription, &mut delivery) {
+                    base.store(&mut self.pages);
                 }
                 let number = self.rng.next();
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.

@@ -19,6 +19,7 @@ pub(crate) mod readable;
 mod succession;
 pub(crate) mod text;
 pub(crate) mod timeline;
+pub(crate) mod write_back;
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
@@ -52,6 +53,9 @@ pub(crate) const STATUS: &str = "fasti:status";
 pub(crate) const TIMELINES: Feature =
     Feature { name: "amendments, stays, drafts and policy settings", level: Level(3) };
 
+/// The payload field that names the delivery which a publication edits. It is never stored.
+pub(crate) const BASE: &str = "fasti:base";
+
 /// The end date that databases use for "no end".
 pub(crate) const NO_END: &str = "9999-12-31";
 
@@ -68,7 +72,8 @@ pub struct PolicyEvent {
     pub end: Option<Date>,
     /// What people call it.
     pub title: Option<String>,
-    /// Whatever else the publisher says; kept as it is.
+    /// Whatever else the publisher says; kept as it is. With `fasti:base`, this is the whole payload, which the node parses after
+    /// comparing it with that base.
     pub data: Object,
     /// The payload's `fasti:` fields, under their member names in `fasti:policy`.
     pub terms: Box<Object>,
@@ -110,12 +115,19 @@ impl PolicyEvent {
             Some(Value::String(kind)) => kind.parse()?,
             _ => return Err(invalid("type", "missing; for example \"policy_start\"")),
         };
-        let Some(Value::Object(payload)) = envelope.remove(payload_key) else {
+        let Some(Value::Object(mut payload)) = envelope.remove(payload_key) else {
             return Err(invalid(
                 payload_key,
                 "expected an object such as {\"policy_id\": \"YSP-2024\", \"start_date\": \"2024-04-01\"}",
             ));
         };
+        if let Some(base) = envelope.remove("base").filter(|base| !base.is_null())
+            && let Some(other) = payload.insert(BASE.into(), base.clone())
+            && !other.is_null()
+            && other != base
+        {
+            return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
+        }
         Self::new(kind, payload).map_err(|error| match error {
             CommandError::Invalid { path, problem } => {
                 invalid(&format!("{payload_key}/{path}"), problem)
@@ -131,6 +143,14 @@ impl PolicyEvent {
     pub fn new(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
         payload.shift_remove(STATUS);
         payload.shift_remove(fields::REQUEST.name);
+        match payload.get(BASE) {
+            None | Some(Value::Null) => drop(payload.shift_remove(BASE)),
+            Some(Value::String(_)) => {
+                let id = Object::from_iter(payload.shift_remove_entry(fields::ID.name));
+                return Ok(Self { kind, data: payload, ..Self::parse(PolicyKind::Update, id)? });
+            }
+            Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
+        }
         let misses = fields::near_misses(&payload);
         let mut parsed = Self::parse(kind, payload);
         for (found, expected) in misses {
@@ -214,6 +234,11 @@ impl PolicyEvent {
         })
     }
 
+    /// The base of a write-back.
+    pub(crate) fn base(&self) -> Option<&str> {
+        self.data.get(BASE)?.as_str()
+    }
+
     /// The event that it is about.
     pub fn uid(&self) -> String {
         uid(&self.policy)
@@ -225,6 +250,9 @@ impl PolicyEvent {
     /// [`CommandError::UnknownEvent`] for anything but a start, if there is no such policy;
     /// [`CommandError::Invalid`] if it would end before it starts.
     pub fn patch(&self, present: Option<&Object>) -> Result<Object, CommandError> {
+        if self.base().is_some() {
+            return Err(invalid(BASE, "only a publication can return a base; remove this field"));
+        }
         let mut patch = Object::new();
         match present {
             None if self.kind != PolicyKind::Start => {

@@ -66,7 +66,7 @@ pub(crate) fn for_calendars(delivery: &Delivery) -> Map<String, Value> {
 
 /// The CloudEvent.
 pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
-    json!({
+    let message = json!({
         "specversion": "1.0",
         "id": id(delivery),
         "source": source(delivery),
@@ -75,7 +75,8 @@ pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
         "time": time(delivery.made),
         "datacontenttype": "application/json",
         "data": data(delivery),
-    })
+    });
+    with_base(message, delivery)
 }
 
 /// The shape that `POST /v1/publish` accepts, with metadata beside the payload.
@@ -97,7 +98,14 @@ fn plain(delivery: &Delivery) -> Value {
     if !amendments.is_empty() {
         body["amendments"] = Value::Object(amendments);
     }
-    body
+    with_base(body, delivery)
+}
+
+fn with_base(mut message: Value, delivery: &Delivery) -> Value {
+    if let Some(base) = &delivery.base {
+        message["base"] = json!(base);
+    }
+    message
 }
 
 pub(crate) fn source(delivery: &Delivery) -> String {

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use axum::Json;
 use fasti_core::CommandError;
-use fasti_core::command::{KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions};
+use fasti_core::command::{
+    KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions, SyncLoops,
+};
 use fasti_core::outbox::{AttemptStatus, Target};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -53,6 +55,7 @@ pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> 
         is_catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
         status,
         unmatched,
+        loops: app.handle.ask(SyncLoops).await.unwrap_or_default(),
         requires_approval: app
             .handle
             .ask(PolicySettings {})

@@ -119,6 +119,9 @@ fn publication(
     budget: &mut ParseBudget,
 ) -> Result<Once<PolicyEvent>, Problem> {
     cloud_event::normalize(&mut value, budget)?;
-    let key = IdempotencyKey::of_cloud_event(&value);
+    // A delivery that is posted back keeps its ID through any number of edits. Its base makes retries harmless.
+    let is_delivery = value["base"].is_string()
+        && value["source"].as_str().is_some_and(|source| source.starts_with("/fasti/"));
+    let key = IdempotencyKey::of_cloud_event(&value).filter(|_| !is_delivery);
     Ok(Once { key, request: PolicyEvent { condition, ..PolicyEvent::from_json(value)? } })
 }

@@ -85,9 +85,13 @@ impl Dispatcher<'_> {
                 request.reply(|request| self.set_private_visibility(request.visibility))
             }
 
-            Command::Publish(request) => {
-                self.write(actor, request, |tx, request| events::publish(tx, &request))
-            }
+            Command::Publish(request) => request.reply(|request| {
+                let (actor, is_catching_up) = (actor.clone(), self.recovery.is_catching_up());
+                let Self { log, calendars, notes, outbox, .. } = self;
+                let mut tx =
+                    Transaction::new(log, calendars, notes, actor, now.wall, is_catching_up);
+                outbox.publish(&mut tx, now, &request)
+            }),
             Command::Put(put) => self.write(actor, put, |tx, put| {
                 crate::write::handlers::attachments::retry_without(
                     tx,
@@ -287,6 +291,7 @@ impl Dispatcher<'_> {
                 request.reply(|request| self.outbox.unsubscribe(&request.system))
             }
             Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
+            Command::SyncLoops(query) => query.reply(|_| Ok(self.outbox.loops(cx, now))),
             Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
             Command::Replay(request) => {
                 request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))

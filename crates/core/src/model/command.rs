@@ -45,10 +45,10 @@ pub use crate::model::{
     ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save,
     SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView,
     SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split,
-    Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncPreview,
-    SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome,
-    UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals, WinnerView,
-    Withdraw, WrittenView,
+    Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
+    SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo,
+    UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals,
+    WinnerView, Withdraw, WrittenView,
 };
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
@@ -205,6 +205,8 @@ commands! {
     PolicySettings(PolicySettingsView) for PolicySettings, EditPolicySettings;
     /// Sorted.
     Addresses(Vec<String>) for RemoteUsers;
+    /// Policy IDs, sorted.
+    SyncLoops(Vec<String>) for SyncLoops;
     /// The signed entries.
     ReceiptProof(ReceiptProof) for ReceiptProofQuery;
     /// One step.

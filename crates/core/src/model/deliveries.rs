@@ -26,6 +26,8 @@ requests! {
         /// The subscription's name or id.
         system: String,
     } for Anyone;
+    /// The policies that systems at this node keep publishing in a loop.
+    SyncLoops {} for Anyone, query = true;
     /// All subscriptions of this node.
     Subscriptions {} for Anyone, query = true;
     /// A subscription with its secrets, for whoever delivers.

@@ -198,6 +198,13 @@ fn meeting(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
+fn base() -> Schema {
+    json_schema!({
+        "description": "A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written.",
+        "type": ["string", "null"],
+    })
+}
+
 fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -205,6 +212,7 @@ fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
         "properties": {
             "type": generator.subschema_for::<PolicyKind>(),
             "payload": generator.subschema_for::<Payload>(),
+            "base": base(),
         },
     })
 }
@@ -220,6 +228,7 @@ fn cloud_envelope(generator: &mut SchemaGenerator) -> Schema {
             "source": { "type": "string", "minLength": 1 },
             "type": generator.subschema_for::<PolicyKind>(),
             "data": generator.subschema_for::<Payload>(),
+            "base": base(),
         },
     })
 }

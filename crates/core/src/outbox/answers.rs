@@ -319,7 +319,8 @@ impl Outbox {
         let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
         let current = Current::of(log, calendars, uid, state);
         let (selected, _) = Selector::new(&current, true).next(&self.pages, &line.subscription);
-        let delivery = current.delivery(&line.subscription, owed, selected);
+        let mut delivery = current.delivery(&line.subscription, owed, selected);
+        super::bases::issue(&current, &line.subscription, &mut delivery);
         Ok((Arc::clone(&line.subscription), delivery))
     }
 

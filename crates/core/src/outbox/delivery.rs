@@ -20,6 +20,7 @@ use crate::model::PolicyState;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::{Delivery, DeliveryState, Filter, Format, Owed, Subscription};
 use crate::policy::timeline::Timeline;
+use crate::policy::write_back::Delivered;
 use crate::policy::{self, PolicyKind, STATUS, amendments, parts, readable, text};
 use crate::query::views;
 use crate::replication::log::graph::Index;
@@ -464,6 +465,21 @@ impl<'a> Current<'a> {
             payload,
             event,
             conflict: self.has_conflict(),
+            base: None,
+        }
+    }
+
+    /// What a system's write-backs are compared with, after a delivery of this type.
+    pub(super) fn delivered<'b>(&'b self, interest: Interest<'_>, kind: &'b str) -> Delivered<'b> {
+        let terms = self.terms_for(interest);
+        let cutoff = self.followed(interest).and_then(|version| version.cutoff);
+        let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
+        Delivered {
+            terms: terms.object(),
+            day: self.calendars.today(),
+            kind,
+            is_ended: self.state_for(interest) == DeliveryState::Cancelled,
+            uncut: is_cut.then(|| self.event.object()),
         }
     }
 

@@ -123,7 +123,8 @@ pub(crate) fn null() -> Leaf {
     Leaf::Json(b"null".to_vec())
 }
 
-fn begun(event: &Object, day: Date) -> BTreeMap<Date, &Object> {
+/// The amendments that apply on a day.
+pub(super) fn begun(event: &Object, day: Date) -> BTreeMap<Date, &Object> {
     let mut all = all(event);
     if !all.is_empty() {
         let day =

@@ -43,6 +43,7 @@ pub(crate) fn published(event: &Object) -> Option<Object> {
     }
     // Release 0.2 stores it if a system publishes a delivered payload.
     fields.shift_remove(STATUS);
+    fields.shift_remove(super::BASE);
     Some(fields)
 }
 

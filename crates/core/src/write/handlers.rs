@@ -24,3 +24,4 @@ pub(crate) mod sign_off;
 pub(crate) mod split;
 pub(crate) mod sweep;
 pub(crate) mod undo;
+pub(crate) mod write_back;

@@ -15,6 +15,7 @@ mod publication;
 mod seen;
 mod target;
 mod terms;
+mod write_back;
 
 use std::collections::BTreeSet;
 

@@ -40,6 +40,8 @@ pub struct Delivery {
     pub payload: Option<Object>,
     /// Whether the event has an open conflict.
     pub conflict: bool,
+    /// For a policy: the opaque name of this delivery, which a write-back returns.
+    pub base: Option<String>,
 }
 
 /// Others hold a room when an event wants it. Moments are in seconds since 1970.

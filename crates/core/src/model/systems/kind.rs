@@ -64,8 +64,12 @@ impl TargetKind {
     pub fn capabilities(self) -> Capabilities {
         use Direction::{Both, Receive, Send};
         let (direction, is_calendar, has_secret_url, options): (_, _, _, &[&str]) = match self {
-            Self::Webhook => (Send, false, true, &["private", "effective", "format", "kind"]),
-            Self::RabbitMq | Self::Nats | Self::Kafka => (Send, false, false, &["private"]),
+            Self::Webhook => {
+                (Send, false, true, &["private", "effective", "format", "kind", "two_way"])
+            }
+            Self::RabbitMq | Self::Nats | Self::Kafka => {
+                (Send, false, false, &["private", "two_way"])
+            }
             Self::CalDav | Self::Microsoft | Self::Google => {
                 (Both, true, false, &["private", "direction"])
             }

@@ -65,6 +65,7 @@ pub enum Format {
 pub struct CommonOptions {
     private: bool,
     effective: bool,
+    two_way: bool,
     format: Format,
     direction: Option<Direction>,
     /// For an HTTP URL: `webhook` or `feed`.
@@ -121,6 +122,11 @@ impl Target {
     /// Whether people read the system as a calendar, which keeps the past of a policy that has ended.
     pub(crate) fn is_calendar(&self) -> bool {
         TargetKind::from_scheme(&self.url).is_some_and(|kind| kind.capabilities().is_calendar)
+    }
+
+    /// Whether payloads carry their delivery's base.
+    pub(crate) fn is_two_way(&self) -> bool {
+        self.common().two_way
     }
 
     /// Whether events are only read from the system.

@@ -40,6 +40,8 @@ pub(crate) struct Contest {
 pub(crate) enum Mark {
     /// The field at this path has concurrent values.
     Field(String),
+    /// A write-back replaced a value at this path that its sender had not seen.
+    Overwritten(String),
     /// The event was canceled and edited concurrently.
     Canceled,
     /// This occurrence has a time that no office wrote. Empty for the event's whole schedule.
@@ -207,6 +209,8 @@ impl Mark {
             Self::Time(id.to_owned())
         } else if let Some(id) = text.strip_prefix("/dropped/") {
             Self::Dropped(id.to_owned())
+        } else if let Some(path) = text.strip_prefix("/overwritten/") {
+            Self::Overwritten(path.to_owned())
         } else if text == "/split" {
             Self::Split
         } else if let Some(path) = text.strip_prefix("/removed/") {
@@ -224,6 +228,7 @@ impl fmt::Display for Mark {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Field(path) => out.write_str(path),
+            Self::Overwritten(path) => write!(out, "/overwritten/{path}"),
             Self::Canceled => Ok(()),
             Self::Time(id) => write!(out, "/time/{id}"),
             Self::Dropped(id) => write!(out, "/dropped/{id}"),

@@ -21,6 +21,7 @@ use crate::base::ids::NetworkId;
 use crate::base::level::Level;
 use crate::events::document::{Author, Broken, Document, Edit, Written, author};
 use crate::events::event::FieldEdits;
+use crate::events::overwrite;
 use crate::events::time_fields::START;
 use crate::replication::log::entry::About;
 use crate::replication::log::graph::{Graph, Index};
@@ -91,6 +92,8 @@ pub(crate) struct Changed {
     pub(crate) by: Vec<Index>,
     /// Whether one of the edits is concurrent with an earlier one.
     pub(crate) is_concurrent: bool,
+    /// Whether one of the edits has an [`overwrite::mark`].
+    pub(crate) overwrites: bool,
 }
 
 /// An edit and its entry.
@@ -538,8 +541,9 @@ impl Open {
         {
             self.document = Err(broken);
         }
-        let is_concurrent = self.changed.as_ref().is_some_and(|changed| changed.is_concurrent);
-        self.changed = Some(Changed { is_rebuilt: true, is_concurrent, ..Changed::default() });
+        let Changed { is_concurrent, overwrites, .. } = self.changed.take().unwrap_or_default();
+        self.changed =
+            Some(Changed { is_rebuilt: true, is_concurrent, overwrites, ..Changed::default() });
     }
 
     fn fold(&mut self, graph: &Graph, taken: &Taken<'_>) {
@@ -566,6 +570,7 @@ impl Open {
             && edit.fields.iter().any(|(path, _)| times::is_relevant(path));
         let changed = self.changed.get_or_insert_default();
         changed.paths.extend(edit.fields.iter().map(|(path, _)| path.clone()));
+        changed.overwrites |= edit.fields.iter().any(|(path, _)| overwrite::is_mark(path));
         changed.by.push(at);
         changed.is_concurrent |= self.row.latest.len() > 1;
         self.texts.get_mut().retain(|path, _| edit.fields.iter().all(|(other, _)| other != path));

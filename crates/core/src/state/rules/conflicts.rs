@@ -103,6 +103,7 @@ pub(crate) fn detect(
 
     marks.extend(schedule_marks(log, calendars, uid, changed, event, &known));
     marks.extend(guest_marks(log, calendars, uid, changed, &known));
+    marks.extend(overwrite_marks(log, calendars, uid, changed, &known));
     let may_be_split = changed.is_concurrent
         && documents.paths(graph, uid).iter().any(|path| time_fields::is_split_link(path));
     if may_be_split || known.contains(&Mark::Split) {
@@ -185,6 +186,28 @@ fn schedule_marks(
     moved::replace(own, found)
 }
 
+fn overwrite_marks(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    changed: &Changed,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Overwritten(_)));
+    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
+    // A concurrent edit can bring back a removed amendment, and the conflicts within it.
+    let may_restore =
+        changed.is_concurrent && (changed.is_rebuilt || changed.paths.iter().any(is_amended));
+    if own.is_empty() && !changed.overwrites && !may_restore {
+        return Vec::new();
+    }
+    let visible = policy::marks::visible(calendars.shared_fields(log.graph(), uid));
+    let paths = calendars.documents().edits(log.graph(), uid).overwritten().into_keys();
+    let paths = paths.filter(|path| !is_amended(path) || visible.contains_key(path));
+    moved::replace(own, paths.map(Mark::Overwritten).collect())
+}
+
 fn guest_marks(
     log: &Replica,
     calendars: &CalendarState,
@@ -234,6 +257,10 @@ fn is_covered(calendars: &CalendarState, uid: &str, mark: &Mark) -> bool {
     let occurrence_is_open =
         |id: &str| has(Mark::Orphan(id.to_owned())) || has(Mark::Dropped(id.to_owned()));
     match mark {
+        Mark::Overwritten(path) => {
+            let field = Mark::Field(path.clone());
+            !is_covered(calendars, uid, &field) && has(field)
+        }
         Mark::Canceled => has(Mark::Split),
         Mark::Time(id) if id.is_empty() => has(Mark::Split),
         Mark::Time(id) => series_is_open() || occurrence_is_open(id),
@@ -269,7 +296,7 @@ fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) ->
         Mark::Field(path) if policy::marks::is_bookkeeping(&path) => None,
         // An attendee replaces a response by responding again.
         Mark::Field(path) if responses::is_response(&path) => None,
-        Mark::Field(path) => Some(Conflict::Field { uid, path }),
+        Mark::Field(path) | Mark::Overwritten(path) => Some(Conflict::Field { uid, path }),
         Mark::Moved { resource, office } => {
             let register = calendars.bookings().register(&resource)?;
             moved::by_third_party(log, calendars, register, &uid, &office)?;

@@ -27,7 +27,16 @@ pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     publication: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    let (uid, change) = (publication.uid(), Change::Publish(publication));
+    publish_as(tx, publication, Change::Publish(publication))
+}
+
+/// `change` says how to write the publication's fields.
+pub(super) fn publish_as(
+    tx: &mut Transaction<'_>,
+    publication: &PolicyEvent,
+    change: Change<'_>,
+) -> Result<Written, CommandError> {
+    let uid = publication.uid();
     let mut warnings = publication.warnings.clone();
     if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
         warnings.extend(advice::on_publication(publication, before.event.object()));

@@ -13,6 +13,7 @@ use crate::base::error::{CommandError, Condition, Written, invalid};
 use crate::base::ids::OfficeId;
 use crate::base::person::{PersonRole, is_author};
 use crate::events::event::{self, FieldEdits};
+use crate::events::overwrite;
 use crate::events::place::is_calendar;
 use crate::events::status::Status;
 use crate::model::command::{Restore, Undo};
@@ -146,7 +147,8 @@ fn undo_event(
     let made = !existed && !edits.is_empty();
     let reversal = approvals::plan(tx, &uid, &|at| selection.contains(log, at), made).transpose();
     let paths_of = |at: &Index| {
-        edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields).map(|(path, _)| path)
+        let fields = edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
+        fields.map(|(path, _)| path).filter(|path| !overwrite::is_mark(path))
     };
     let selected_paths: BTreeSet<String> = selected.iter().flat_map(paths_of).collect();
     let mut kept = Vec::new();

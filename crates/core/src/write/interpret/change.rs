@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::attendee::{self, Reply};
 use super::privacy::deleted_calendar;
 use super::target::{Resolved, Target, check_condition, check_uid};
-use super::{import, publication, seen, terms};
+use super::{import, publication, seen, terms, write_back};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::Incarnation;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
@@ -16,7 +16,9 @@ use crate::events::place::{KNOWN_AS, Place, REMOVED, content};
 use crate::events::policy_terms::{Policy, PolicyKind};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
+use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::ImportEdit;
+use crate::policy::write_back::WriteBack;
 use crate::policy::{PolicyEvent, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -35,6 +37,8 @@ pub(crate) enum Change<'a> {
         /// The paths of the fields that an amendment no longer sets.
         cleared: Vec<String>,
     },
+    /// The fields that a system changed in a delivered policy.
+    WriteBack(&'a WriteBack),
     /// Creates or replaces the whole event.
     Replace(Object),
     /// Like [`Self::Replace`], but it never turns invitation mail on.
@@ -99,7 +103,11 @@ pub(super) fn resolve(
         Change::Reclassify => return Ok(Resolved::Reclassify),
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
-            publication::edits(log, calendars, target, publication, calendars.today())
+            publication::edits(log, calendars, target, publication, None)
+        }
+        Change::WriteBack(changes) => {
+            check_condition(condition, target.current())?;
+            write_back::edits(log, calendars, target, changes)
         }
         Change::PolicyRow { publication, day, cleared } => {
             let mut edits = publication::edits(log, calendars, target, publication, day)?;
@@ -166,10 +174,11 @@ pub(super) fn resolve(
         }
         Change::Choose { path, value } => {
             let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
-            if let Some(winner) = fields.get(path) {
-                edits.entry(path.to_owned()).or_insert_with(|| Some(winner.clone()));
+            if [FIRST_DAY, LAST_DAY].contains(&path) {
+                edits = target.complete(edits)?;
             }
-            if let Some(chosen @ Some(Leaf::Text(_))) = edits.get(path).cloned()
+            edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+            if let Some(chosen @ (None | Some(Leaf::Text(_)))) = edits.get(path).cloned()
                 && [text::FIELD, text::COPY_PATH].contains(&path)
                 && matches!(fields.get(text::COPY_PATH), Some(Leaf::Text(_)))
             {

@@ -17,19 +17,19 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::{Basis, Scope};
 
-/// `day` selects the terms that the publication corrects.
+/// `periods` is the policy with only the amendments that the publication may correct. The default is those begun by today.
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     publication: &PolicyEvent,
-    day: Date,
+    periods: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
     let (fields, present) = (target.fields(), target.current().map(|copy| copy.event.object()));
     let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
     let amended =
         present.filter(|event| day != amendments::ORIGINAL && AMENDMENTS.value(event).is_some());
-    let mut edits = match amended {
+    let mut edits = match periods.or(amended) {
         None => terms::resolve(
             log,
             calendars,
@@ -37,6 +37,7 @@ pub(super) fn edits(
             event::merge_patch(fields, &correction.patch(present)?)?,
         )?,
         Some(event) => {
+            let day = if periods.is_some() { Date::MAX } else { calendars.today() };
             let shown = amendments::on(event, day);
             let before = event::flatten(&shown)?;
             let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;

@@ -19,6 +19,7 @@ use crate::query::views::{event as presented, title};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved};
 use crate::state::rules::history;
 
@@ -29,16 +30,26 @@ pub(super) fn field(
     path: &str,
 ) -> ConflictView {
     let (mut values, mut choices) = (Vec::new(), Vec::<ChoiceView>::new());
-    for written in calendars.documents().values(log.graph(), uid, path).into_iter().rev() {
-        let Some(at) = log.graph().index_by_prefix(&written.by) else { continue };
-        let value = written.leaf.to_json();
+    let (graph, documents) = (log.graph(), calendars.documents());
+    let live = documents.values(graph, uid, path).into_iter().rev();
+    let mut writes: Vec<_> = live
+        .filter_map(|value| Some((graph.index_by_prefix(&value.by)?, Some(value.leaf))))
+        .collect();
+    let mut problem = format!("{path} was edited concurrently at different offices");
+    if calendars.conflicts().has(uid, &Mark::Overwritten(path.to_owned())) {
+        let mut others = documents.edits(graph, uid).overwritten().remove(path).unwrap_or_default();
+        others.retain(|write| !writes.contains(write));
+        writes.extend(others);
+        problem = format!("a system changed {path} in a record that lacked another change to it");
+    }
+    for (at, leaf) in writes {
+        let value = leaf.map_or(Value::Null, |leaf| leaf.to_json());
         if choices.iter().all(|choice| choice.keep != value) {
             choices.push(choice(value.clone(), format!("keep {value} at every office")));
         }
         let label = if values.is_empty() { "shown until resolved" } else { "concurrent value" };
         values.push(conflict_value(log, at, value, label));
     }
-    let problem = format!("{path} was edited concurrently at different offices");
     ConflictView {
         path: path.to_owned(),
         values,

@@ -6,7 +6,8 @@ use std::rc::Rc;
 
 use super::reconcile::{Merged, Rules, Source, Texts};
 use crate::events::document::{Edit, Written, author, written_by};
-use crate::events::event::{Flat, Leaf};
+use crate::events::event::{FieldEdits, Flat, Leaf};
+use crate::events::overwrite;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::EventEdit;
 
@@ -69,6 +70,34 @@ impl Edits<'_> {
         live.into_iter().map(|(path, writes)| (path, group(writes))).collect()
     }
 
+    /// The fields in which a write-back replaced another value unseen, with the values and removals that await a decision.
+    /// Those are ordered by counter, so each precedes its ancestors.
+    pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<(Index, Option<Leaf>)>> {
+        let graph = self.rules.graph;
+        let mut open: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
+        for &at in &self.entries {
+            let fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
+            let (marks, fields): (FieldEdits, FieldEdits) =
+                fields.partition(|(path, _)| overwrite::is_mark(path));
+            for (path, leaf) in fields {
+                let is_marked = !marks.is_empty() && marks.contains_key(&overwrite::mark(&path));
+                let writes = open.entry(path).or_default();
+                writes.retain(|(old, _)| is_marked || !graph.is_ancestor(*old, &[at]));
+                writes.push((at, leaf));
+            }
+        }
+        open.retain(|_, writes| {
+            writes.sort_by_cached_key(|(at, _)| {
+                Reverse((graph.node(*at).counter, graph.node(*at).hash))
+            });
+            writes.truncate(WRITES_MAX);
+            writes.iter().any(|(new, value)| {
+                writes.iter().any(|(old, other)| other != value && graph.is_ancestor(*old, &[*new]))
+            })
+        });
+        open
+    }
+
     /// The result of all merge rules except the choice of a whole schedule. `None` without edits.
     ///
     /// For a state that is read once, this is quicker than building a document.
@@ -103,6 +132,9 @@ impl Edits<'_> {
         let differs =
             |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
         merged.disputed = merged.contested.iter().filter(differs).cloned().collect();
+        if live.keys().any(|path| overwrite::is_mark(path)) {
+            merged.disputed.extend(self.overwritten().into_keys());
+        }
         previous.map(|_| merged)
     }
 

@@ -36,7 +36,7 @@ pub(super) struct Merged {
     pub(super) fields: BTreeMap<String, Written>,
     /// The fields with several live values that no rule combines.
     pub(super) contested: BTreeSet<String>,
-    /// Those among them whose values differ. Set only for past states.
+    /// Those among them whose values differ, and those that a write-back overwrote. Set only for past states.
     pub(super) disputed: BTreeSet<String>,
     pub(super) removed_guests: Vec<RemovedGuest>,
     /// False only if no concurrent edits of the schedule conflict.

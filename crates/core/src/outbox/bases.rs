@@ -1,0 +1,137 @@
+//! The bases of deliveries, which systems return with their write-backs.
+//!
+//! ```text
+//! Table::Meta   "base/" row hash (16)                               -> a delivered record, shared by all its deliveries
+//!               "base/" row hash (16) subscription (8) version (8)  -> one system's record after its write-backs
+//! Token, in hex         row hash (16) subscription (8) version (8) checksum (4)
+//! ```
+//!
+//! Backups include the rows. They hold only salted digests, so erasure has nothing to remove.
+
+use sha2::{Digest as _, Sha256};
+
+use super::delivery::Current;
+use crate::base::disk::{Pages, Table};
+use crate::base::error::{CommandError, invalid};
+use crate::base::ids::EntryHash;
+use crate::model::systems::{Delivery, Subscription, SubscriptionId};
+use crate::policy::BASE;
+use crate::policy::write_back::{Base, Salt};
+use crate::replication::replica::Replica;
+use crate::replication::replica::erasures::is_erased;
+use crate::state::CalendarState;
+use crate::state::rules::history;
+
+const ROWS: &[u8] = b"base/";
+
+/// Names one delivery of a policy. A delivery with the same content has another token, and so no earlier write-backs.
+#[derive(Clone, Copy)]
+pub(super) struct Token {
+    row: [u8; 16],
+    pub(super) subscription: SubscriptionId,
+    version: u64,
+}
+
+/// The row that a delivery's token refers to.
+pub(super) struct Issued {
+    token: Token,
+    row: Vec<u8>,
+}
+
+/// Gives a policy's delivery to a program its base. The caller stores the result before it sends the delivery.
+pub(super) fn issue(
+    current: &Current<'_>,
+    subscription: &Subscription,
+    delivery: &mut Delivery,
+) -> Option<Issued> {
+    if delivery.policy.is_none() || subscription.target.is_calendar() {
+        return None;
+    }
+    let Current { log, calendars, uid, .. } = current;
+    // An erased policy gets a token without a row, so that an echo of its cancellation is refused.
+    let row = history::heads(log, calendars, uid).first().and_then(|entry| {
+        let salt = Salt(log.graph().body(log.graph().index(entry)?)?.salt);
+        let base = Base::new(salt, current.delivered(subscription.into(), &delivery.kind));
+        postcard::to_stdvec(&(entry, base)).ok()
+    });
+    let hash = Sha256::digest(row.as_deref().unwrap_or_default());
+    let token = Token {
+        row: std::array::from_fn(|at| hash[at]),
+        subscription: subscription.id,
+        version: delivery.version,
+    };
+    let text = delivery.base.insert(token.text(uid));
+    if subscription.target.is_two_way() {
+        for fields in delivery.policy.iter_mut().chain(&mut delivery.payload) {
+            fields.insert(BASE.into(), text.as_str().into());
+        }
+    }
+    Some(Issued { token, row: row? })
+}
+
+impl Issued {
+    pub(super) fn store(self, pages: &mut Pages) {
+        let key = [ROWS, &self.token.row].concat();
+        if pages.read(Table::Meta, &key).is_none() {
+            pages.put(Table::Meta, &key, self.row);
+        }
+    }
+}
+
+impl Token {
+    pub(super) fn parse(text: &str, uid: &str) -> Result<Self, CommandError> {
+        let read = || {
+            let bytes = hex::decode(text).ok()?;
+            let (row, rest) = bytes.split_first_chunk()?;
+            let (id, rest) = rest.split_first_chunk()?;
+            let [id, version] = [*id, *rest.first_chunk()?].map(u64::from_be_bytes);
+            Some(Self { row: *row, subscription: SubscriptionId(id), version })
+        };
+        read().filter(|token| token.text(uid) == text).ok_or_else(|| {
+            invalid(BASE, "unknown base: return it unchanged from a delivery of this policy, or omit it for a new policy")
+        })
+    }
+
+    /// The delivered record, and the system's record after its write-backs.
+    pub(super) fn load(
+        self,
+        log: &Replica,
+        calendars: &CalendarState,
+        pages: &Pages,
+        uid: &str,
+    ) -> Result<(Salt, [Base; 2]), CommandError> {
+        let (graph, about) = (log.graph(), calendars.documents().about(uid));
+        let read = || {
+            let (entry, delivered): (EntryHash, Base) =
+                pages.read_as(Table::Meta, &[ROWS, &self.row].concat())?;
+            let at =
+                graph.index(&entry).filter(|at| !is_erased(graph, calendars, &about, &[*at]))?;
+            let held = pages.read_as(Table::Meta, &self.key()).unwrap_or_else(|| delivered.clone());
+            Some((Salt(graph.body(at)?.salt), [delivered, held]))
+        };
+        read().ok_or_else(|| {
+            let problem = match history::was_erased(log, calendars, uid) {
+                true => "the version that this base names was erased",
+                false => "unknown base: another node delivered it, or this node was restored from an earlier backup",
+            };
+            invalid(BASE, format!("{problem}. Nothing was changed; repeat the edit on a newer delivery"))
+        })
+    }
+
+    pub(super) fn store_held(self, pages: &mut Pages, held: &Base) {
+        pages.put_as(Table::Meta, &self.key(), held);
+    }
+
+    fn bytes(self) -> Vec<u8> {
+        [&self.row[..], &self.subscription.0.to_be_bytes(), &self.version.to_be_bytes()].concat()
+    }
+
+    fn key(self) -> Vec<u8> {
+        [ROWS, &self.bytes()].concat()
+    }
+
+    fn text(self, uid: &str) -> String {
+        let checksum = Sha256::new().chain_update(self.bytes()).chain_update(uid).finalize();
+        hex::encode(self.bytes()) + &hex::encode(&checksum[..4])
+    }
+}

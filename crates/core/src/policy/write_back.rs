@@ -1,0 +1,211 @@
+//! Three-way write-backs: what a system changed in a record that it was delivered, and what changed in Fasti meanwhile.
+
+mod fingerprint;
+
+use std::collections::BTreeMap;
+
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+pub(crate) use self::fingerprint::Salt;
+use self::fingerprint::{Digest, Fingerprint};
+use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Term};
+use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, parse_day, published};
+use crate::base::error::{CommandError, Object, invalid};
+use crate::events::policy_terms::Policy;
+use crate::events::status::Status;
+
+/// The member of a delivered CloudEvent's data that has the whole payload.
+const PAYLOAD: &str = "fasti:payload";
+/// The other members of that data that are not the policy's fields.
+const METADATA: [&str; 6] = ["uid", "version", "state", "event", "approval", "fasti:conflict"];
+
+/// The record that a system holds: a delivery, and then its own write-backs of that delivery. Stored with postcard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Base {
+    fields: Fingerprint,
+    /// For each field, the days of the amendments that had set it by the day of the delivered terms.
+    periods: BTreeMap<Digest, Vec<String>>,
+    /// The delivered type.
+    kind: String,
+    /// Whether the system has dropped the policy.
+    is_ended: bool,
+    /// The policy's own last day, if the delivered one came from a successor.
+    own_end: Option<Fingerprint>,
+}
+
+/// The facts about a delivery that a [`Base`] records.
+#[derive(Clone, Copy)]
+pub(crate) struct Delivered<'a> {
+    /// The delivered version, with the terms of `day`.
+    pub(crate) terms: &'a Object,
+    pub(crate) day: Date,
+    pub(crate) kind: &'a str,
+    pub(crate) is_ended: bool,
+    /// The working copy, if a successor ends the delivered version.
+    pub(crate) uncut: Option<&'a Object>,
+}
+
+/// The changes in a write-back.
+pub(crate) struct WriteBack {
+    /// Has only the fields that the system changed.
+    pub(crate) publication: PolicyEvent,
+    /// Has those among them that also changed in Fasti, to another value.
+    pub(crate) collisions: PolicyEvent,
+    /// The working copy with only the amendments that supplied the changed fields in the base.
+    pub(crate) periods: Object,
+    /// Whether the system has changed this delivery before.
+    pub(crate) is_repeat: bool,
+    /// The system's record from now on.
+    pub(crate) after: Base,
+}
+
+impl Base {
+    pub(crate) fn new(salt: Salt, delivered: Delivered<'_>) -> Self {
+        let Delivered { terms, day, kind, is_ended, uncut } = delivered;
+        let mut periods: BTreeMap<Digest, Vec<String>> = BTreeMap::new();
+        for (from, fields) in amendments::begun(terms, day) {
+            for name in fields.keys() {
+                periods.entry(salt.digest(name)).or_default().push(from.to_string());
+            }
+        }
+        Self {
+            fields: Fingerprint::of(salt, &published(terms).unwrap_or_default()),
+            periods,
+            kind: kind.to_owned(),
+            is_ended,
+            own_end: uncut.map(|event| Fingerprint::of(salt, &last_day(event))),
+        }
+    }
+
+    /// Whether both describe the same record.
+    pub(crate) fn matches(&self, other: &Self) -> bool {
+        (&self.fields, self.is_ended) == (&other.fields, other.is_ended)
+    }
+
+    /// Compares a returned record with this base, which began as `delivered`. `None` for an echo.
+    pub(crate) fn compare(
+        &self,
+        salt: Salt,
+        delivered: &Self,
+        request: &PolicyEvent,
+        working_copy: &Object,
+    ) -> Result<Option<WriteBack>, CommandError> {
+        let record = delivered.record(salt, request)?;
+        let mut changes = self.fields.changes(salt, &record);
+        let kind = self.kind_of(request.kind, &changes, working_copy);
+        let has_changes = changes.keys().any(|name| name != FROM.name && name != REVIEW.name);
+        if !has_changes && kind == PolicyKind::Update {
+            return Ok(None);
+        }
+        if !self.fields.has(salt, ID.name) {
+            let problem = "this delivery had no terms to compare with, because the policy does not apply to this office; publish the change without a base";
+            return Err(invalid(BASE, problem));
+        }
+        keep_days_in_order(&mut changes, &record, working_copy);
+        let periods = self.periods_of(salt, &changes, working_copy);
+        let current = published(&amendments::on(&periods, Date::MAX)).unwrap_or_default();
+        let current = Fingerprint::of(salt, &current);
+        let mut collisions =
+            self.fields.differences(salt, &current, &current.changes(salt, &changes));
+        if self.own_end == Some(Fingerprint::of(salt, &last_day(working_copy))) {
+            collisions.shift_remove(END.name);
+        }
+
+        let (mut after, mut held) = (self.clone(), changes.clone());
+        held.retain(|name, _| Term::named(name).is_none_or(Term::is_delivered));
+        after.fields.apply(salt, &held);
+        after.is_ended = kind == PolicyKind::Cancel || self.is_ended && kind != PolicyKind::Start;
+        // Parsed as an update, because a reinstatement need not repeat the first day.
+        let parse = |mut fields: Object| {
+            fields.insert(ID.name.into(), json!(request.policy));
+            PolicyEvent::new(PolicyKind::Update, fields)
+        };
+        Ok(Some(WriteBack {
+            publication: PolicyEvent {
+                kind,
+                condition: request.condition.clone(),
+                ..parse(changes)?
+            },
+            collisions: parse(collisions)?,
+            periods,
+            is_repeat: self != delivered,
+            after,
+        }))
+    }
+
+    /// The policy's fields in a request. A CloudEvent's data has most of them twice, and the system may have edited either.
+    fn record(&self, salt: Salt, request: &PolicyEvent) -> Result<Object, CommandError> {
+        let mut record = request.data.clone();
+        if let Some(Value::Object(payload)) = record.shift_remove(PAYLOAD) {
+            record.retain(|name, _| !METADATA.contains(&name.as_str()));
+            let [outer, inner] = [&record, &payload].map(|side| self.fields.changes(salt, side));
+            for (name, value) in payload {
+                match (outer.get(&name), inner.get(&name)) {
+                    (None, _) => drop(record.insert(name, value)),
+                    (Some(one), Some(other)) if one != other => {
+                        let problem = format!("has another value in {PAYLOAD}; change only one");
+                        return Err(invalid(&name, problem));
+                    }
+                    (Some(_), _) => {}
+                }
+            }
+        }
+        record.retain(|name, _| ![ID.name, BASE, STATUS].contains(&name.as_str()));
+        // Without a base, null keeps the last day. With one, it shows that the system cleared it.
+        if let Some(end) = record.get_mut(END.name).filter(|end| end.is_null()) {
+            *end = json!("");
+        }
+        Ok(record)
+    }
+
+    /// The type to write. A type that the system only repeats must neither cancel nor reinstate.
+    fn kind_of(&self, sent: PolicyKind, changes: &Object, working_copy: &Object) -> PolicyKind {
+        let is_meant = match sent {
+            _ if sent.as_str() == self.kind => false,
+            PolicyKind::Cancel => !self.is_ended,
+            PolicyKind::Start if Status::has_cancellation(working_copy) => self.is_ended,
+            PolicyKind::Start => changes.contains_key(START.name),
+            PolicyKind::End => changes.contains_key(END.name),
+            PolicyKind::Update => true,
+        };
+        if is_meant { sent } else { PolicyKind::Update }
+    }
+
+    /// See [`WriteBack::periods`].
+    fn periods_of(&self, salt: Salt, changes: &Object, working_copy: &Object) -> Object {
+        let mut kept = json!({});
+        for name in changes.keys() {
+            let days = self.periods.get(&salt.digest(name)).map_or(&[][..], Vec::as_slice);
+            for day in days {
+                let value = AMENDMENTS.value(working_copy).and_then(|all| all.get(day)?.get(name));
+                // A change to an amendment that was removed since must not reach an earlier period.
+                if value.is_some() || days.last() == Some(day) {
+                    kept[day][name] = value.cloned().unwrap_or_default();
+                }
+            }
+        }
+        let mut event = working_copy.clone();
+        if let Some(Value::Object(policy)) = event.get_mut(Policy::FIELD) {
+            policy.insert(AMENDMENTS.member.into(), kept);
+        }
+        event
+    }
+}
+
+/// If a changed day crosses one that changed in Fasti, the system's whole schedule wins.
+fn keep_days_in_order(changes: &mut Object, record: &Object, working_copy: &Object) {
+    let day = |term: &'static Term| {
+        parse_day(changes.get(term.name).or(term.value(working_copy))?.as_str()?)
+    };
+    if day(&START).zip(day(&END)).is_some_and(|(first, last)| last < first) {
+        for name in [START.name, END.name] {
+            changes.extend(record.get(name).map(|day| (name.to_owned(), day.clone())));
+        }
+    }
+}
+
+fn last_day(event: &Object) -> Object {
+    Object::from_iter(END.value(event).map(|day| (END.name.to_owned(), day.clone())))
+}

@@ -1,0 +1,46 @@
+//! The fields that a write-back writes, and the marks that keep the values it overwrites as conflicts.
+
+use super::publication;
+use super::target::Target;
+use crate::base::error::CommandError;
+use crate::events::event::FieldEdits;
+use crate::events::overwrite;
+use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use crate::policy::write_back::WriteBack;
+use crate::policy::{amendments, marks, text};
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+
+pub(super) fn edits(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    write_back: &WriteBack,
+) -> Result<FieldEdits, CommandError> {
+    let WriteBack { publication, collisions, periods, is_repeat, .. } = write_back;
+    let edits_of = |fields| publication::edits(log, calendars, target, fields, Some(periods));
+    let mut edits = edits_of(publication)?;
+    // One day alone may be out of order.
+    let mut undated = collisions.clone();
+    (undated.start, undated.end) = (None, None);
+    let mut unseen = edits_of(&undated)?;
+    unseen.extend(collisions.start.map(|_| (FIRST_DAY.to_owned(), None)));
+    unseen.extend(collisions.end.map(|_| (LAST_DAY.to_owned(), None)));
+    if *is_repeat {
+        // The system has still not seen what its earlier write-back overwrote.
+        let open = calendars.documents().edits(log.graph(), target.uid()).overwritten();
+        unseen.extend(open.into_keys().map(|path| (path, None)));
+    }
+    let is_derived = |path: &str| match path {
+        FIRST_DAY | LAST_DAY => false,
+        text::COPY_PATH => edits.contains_key(text::FIELD),
+        _ => {
+            time_fields::is_of_series(path)
+                || marks::is_bookkeeping(path)
+                || !amendments::is_substantive(path)
+        }
+    };
+    unseen.retain(|path, _| edits.contains_key(path) && !is_derived(path));
+    edits.extend(unseen.keys().map(|path| (overwrite::mark(path), None)));
+    Ok(edits)
+}

@@ -1,0 +1,238 @@
+//! Systems that publish the records that they were delivered.
+
+use fasti_core::CommandError;
+use fasti_core::command::{Erase, Resolve, SyncLoops, Written};
+use fasti_core::outbox::{Delivery, Filter};
+use fasti_core::policy::{PolicyEvent, published_amendments, published_fields};
+use serde_json::{Value, json};
+
+use super::{Network, WEBHOOK, approve, publish, supersede, update, withdraw};
+use crate::common::records::stores;
+
+const TWO_WAY: &str = r#"{"format":"plain","effective":true,"two_way":true}"#;
+
+/// A network with policy A, and its first delivery.
+fn delivered(fields: Value) -> (Network, Delivery) {
+    let mut network = Network::with(WEBHOOK, TWO_WAY, Filter::default());
+    let delivery = network.run([publish("policy_start", fields)]).remove(0);
+    (network, delivery)
+}
+
+impl Network {
+    fn send(
+        &mut self,
+        kind: &str,
+        base: &Delivery,
+        changes: Value,
+    ) -> Result<Written, CommandError> {
+        let mut record = base.payload.clone().unwrap();
+        record.extend(changes.as_object().unwrap().clone());
+        let event = PolicyEvent::from_json(json!({"type": kind, "payload": record}))?;
+        self.world.ask(self.branch, event)
+    }
+
+    fn write_back(&mut self, base: &Delivery, changes: Value) -> Written {
+        self.send(&base.kind, base, changes).unwrap()
+    }
+
+    /// The working copy's original terms, amendments and status at the third office.
+    fn stored(&mut self) -> Value {
+        self.world.settle();
+        let event = self.world.event(self.other, "policy-A").unwrap().event;
+        let mut fields = json!(published_fields(&event));
+        fields["amendments"] = published_amendments(&event).into();
+        fields["status"] = event["status"].clone();
+        fields
+    }
+
+    /// The values of each conflict at the third office.
+    fn disputed(&mut self) -> Value {
+        self.world.settle();
+        let conflicts = self.world.conflicts(self.other).into_iter();
+        conflicts
+            .map(|one| Value::from_iter(one.values.into_iter().map(|side| side.value)))
+            .collect()
+    }
+
+    fn keep(&mut self, keep: Value) {
+        let conflict = self.world.conflicts(self.other).remove(0).id;
+        self.world.ask(self.other, Resolve { conflict, keep }).unwrap();
+        assert_eq!(self.disputed(), json!([]));
+    }
+}
+
+#[test]
+fn an_echo_of_any_delivery_writes_nothing() {
+    let fields = json!({"budget": 12000, "note": null, "end_date": "", "limits": {"meals": [5.0]}});
+    let (mut network, first) = delivered(fields);
+    let mut all = vec![first];
+    all.extend(network.run([publish("policy_cancel", json!({}))]));
+    network.write_back(&all[0], json!({"budget": 12000.0, "end_date": null, "unused": null}));
+    assert_eq!(network.stored()["status"], "cancelled");
+    all.extend(network.run([publish("policy_start", json!({"budget": 1}))]));
+    all.extend(network.run([update(json!({"fasti:offices": ["Core"]}))]));
+    all.extend(network.run([update(json!({"fasti:offices": null})), approve()]));
+    all.extend(network.run([withdraw()]));
+    all.extend(network.run([approve()]));
+    all.extend(network.run(supersede("2090-07-01")));
+    network.world.settle();
+    let entries = network.world.status(network.branch).entries;
+    for delivery in all.iter().filter(|delivery| delivery.payload.is_some()) {
+        assert_eq!(network.write_back(delivery, json!({})).warnings, [""; 0]);
+    }
+    assert_eq!(network.run([]), []);
+    assert_eq!(network.world.status(network.branch).entries, entries);
+}
+
+#[test]
+fn a_stale_record_changes_only_what_the_system_edited() {
+    let (mut network, base) = delivered(json!({"budget": 1, "limits": {"meals": 5, "taxi": 5}}));
+    network.run([update(json!({"budget": 2, "limits": {"meals": 6}}))]);
+    network
+        .write_back(&base, json!({"start_date": "2020-05-01", "limits": {"meals": 5, "taxi": 7}}));
+    let stored = network.stored();
+    assert_eq!(
+        json!([stored["start_date"], stored["budget"], stored["limits"], stored["fasti:base"]]),
+        json!(["2020-05-01", 2, {"meals": 6, "taxi": 7}, null])
+    );
+    assert_eq!(network.disputed(), json!([]));
+    assert_eq!(network.run([]).len(), 1);
+}
+
+#[test]
+fn a_collision_goes_to_the_write_back_and_every_office_keeps_the_other_value() {
+    for (name, [old, theirs, ours]) in [
+        ("budget", [json!(1), json!(2), json!(3)]),
+        ("budget", [json!(1), json!(2), Value::Null]),
+        ("description", ["Old", "Theirs", "Ours"].map(Value::from)),
+        ("start_date", ["2020-04-01", "2020-05-01", "2020-06-01"].map(Value::from)),
+        ("end_date", [json!("2090-01-01"), json!("2091-01-01"), Value::Null]),
+    ] {
+        for keep in [&theirs, &ours] {
+            let (mut network, base) = delivered(json!({ name: old }));
+            network.write([update(json!({ name: theirs }))]);
+            // Its node's clock is behind.
+            network.world.pass(-60_000);
+            let written = network.write_back(&base, json!({ name: ours }));
+            assert!(written.warnings.concat().contains("conflict"), "{written:?}");
+            assert_eq!(network.stored()[name], ours);
+            network.world.offices[&network.other].disk.fold_anew();
+            network.world.restart(network.other);
+            assert_eq!(network.disputed(), json!([[ours, theirs]]));
+            assert_eq!(network.world.conflicts(network.core)[0].values[1].office, network.core);
+            network.keep(keep.clone());
+            assert_eq!(network.stored()[name], *keep);
+        }
+    }
+}
+
+#[test]
+fn crossed_days_go_to_the_write_back() {
+    let (mut network, base) = delivered(json!({"end_date": "2090-12-31"}));
+    network.write([update(json!({"end_date": "2090-04-01"}))]);
+    network.write_back(&base, json!({"start_date": "2090-06-01"}));
+    assert_eq!(network.stored()["start_date"], "2090-06-01");
+    assert_eq!(network.disputed(), json!([["2090-12-31", "2090-04-01"]]));
+}
+
+#[test]
+fn a_second_write_back_is_compared_with_the_first() {
+    let (mut network, base) = delivered(json!({"budget": 1}));
+    for budget in [2, 1, 3] {
+        network.write_back(&base, json!({ "budget": budget }));
+        assert_eq!(network.stored()["budget"], budget);
+    }
+    network.write([update(json!({"budget": 4}))]);
+    let backup = network.world.offices[&network.branch].disk.restored();
+    network.world.restore(network.branch, backup);
+    network.world.settle();
+    network.write_back(&base, json!({"budget": 3}));
+    assert_eq!(json!([network.stored()["budget"], network.disputed()]), json!([4, []]));
+    network.write_back(&base, json!({"budget": 5}));
+    network.write_back(&base, json!({"budget": 6}));
+    assert_eq!(network.disputed(), json!([[6, 5, 4]]));
+}
+
+#[test]
+fn only_a_changed_type_cancels_or_reinstates() {
+    let (mut network, _) = delivered(json!({}));
+    let running = network.run([update(json!({"budget": 1}))]).remove(0);
+    let canceled = network.run([publish("policy_cancel", json!({}))]).remove(0);
+    for (kind, base, status) in [
+        ("policy_start", &running, "cancelled"),
+        ("policy_start", &canceled, "confirmed"),
+        ("policy_cancel", &running, "cancelled"),
+    ] {
+        network.send(kind, base, json!({})).unwrap();
+        assert_eq!(network.stored()["status"], status);
+    }
+}
+
+#[test]
+fn a_pending_change_gets_the_approved_version_back_without_looping() {
+    let (mut network, _) = delivered(json!({"budget": 1}));
+    let mut base = network.run([approve()]).remove(0);
+    for _ in 0..5 {
+        assert!(network.write_back(&base, json!({"budget": 2})).pending);
+        assert_eq!(network.world.status(network.branch).deliveries.pending, 1);
+        [base] = <[Delivery; 1]>::try_from(network.run([])).unwrap();
+        assert_eq!(json!([base.kind, json!(base.payload)["budget"]]), json!(["policy_update", 1]));
+        network.write_back(&base, json!({}));
+        assert_eq!(network.stored()["budget"], 2);
+    }
+    assert!(network.write_back(&base, json!({"budget": 2})).warnings.concat().contains("loop"));
+    assert_eq!(network.run([]), []);
+    assert_eq!(network.world.status(network.branch).deliveries.pending, 1);
+    assert_eq!(network.world.ask(network.branch, SyncLoops).unwrap(), ["A"]);
+    assert_eq!(network.calls([approve()])[0][1]["budget"], 2);
+}
+
+#[test]
+fn each_field_goes_to_the_period_that_supplied_it() {
+    let amend = |all: Value| update(json!({ "fasti:amendments": all }));
+    let (mut network, _) = delivered(json!({"rate": 1, "cap": 1}));
+    // The world starts on November 14, 2023.
+    let all = network.run([amend(json!({"2022-01-01": {"rate": 2}, "2023-11-16": {"rate": 3}}))]);
+    let base = all.iter().find(|delivery| delivery.uid == "policy-A").unwrap();
+    network.world.sleep(3 * 86_400);
+    network.run([amend(json!({"2022-01-01": {"cap": 2}}))]);
+    network.write_back(base, json!({"rate": 20, "cap": 10}));
+    let stored = network.stored();
+    assert_eq!(
+        json!([stored["rate"], stored["cap"], stored["amendments"], network.disputed()]),
+        json!([1, 10, {"2022-01-01": {"rate": 20, "cap": 2}, "2023-11-16": {"rate": 3}}, []])
+    );
+
+    network.write_back(base, json!({"rate": 20, "cap": 11, "fasti:from": "2090-01-01"}));
+    assert_eq!(network.stored()["amendments"]["2090-01-01"], json!({"cap": 11}));
+    network.write([amend(json!({"2022-01-01": {"rate": 21}}))]);
+    network.write_back(base, json!({"rate": 22, "cap": 11}));
+    assert_eq!(network.disputed(), json!([[22, 21]]));
+    network.write([amend(json!({"2022-01-01": null}))]);
+    assert_eq!(network.disputed(), json!([]));
+    network.write_back(base, json!({"rate": 23, "cap": 11}));
+    let stored = network.stored();
+    assert_eq!([&stored["rate"], &stored["amendments"]["2022-01-01"]["rate"]], [1, 23]);
+}
+
+#[test]
+fn an_unknown_or_erased_base_changes_nothing() {
+    let (mut network, base) = delivered(json!({"contact": "Kim Lee"}));
+    network.run([update(json!({"contact": "Front desk"}))]);
+    let before = network.stored();
+    network.run([Erase { uids: ["policy-A".into()].into(), keep: true }.into()]);
+    for (changes, expected) in [
+        (json!({"fasti:base": "abc"}), "unknown base"),
+        (json!({"fasti:base": 7}), "expected the string"),
+        (json!({"policy_id": "B"}), "unknown base"),
+        (json!({"budget": 1}), "erased"),
+    ] {
+        let error = network.send("policy_start", &base, changes).unwrap_err().to_string();
+        assert!(error.contains("fasti:base") && error.contains(expected), "{error}");
+    }
+    assert_eq!(network.stored(), before);
+    assert!(!stores(&network.world, network.branch, "Kim Lee"));
+    let fresh = network.run([]).remove(0);
+    network.write_back(&fresh, json!({"budget": 1}));
+    assert_eq!(network.stored()["budget"], 1);
+}
