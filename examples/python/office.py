@@ -1,51 +1,136 @@
-"""An office's system: a Flask callback that keeps policies in SQLite.
+"""An office's system: a Flask application that syncs policies in SQLite both ways.
 
 Usage: python office.py DATABASE [PORT]
 
-It listens on localhost only. Verify signatures (docs/receiving.md) before exposing it.
+Fasti posts changes to /sync. Staff change a policy's dates with PATCH /policies/ID.
+
+It listens on localhost only. Verify signatures (docs/receiving.md) and authenticate
+staff before exposing it.
 """
 
+import json
 import sqlite3
 import sys
-from contextlib import closing
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import date
+from typing import Any
 
-from flask import Flask, request
-from sync_engine import SyncEngine
+from flask import Flask, abort, request
+from sync_engine import RequestError, SyncEngine, SyncEngineError
 from werkzeug.serving import make_server
 
+SCHEMA = """
+CREATE TABLE IF NOT EXISTS policies (id PRIMARY KEY, start_date, end_date);
+CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base);
+CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY, record);
+"""
+SAVE = "REPLACE INTO policies VALUES (:policy_id, :start_date, :end_date)"
+RECORD = """
+SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
+FROM policies JOIN deliveries USING (id) WHERE id = ?
+"""
+RETRY_SECONDS = 1
+
 app = Flask(__name__)
+edited = threading.Event()
 
 
-def execute(statement: str, *values: str | None) -> None:
-    """Runs one statement and commits it."""
-    with closing(sqlite3.connect(app.config["DATABASE"])) as database, database:
-        database.execute(statement, values)
+@contextmanager
+def transaction() -> Iterator[sqlite3.Connection]:
+    """Commits at the end of the block, or rolls back after an exception."""
+    connection = sqlite3.connect(app.config["DATABASE"], timeout=60)
+    with closing(connection) as database, database:
+        database.row_factory = sqlite3.Row
+        database.execute("BEGIN IMMEDIATE")
+        yield database
 
 
 @app.post("/sync")
 def sync() -> dict[str, str]:
-    """Applies a delivery. Applying it twice has the same effect as once."""
-    event_type = request.get_json()["type"]
-    payload = request.get_json()["payload"]
-    if event_type == "policy_cancel":
-        execute("DELETE FROM policies WHERE id = ?", payload["policy_id"])
-    elif event_type.startswith("policy_"):
-        values = payload["policy_id"], payload["start_date"], payload.get("end_date")
-        execute("REPLACE INTO policies VALUES (?, ?, ?)", *values)
+    """Applies a delivery, unless it is a repeat or arrives after a newer one."""
+    delivery = request.get_json()
+    if not delivery["type"].startswith("policy_"):
+        return {"status": "ok"}
+    payload = delivery["payload"]
+    key = payload["policy_id"], delivery["version"]
+    with transaction() as database:
+        newer = "SELECT 1 FROM deliveries WHERE id = ? AND version >= ?"
+        if database.execute(newer, key).fetchone():
+            return {"status": "ok"}
+        base = payload["fasti:base"]
+        database.execute("REPLACE INTO deliveries VALUES (?, ?, ?)", (*key, base))
+        if delivery["type"] == "policy_cancel":
+            database.execute("DELETE FROM policies WHERE id = :policy_id", payload)
+        else:
+            database.execute(SAVE, {"end_date": None} | payload)
     return {"status": "ok"}
 
 
-def main(database: str = "office.db", port: str = "0") -> None:
-    """Subscribes at the local node and serves the callback."""
-    app.config["DATABASE"] = database
-    execute(
-        "CREATE TABLE IF NOT EXISTS policies (id PRIMARY KEY, start_date, end_date)"
+@app.patch("/policies/<path:policy_id>")
+def edit(policy_id: str) -> dict[str, Any]:
+    """Changes dates. The same transaction queues the record, so a crash loses nothing."""
+    changes = request.get_json()
+    if not isinstance(changes, dict) or changes.keys() - {"start_date", "end_date"}:
+        abort(400, "Expected an object with start_date, end_date or both.")
+    with transaction() as database:
+        before = dict(database.execute(RECORD, [policy_id]).fetchone() or abort(404))
+        record = before | changes
+        if not are_in_order(record["start_date"], record["end_date"] or "9999-12-31"):
+            abort(422, "Expected days as YYYY-MM-DD, and no end before the start.")
+        database.execute(SAVE, record)
+        database.execute("INSERT INTO outbox (record) VALUES (?)", [json.dumps(record)])
+    edited.set()
+    return {"before": before, "after": record}
+
+
+def are_in_order(*days: object) -> bool:
+    """Whether the days are valid and ascending."""
+    try:
+        return sorted(str(date.fromisoformat(str(day))) for day in days) == list(days)
+    except ValueError:
+        return False
+
+
+def write_back(engine: SyncEngine) -> None:
+    """Publishes the queued records in order. The base makes a repeat harmless."""
+    while True:
+        edited.clear()
+        with transaction() as database:
+            row = database.execute("SELECT * FROM outbox ORDER BY number").fetchone()
+        if row is None:
+            edited.wait()
+            continue
+        try:
+            engine.publish_event("policy_update", json.loads(row["record"]))
+        except SyncEngineError as error:
+            app.logger.error("Could not publish %s: %s", row["record"], error)
+            # After a refusal, Fasti delivers its version again.
+            if not (isinstance(error, RequestError) and error.status in (404, 422)):
+                time.sleep(RETRY_SECONDS)
+                continue
+        with transaction() as database:
+            database.execute("DELETE FROM outbox WHERE number = ?", [row["number"]])
+
+
+def main(path: str = "office.db", port: str = "0") -> None:
+    """Subscribes at the local node and serves the application."""
+    app.config["DATABASE"] = path
+    with transaction() as database:
+        database.executescript(SCHEMA)
+    server, engine = make_server("127.0.0.1", int(port), app), SyncEngine()
+    url = f"http://127.0.0.1:{server.port}"
+    engine.subscribe(
+        name="Schedule",
+        callback_url=f"{url}/sync",
+        start="beginning",
+        kind="webhook",
+        two_way=True,
     )
-    server = make_server("127.0.0.1", int(port), app)
-    callback_url = f"http://127.0.0.1:{server.port}/sync"
-    SyncEngine().subscribe(
-        name="Schedule", callback_url=callback_url, start="beginning"
-    )
+    threading.Thread(target=write_back, args=[engine], daemon=True).start()
+    print(url, flush=True)
     server.serve_forever()
 
 

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command};
 
-use fasti_tests::{Cluster, Dav, Node, fasti, says, tests_dir, wait_for};
+use fasti_tests::{Cluster, Dav, Node, fasti, fasti_with_faults, says, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 /// Kills a script and everything that it started.
@@ -68,6 +68,15 @@ fn python_test(file: &str) -> Command {
 fn the_flask_example_follows_the_calendars_at_three_offices() {
     let mut test = python_test("test_office.py");
     let cluster = Cluster::of(&fasti(), &["Core", "Boston", "Denver"]).unwrap();
+    let script = test.args(cluster.nodes.iter().map(Node::dir)).process_group(0).spawn();
+    assert!(ProcessGroup(script.unwrap()).0.wait().unwrap().success());
+}
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_flask_example_syncs_both_ways_through_random_faults() {
+    let mut test = python_test("test_two_way.py");
+    let cluster = Cluster::of(&fasti_with_faults(), &["Core", "Boston", "Denver"]).unwrap();
     let script = test.args(cluster.nodes.iter().map(Node::dir)).process_group(0).spawn();
     assert!(ProcessGroup(script.unwrap()).0.wait().unwrap().success());
 }

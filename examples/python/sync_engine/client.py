@@ -62,12 +62,16 @@ class SyncEngine:
         start: str = "now",
         kind: Literal["webhook"] | None = None,
         working_copy: bool | None = None,
+        two_way: bool | None = None,
     ) -> Subscription:
         """Makes the node POST policy changes to `callback_url` as {"type", "payload"}.
 
         A new subscription gets the effective version, which calendars show: a change to
         an approved policy arrives once it is approved. With `working_copy=True`, it
         gets every edit at once, approved or not.
+
+        With `two_way=True`, each payload has "fasti:base". Publishing such a payload
+        writes only the fields that differ from that delivery.
 
         Repeating the call updates the subscription with this name and keeps its queue,
         its secret, and any filter or option that is not given. `start` ("now",
@@ -84,7 +88,10 @@ class SyncEngine:
             "approved": approved,
         }
         settings = {key: value for key, value in given.items() if value is not None}
-        options = {"effective": not working_copy}
+        chosen = {} if working_copy is None else {"effective": not working_copy}
+        if two_way is not None:
+            chosen["two_way"] = two_way
+        options = {"effective": True} | chosen
         try:
             found = self._transport.request(
                 "POST",
@@ -101,7 +108,7 @@ class SyncEngine:
             ids = [other["id"] for other in existing if other["name"] == name]
             if not ids:
                 raise
-            switch = {} if working_copy is None else {"set_options": options}
+            switch = {"set_options": chosen} if chosen else {}
             found = self._transport.request(
                 "PATCH", f"/v1/subscriptions/{ids[0]}", {**settings, **switch}
             )
@@ -116,6 +123,7 @@ class SyncEngine:
         meeting: Meeting | None = None,
         deadlines: Mapping[str, date | None] | None = None,
         implement_by: date | None = None,
+        base: str | None = None,
         idempotency_key: str | None = None,
         if_match: str | None = None,
     ) -> Publication:
@@ -125,6 +133,9 @@ class SyncEngine:
         date for sign-offs. `deadlines` are merged by name, and a day of None removes
         one. Omitted terms stay as they are. To remove the meeting or the due date, set
         "fasti:meeting" or "fasti:implement_by" to None in the payload.
+
+        With a delivery's `base`, here or as "fasti:base" in the payload, only the fields
+        that differ from that delivery are written.
 
         Retries within the call are applied once. To retry across calls or processes,
         pass your own `idempotency_key`. With `if_match`, the call fails with status 412
@@ -139,7 +150,7 @@ class SyncEngine:
             "fasti:implement_by": implement_by,
         }
         given = {name: value for name, value in terms.items() if value is not None}
-        body = {"type": event_type, "payload": {**payload, **given}}
+        body = {"type": event_type, "payload": {**payload, **given}, "base": base}
         written = self._transport.request("POST", "/v1/publish", body, headers)
         messages = tuple(written.get("warnings", ()))
         for message in messages:

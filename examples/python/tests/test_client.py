@@ -58,6 +58,29 @@ class NodeTest(unittest.TestCase):
 
 
 class ClientTest(NodeTest):
+    def test_a_publication_with_a_base_keeps_newer_fields(self):
+        app, deliveries = Flask("office"), queue.Queue()
+
+        @app.post("/")
+        def callback():
+            deliveries.put(request.get_json())
+            return {"status": "ok"}
+
+        url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
+        system = engine.subscribe("Both ways", url)
+        self.addCleanup(call, "DELETE", f"/v1/subscriptions/{system.id}")
+        engine.publish_event("policy_start", start("BASE") | {"budget": 1})
+        first = deliveries.get(timeout=60)
+        engine.subscribe("Both ways", url, two_way=True)
+        engine.publish_event("policy_update", {"policy_id": "BASE", "budget": 2})
+        second = deliveries.get(timeout=60)
+        self.assertEqual(second["payload"]["fasti:base"], second["base"])
+        stale = first["payload"] | {"start_date": "2024-05-01"}
+        engine.publish_event("policy_update", stale, base=first["base"])
+        terms = engine.policy("BASE").content["fasti:policy"]
+        self.assertEqual(terms["start"], "2024-05-01")
+        self.assertEqual(terms["payload"], {"budget": 2})
+
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()
 
