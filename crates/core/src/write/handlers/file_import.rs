@@ -236,7 +236,8 @@ fn import_policy(
     }
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
-    let change = Change::PolicyRow { publication: &publication, day: period.day(), cleared };
+    let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
+    let change = Change::PolicyRow { publication: &publication, periods, cleared };
     let outcome = match write(to, &row.uid, change, period::labeled, &mut notes.warnings)? {
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
         other => other,

@@ -32,8 +32,8 @@ pub(crate) enum Change<'a> {
     /// A spreadsheet's row about a policy.
     PolicyRow {
         publication: &'a PolicyEvent,
-        /// Selects the terms that undated fields correct.
-        day: jiff::civil::Date,
+        /// The policy with only the amendments that the row may correct. The default is those begun by today.
+        periods: Option<Object>,
         /// The paths of the fields that an amendment no longer sets.
         cleared: Vec<String>,
     },
@@ -109,8 +109,9 @@ pub(super) fn resolve(
             check_condition(condition, target.current())?;
             write_back::edits(log, calendars, target, changes)
         }
-        Change::PolicyRow { publication, day, cleared } => {
-            let mut edits = publication::edits(log, calendars, target, publication, day)?;
+        Change::PolicyRow { publication, periods, cleared } => {
+            let mut edits =
+                publication::edits(log, calendars, target, publication, periods.as_ref())?;
             let is_cleared = |path: &&String| {
                 cleared
                     .iter()

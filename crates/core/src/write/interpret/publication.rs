@@ -27,8 +27,7 @@ pub(super) fn edits(
 ) -> Result<FieldEdits, CommandError> {
     let (fields, present) = (target.fields(), target.current().map(|copy| copy.event.object()));
     let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
-    let amended =
-        present.filter(|event| day != amendments::ORIGINAL && AMENDMENTS.value(event).is_some());
+    let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
     let mut edits = match periods.or(amended) {
         None => terms::resolve(
             log,

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::base::error::{CommandError, Object, invalid};
 use crate::events::event;
+use crate::events::policy_terms::Policy;
 use crate::policy::fields::{AMENDMENTS, END, FROM, ID, OFFICES, START, TITLE};
 use crate::policy::{self, amendments, dating};
 
@@ -38,9 +39,10 @@ impl Period {
         if let Self::Amendment(day) = self { Some(day.to_string()) } else { None }
     }
 
-    /// The day whose terms the row's undated fields correct.
-    pub(super) fn day(self) -> Date {
-        if let Self::Current(day) = self { day } else { amendments::ORIGINAL }
+    /// The policy without its amendments, if the row must correct only the original terms.
+    pub(super) fn corrected(self, mut event: Object) -> Option<Object> {
+        event.get_mut(Policy::FIELD)?.as_object_mut()?.shift_remove(AMENDMENTS.member)?;
+        matches!(self, Self::Original).then_some(event)
     }
 
     /// The values that the row is compared with. `None` if there is no such policy or amendment.
