@@ -1,6 +1,7 @@
 //! The paths and wrappers of released items. Code in this crate uses the real paths.
 
 pub mod approval;
+pub mod command;
 mod commands;
 pub mod domain;
 pub mod reader;
@@ -12,7 +13,6 @@ pub use crate::base::{disk, ids, level, time};
 pub use crate::events::collection;
 pub use crate::events::{address, attachments, event, scheduling};
 pub use crate::machine::{backup, step};
-pub use crate::model::command;
 pub use crate::query::report::proof;
 pub use crate::replication::bodies::{receipts, resource, retention};
 pub use crate::replication::gossip::{message, overlay};

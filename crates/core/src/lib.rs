@@ -54,10 +54,10 @@ pub use base::ids::{
     Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId,
 };
 pub use base::time::{Instant, Now};
+pub use compat::command::{Answer, Command, CommandError, Reply};
 pub use compat::*;
 pub use machine::step::{Effect, RequestId, Step};
 pub use machine::{Config, Core, Input, OpenError};
-pub use model::command::{Answer, Command, CommandError, Reply};
 pub use replication::gossip::Load;
 pub use state::calendars::cleanup::destroyed;
 pub use state::rules::names;

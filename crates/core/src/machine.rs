@@ -35,7 +35,8 @@ use crate::base::disk::{Disk, DiskError, Pages, Table, Write};
 use crate::base::ids::{Digest, OfficeId};
 use crate::base::time::{Instant, Now, Rng};
 use crate::machine::step::{Effect, RequestId, Step};
-use crate::model::command::{Command, CommandError, Reply};
+use crate::model::command::CommandError;
+use crate::model::command::compat::{Answer, Command, Reply};
 use crate::model::systems::Tried;
 use crate::model::{Appended, PrivateVisibility};
 use crate::outbox::{self, Outbox};
@@ -274,7 +275,7 @@ impl Core {
     ///
     /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
     pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
-        command.is_query().then(|| self.dispatcher(now).execute(&Actor::NODE, command))
+        command.is_query().then(|| self.answer(now, command))
     }
 
     /// The error that all writes get for now, because the clock is wrong or the log is being rebuilt.
@@ -374,8 +375,12 @@ impl Core {
         }
     }
 
+    fn answer(&mut self, now: Now, command: Command) -> Reply {
+        self.dispatcher(now).execute(&Actor::NODE, command.unpack()).map(Answer::pack)
+    }
+
     fn execute(&mut self, now: Now, request: RequestId, command: Command) {
-        let reply = self.dispatcher(now).execute(&Actor::NODE, command);
+        let reply = self.answer(now, command);
         self.replies.push((request, reply));
     }
 

@@ -7,7 +7,7 @@ mod request;
 
 mod bookings;
 mod caldav;
-pub mod command;
+pub(crate) mod command;
 mod conflicts;
 mod deliveries;
 mod events;

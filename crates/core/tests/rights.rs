@@ -8,16 +8,12 @@ use std::collections::BTreeSet;
 use common::{World, signer};
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
-    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
-    DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
-    ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
-    Object, Patch, Propose, Put, PutObject, RIGHTS, Reject, RequestPersonErasure, Resolve,
-    ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext,
-    SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
+    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase, ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
 use fasti_core::policy::PolicyEvent;
+use fasti_core::query::ListErasures;
 use fasti_core::resource::{Description, ResourceKind, Terms};
 use fasti_core::retention::Kept;
 use fasti_core::statement::{Admit, Invite, Remove, Role, Succeed};
@@ -220,3 +216,38 @@ fn the_documentation_says_who_may_ask_for_what() {
     let table = table();
     assert!(documented.contains(&table), "docs/security.md should say:\n{table}");
 }
+
+/// These requests have no variant in the public `Command`, and travel inside a query's.
+#[test]
+fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
+    let (mut world, office) = World::new();
+    world.publish(office, "A", "2030-04-01");
+    let undo = Undo {
+        person: String::new(),
+        since: 0,
+        until: i64::MAX,
+        after: String::new(),
+        preview: true,
+    };
+    let by = |role| Command::By {
+        person: Person { name: "kim".into(), role },
+        command: Box::new(UndoWithEffects { undo: undo.clone() }.into()),
+    };
+    let command = by(PersonRole::Operator);
+    assert_eq!(
+        (command.right(), command.writes(), command.is_query()),
+        (Right::Office, true, false)
+    );
+    assert!(Command::from(ListErasures::default()).is_query());
+    assert!(world.ask(office, by(PersonRole::Reader)).is_err());
+
+    let reply = world.ask(office, command);
+    assert!(SelectConflicts::from_reply(reply.clone()).is_err());
+    assert_eq!(UndoWithEffects::from_reply(reply).unwrap().0[0].event.uid, "policy-A");
+}
+
+/// A `ConflictRef` can hold any request or response, so all of them need the auto traits that it was released with.
+const _: () = {
+    const fn check<T: Send + Sync + std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
+    check::<fasti_core::command::ConflictRef>();
+};

@@ -6,9 +6,9 @@ use crate::base::disk::Disk;
 use crate::base::error::CommandError;
 use crate::base::person::PersonRole;
 use crate::model::command::{
-    BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictSlice, POLICIES_AT_ONCE,
-    Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _, ScanBookings,
-    StatusView, Version,
+    BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictRef, ConflictSlice, Contents,
+    POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _,
+    ScanBookings, StatusView, Version,
 };
 use crate::model::lists::{Batch, List, ListBookings, ListConflicts, ListErasures, Page};
 use crate::query::reader::Snapshot;
@@ -60,16 +60,21 @@ impl Context<'_> {
                     .into_iter()
                     .take(select.limit)
                     .map(Arc::unwrap_or_clone)
+                    .map(ConflictRef::new)
                     .collect())
             }),
             Command::ScanConflicts(scan) => scan.reply(|scan| {
                 let page = conflicts::scan(self, &scan.query, scan.before.as_deref(), scan.from.0);
-                Ok(ConflictSlice { conflicts: page.items, next: page.next.map(ConflictCursor) })
+                let conflicts = page.items.into_iter().map(ConflictRef::new).collect();
+                Ok(ConflictSlice { conflicts, next: page.next.map(ConflictCursor) })
             }),
             Command::DescribeConflicts(query) => query.reply(|query| {
                 let selected = query.conflicts.iter();
                 Ok(selected
-                    .filter_map(|found| conflicts::describe(self, &found.conflict))
+                    .filter_map(|found| match &found.contents {
+                        Contents::Conflict(conflict) => conflicts::describe(self, conflict),
+                        Contents::Command(_) | Contents::Answer(_) => None,
+                    })
                     .collect())
             }),
             Command::Erasures(query) => query.reply(|_| {

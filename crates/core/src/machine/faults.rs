@@ -9,7 +9,8 @@ use crate::base::disk::{DiskError, Memory, Table, Write};
 use crate::base::error::{Condition, Object, Written};
 use crate::events::event::Leaf;
 use crate::machine::step::Effect;
-use crate::model::command::{Event, Patch, Put, Request};
+use crate::model::command::compat::Request;
+use crate::model::command::{Event, Patch, Put};
 use crate::replication::log::entry::Signer;
 use crate::{CommandError, Config, Core, Input, NetworkId, Now};
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::base::disk::{DiskError, Write};
 use crate::base::ids::{OfficeId, TicketId};
 pub use crate::model::Appended;
-use crate::model::command::Reply;
+use crate::model::command::compat::Reply;
 use crate::model::systems::{Attempt, Subscription};
 use crate::replication::gossip::outgoing::Outgoing;
 use crate::replication::log::Wanted;

@@ -2,15 +2,17 @@
 
 #[macro_use]
 mod table;
+pub(crate) mod compat;
 mod once;
 mod slices;
 
 use std::sync::Arc;
 
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
+pub(crate) use self::slices::Contents;
 pub use self::slices::{
-    BookingSlice, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings, ScanConflicts,
-    SelectConflicts,
+    BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
+    ScanConflicts, SelectConflicts,
 };
 pub use crate::base::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::base::ids::{NetworkId, ResourceId};
@@ -28,66 +30,21 @@ pub use crate::model::timeline::*;
 pub use crate::model::{
     Act, ActivateLevel, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView, Approve, AsOf,
     Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CONFLICTS_AT_ONCE, Cancel,
-    CancelBooking, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictRef,
-    ConflictValue, ConflictView, ConflictsQuery, CopyOwner, CountConflicts, Decision, DeleteObject,
-    Deliveries, DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard, EditCalendar,
-    EditMember, EditResource, EditSubscription, Erase, ErasePerson, ErasedView, ErasurePlan,
-    ErasureState, ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery,
-    EvidenceQuery, EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries,
-    FormerMemberView, FormerMembers, Free, FreeView, History, HolderView, ImportContext,
-    ImportEdit, ImportOutcome, ImportSource, ImportSourcePage, KeepEdit, KeepReason, KeptView,
-    MemberView, Members, MoveObject, NewResource, OccurrenceView, OfficeEvidence, OfficeReach,
-    OwnerView, PERSON_EVENTS_AT_ONCE, POLICIES_AT_ONCE, Patch, PersonErasureView, PersonErasures,
-    PlanErasure, PlanRetention, PlannedAction, PlannedChange, Policies, Policy, PolicyReport,
-    PolicyState, PolicyView, Predictions, PreviewRetention, PrivateVisibility, Propose, Put,
-    PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, RemoteUsers,
-    Replay, Replayed, ReportQuery, ReportView, Reported, RequestPersonErasure, Resolve,
-    ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save,
-    SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView,
-    SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split,
-    Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
-    SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo,
-    UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals,
-    WinnerView, Withdraw, WrittenView,
+    CancelBooking, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, CopyOwner, CountConflicts, Decision, DeleteObject, Deliveries, DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard, EditCalendar, EditMember, EditResource, EditSubscription, Erase, ErasePerson, ErasedView, ErasurePlan, ErasureState, ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery, EvidenceQuery, EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries, FormerMemberView, FormerMembers, Free, FreeView, History, HolderView, ImportContext, ImportEdit, ImportOutcome, ImportSource, ImportSourcePage, KeepEdit, KeepReason, KeptView, MemberView, Members, MoveObject, NewResource, OccurrenceView, OfficeEvidence, OfficeReach, OwnerView, PERSON_EVENTS_AT_ONCE, POLICIES_AT_ONCE, Patch, PersonErasureView, PersonErasures, PlanErasure, PlanRetention, PlannedAction, PlannedChange, Policies, Policy, PolicyReport, PolicyState, PolicyView, Predictions, PreviewRetention, PrivateVisibility, Propose, Put, PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, RemoteUsers, Replay, Replayed, ReportQuery, ReportView, Reported, RequestPersonErasure, Resolve, ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save, SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView, SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split, Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops, SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals, WinnerView, Withdraw, WrittenView,
 };
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
 
-/// What can be asked, and the type of the answer: one of the requests in the table, or any [`Command`].
-pub trait Request: Into<Command> {
-    /// What it is answered with.
+/// A request in the table, as the dispatcher sees it. Other crates use [`compat::Request`].
+pub(crate) trait Request: Sized {
     type Answer;
 
-    /// The answer among those to all requests.
-    fn answer(answer: Self::Answer) -> Answer;
-
-    /// The answer as it came back from the core.
-    ///
-    /// # Errors
-    /// The core's.
-    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError>;
-
-    /// Answers it with what is made of it.
-    fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply {
-        make(self).map(Self::answer)
-    }
+    /// Runs the request's handler.
+    fn reply(self, handler: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply;
 }
 
-/// The answer to a [`Command`].
-pub type Reply = Result<Answer, CommandError>;
-
-impl Request for Command {
-    type Answer = Answer;
-
-    fn answer(answer: Answer) -> Answer {
-        answer
-    }
-
-    fn from_reply(reply: Reply) -> Reply {
-        reply
-    }
-}
+pub(crate) type Reply = Result<Answer, CommandError>;
 
 // Each response with its type, and the requests that return it. A request's type is in parentheses if it has another name.
 commands! {
@@ -219,7 +176,7 @@ commands! {
 
 impl Command {
     /// Whether it writes to the log, which takes a member.
-    pub fn writes(&self) -> bool {
+    pub(crate) fn writes(&self) -> bool {
         self.right() != Right::Anyone
     }
 

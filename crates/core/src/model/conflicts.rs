@@ -141,9 +141,9 @@ impl ConflictView {
 
 /// A conflict that was open when it was selected.
 #[derive(Clone, Debug)]
-pub struct ConflictRef {
+pub(crate) struct SelectedConflict {
     /// Its ID at that time.
-    pub id: String,
+    pub(crate) id: String,
     pub(crate) conflict: Conflict,
 }
 

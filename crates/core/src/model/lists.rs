@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    BookingView, BookingsQuery, ConflictRef, ConflictView, ConflictsQuery, ErasureView, Position,
+    BookingView, BookingsQuery, ConflictView, ConflictsQuery, ErasureView, Position,
+    SelectedConflict,
 };
 use crate::base::ids::ResourceId;
 
@@ -60,7 +61,7 @@ pub struct ListConflicts {
     /// `None` once all conflicts are scanned.
     pub(crate) from: Option<Position>,
     /// The conflicts that are still to be described.
-    pub(crate) selected: Page<Arc<ConflictRef>>,
+    pub(crate) selected: Page<Arc<SelectedConflict>>,
 }
 
 impl ListConflicts {

@@ -4,7 +4,7 @@ use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::person::{PUBLIC, Person, PersonRole};
 use crate::model::PrivateVisibility;
-use crate::model::command::Command;
+use crate::model::command::compat::Command;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{meetings, policies};

@@ -3,7 +3,6 @@
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{Answer, Command, CommandError, Reply, Request};
 use crate::events::event::canonical;
 
 requests! {
@@ -65,27 +64,6 @@ pub struct Once<R> {
     pub key: Option<IdempotencyKey>,
     /// A request that creates something.
     pub request: R,
-}
-
-impl<R: Request> From<Once<R>> for Command {
-    fn from(Once { key, request }: Once<R>) -> Self {
-        match key {
-            Some(key) => Self::Once { key, command: Box::new(request.into()) },
-            None => request.into(),
-        }
-    }
-}
-
-impl<R: Request> Request for Once<R> {
-    type Answer = R::Answer;
-
-    fn answer(answer: Self::Answer) -> Answer {
-        R::answer(answer)
-    }
-
-    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
-        R::from_reply(reply)
-    }
 }
 
 fn hash(parts: &[&[u8]]) -> [u8; 16] {

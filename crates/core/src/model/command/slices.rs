@@ -1,7 +1,10 @@
 //! Released requests for parts of long lists. `compat::commands` answers them with the queries of `model::lists`.
 
+use super::{Answer, Command};
 use crate::base::ids::ResourceId;
-use crate::model::{BookingView, BookingsQuery, ConflictCursor, ConflictRef, ConflictsQuery};
+use crate::model::{
+    BookingView, BookingsQuery, Conflict, ConflictCursor, ConflictsQuery, SelectedConflict,
+};
 
 requests! {
     /// Some of the erasures.
@@ -39,6 +42,28 @@ requests! {
         /// The first resource, or `None` for the first slice.
         from: Option<ResourceId>,
     } for Anyone, query = true;
+}
+
+/// A conflict that was open when it was selected.
+#[derive(Clone, Debug)]
+pub struct ConflictRef {
+    /// Its ID at that time.
+    pub id: String,
+    pub(crate) contents: Contents,
+}
+
+impl ConflictRef {
+    pub(crate) fn new(SelectedConflict { id, conflict }: SelectedConflict) -> Self {
+        Self { id, contents: Contents::Conflict(conflict) }
+    }
+}
+
+/// A conflict, or a request or response without a public variant: see [`super::compat`].
+#[derive(Clone, Debug)]
+pub(crate) enum Contents {
+    Conflict(Conflict),
+    Command(Box<Command>),
+    Answer(Box<Answer>),
 }
 
 /// The matching conflicts in one slice.

@@ -5,51 +5,44 @@ macro_rules! commands {
         $(#[doc = $found:literal])*
         $answer:ident($answered:ty) for $($name:ident $(($type:ident))?),+;
     )*) => {
-        /// What is asked of the core.
+        /// Every request. It is private, so that it can grow; `compat` has the public form.
         #[derive(Clone, Debug)]
-        pub enum Command {
-            /// What one of this office's people asks, who is named in what is written: the same, and its answer.
-            By {
-                /// Who.
-                person: Person,
-                /// What is asked.
-                command: Box<Command>,
-            },
-            $($(
-                #[allow(missing_docs, reason = "the request's type has the documentation")]
-                $name(type_of!($name $($type)?)),
-            )*)*
-            /// A command that is carried out at most once: see [`Once`].
-            Once {
-                /// Identifies the command across retries.
-                key: IdempotencyKey,
-                /// The command.
-                command: Box<Command>,
-            },
+        pub(crate) enum Command {
+            By { person: Person, command: Box<Command> },
+            Once { key: IdempotencyKey, command: Box<Command> },
+            $($($name(type_of!($name $($type)?)),)*)*
         }
 
-        /// What was found or done.
+        /// Every response.
         #[derive(Clone, Debug)]
-        pub enum Answer {
+        pub(crate) enum Answer {
             $($(#[doc = $found])* $answer($answered),)*
         }
 
         $($(
-            impl From<type_of!($name $($type)?)> for Command {
+            impl From<type_of!($name $($type)?)> for compat::Command {
                 fn from(request: type_of!($name $($type)?)) -> Self {
-                    Self::$name(request)
+                    Self::pack(Command::$name(request))
                 }
             }
 
             impl Request for type_of!($name $($type)?) {
                 type Answer = $answered;
 
-                fn answer(answer: $answered) -> Answer {
-                    Answer::$answer(answer)
+                fn reply(self, handler: impl FnOnce(Self) -> Result<$answered, CommandError>) -> Reply {
+                    handler(self).map(Answer::$answer)
+                }
+            }
+
+            impl compat::Request for type_of!($name $($type)?) {
+                type Answer = $answered;
+
+                fn answer(answer: $answered) -> compat::Answer {
+                    compat::Answer::pack(Answer::$answer(answer))
                 }
 
-                fn from_reply(reply: Reply) -> Result<$answered, CommandError> {
-                    match reply? {
+                fn from_reply(reply: compat::Reply) -> Result<$answered, CommandError> {
+                    match reply?.unpack() {
                         Answer::$answer(answer) => Ok(answer),
                         _ => Err(CommandError::Unavailable("internal error: unexpected response".into())),
                     }
@@ -58,8 +51,7 @@ macro_rules! commands {
         )*)*
 
         impl Command {
-            /// Whether it is known to change nothing, neither in the log nor in the node's own data.
-            pub fn is_query(&self) -> bool {
+            fn is_query(&self) -> bool {
                 match self {
                     Self::By { command, .. } => command.is_query(),
                     Self::Once { .. } => false,
@@ -67,8 +59,7 @@ macro_rules! commands {
                 }
             }
 
-            /// Which role it takes.
-            pub fn right(&self) -> Right {
+            fn right(&self) -> Right {
                 match self {
                     Self::By { command, .. } | Self::Once { command, .. } => command.right(),
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::RIGHT,)*)*

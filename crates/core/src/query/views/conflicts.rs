@@ -13,8 +13,8 @@ use super::{ITEMS_PER_STEP, bookings};
 use crate::base::ids::LogId;
 use crate::model::lists::{Batch, ListConflicts, Page};
 use crate::model::{
-    ConflictCounts, ConflictCursor, ConflictKind, ConflictRef, ConflictView, ConflictsQuery,
-    Position, conflict_id,
+    ConflictCounts, ConflictCursor, ConflictKind, ConflictView, ConflictsQuery, Position,
+    SelectedConflict, conflict_id,
 };
 use crate::query::viewer::Context;
 use crate::replication::replica::Replica;
@@ -71,10 +71,13 @@ pub(crate) fn scan(
     query: &ConflictsQuery,
     before: Option<&str>,
     from: Position,
-) -> Page<ConflictRef, Position> {
+) -> Page<SelectedConflict, Position> {
     let (found, next) = conflicts::slice(cx.log, cx.calendars, from, SLICE_BUDGET, cx.now);
     let items = (found.into_iter())
-        .map(|conflict| ConflictRef { id: indexed_id(cx.log, cx.calendars, &conflict), conflict })
+        .map(|conflict| SelectedConflict {
+            id: indexed_id(cx.log, cx.calendars, &conflict),
+            conflict,
+        })
         .filter(|found| found.id > query.after && before.is_none_or(|id| *found.id < *id))
         .filter(|found| query.to_decide.is_none_or(|may| may == can_decide(cx, &found.conflict)))
         .filter(|found| is_visible(cx, &found.conflict));

@@ -1,0 +1,326 @@
+//! The public `Command` and `Answer`. They are exhaustive, so they keep the variants of release 0.2 forever.
+//!
+//! Every released channel to the core has these types, including those of programs that drive their own core behind the HTTP
+//! API. So later requests must fit into them too: they travel in the private part of a [`ConflictRef`]. The core converts at its
+//! boundary, and runs on the enums of the parent module. This module is here because `machine` must name it.
+
+use std::fmt;
+
+use super::*;
+
+/// What can be asked, and the type of the answer: one of the requests in the table, or any [`Command`].
+pub trait Request: Into<Command> {
+    /// What it is answered with.
+    type Answer;
+
+    /// The answer among those to all requests.
+    fn answer(answer: Self::Answer) -> Answer;
+
+    /// The answer as it came back from the core.
+    ///
+    /// # Errors
+    /// The core's.
+    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError>;
+
+    /// Answers it with what is made of it.
+    fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply {
+        make(self).map(Self::answer)
+    }
+}
+
+/// The answer to a [`Command`].
+pub type Reply = Result<Answer, CommandError>;
+
+impl Request for Command {
+    type Answer = Answer;
+
+    fn answer(answer: Answer) -> Answer {
+        answer
+    }
+
+    fn from_reply(reply: Reply) -> Reply {
+        reply
+    }
+}
+
+impl<R: Request> From<Once<R>> for Command {
+    fn from(Once { key, request }: Once<R>) -> Self {
+        match key {
+            Some(key) => Self::Once { key, command: Box::new(request.into()) },
+            None => request.into(),
+        }
+    }
+}
+
+impl<R: Request> Request for Once<R> {
+    type Answer = R::Answer;
+
+    fn answer(answer: Self::Answer) -> Answer {
+        R::answer(answer)
+    }
+
+    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
+        R::from_reply(reply)
+    }
+}
+
+macro_rules! released_commands {
+    ($($name:ident $(($type:ident))?,)*) => {
+        /// Any request to the core. Make one with `From`.
+        ///
+        /// Requests that were added after 0.2 have no variant of their own. They match `DescribeConflicts`, even if they write.
+        /// To classify a command, use [`Self::is_query`] and [`Self::right`].
+        #[derive(Clone)]
+        pub enum Command {
+            /// A command on behalf of a user, who is named in the entries that it writes.
+            By {
+                /// The user.
+                person: Person,
+                /// The command.
+                command: Box<Command>,
+            },
+            $(
+                #[allow(missing_docs, reason = "the request's type has the documentation")]
+                $name(type_of!($name $($type)?)),
+            )*
+            /// A command that is carried out at most once: see [`Once`].
+            Once {
+                /// Identifies the command across retries.
+                key: IdempotencyKey,
+                /// The command.
+                command: Box<Command>,
+            },
+        }
+
+        impl Command {
+            pub(super) fn pack(request: super::Command) -> Self {
+                match request {
+                    $(super::Command::$name(request) => Self::$name(request),)*
+                    later => {
+                        let conflicts = Contents::Command(later.into()).pack();
+                        Self::DescribeConflicts(DescribeConflicts { conflicts })
+                    }
+                }
+            }
+
+            pub(crate) fn unpack(mut self) -> super::Command {
+                if let Self::DescribeConflicts(request) = &mut self
+                    && let Some(Contents::Command(later)) = Contents::unpack(&mut request.conflicts)
+                {
+                    return *later;
+                }
+                match self {
+                    Self::By { person, command } => super::Command::By { person, command: command.unpack().into() },
+                    Self::Once { key, command } => super::Command::Once { key, command: command.unpack().into() },
+                    $(Self::$name(request) => super::Command::$name(request),)*
+                }
+            }
+
+            /// Whether it is known to change nothing, neither in the log nor in the node's own data.
+            pub fn is_query(&self) -> bool {
+                self.later().map_or_else(|| match self {
+                    Self::By { command, .. } => command.is_query(),
+                    Self::Once { .. } => false,
+                    $(Self::$name(_) => <type_of!($name $($type)?)>::IS_QUERY,)*
+                }, super::Command::is_query)
+            }
+
+            /// The office role that it requires.
+            pub fn right(&self) -> Right {
+                self.later().map_or_else(|| match self {
+                    Self::By { command, .. } | Self::Once { command, .. } => command.right(),
+                    $(Self::$name(_) => <type_of!($name $($type)?)>::RIGHT,)*
+                }, super::Command::right)
+            }
+        }
+    };
+}
+
+macro_rules! released_answers {
+    ($($(#[doc = $doc:literal])* $name:ident($type:ty),)*) => {
+        /// The response to any request.
+        ///
+        /// Responses that were added after 0.2 match `SelectedConflicts`. Read them with [`Request::from_reply`].
+        #[derive(Clone)]
+        pub enum Answer {
+            $($(#[doc = $doc])* $name($type),)*
+        }
+
+        impl Answer {
+            pub(crate) fn pack(answer: super::Answer) -> Self {
+                match answer {
+                    $(super::Answer::$name(answer) => Self::$name(answer),)*
+                    later => Self::SelectedConflicts(Contents::Answer(later.into()).pack()),
+                }
+            }
+
+            pub(super) fn unpack(mut self) -> super::Answer {
+                if let Self::SelectedConflicts(conflicts) = &mut self
+                    && let Some(Contents::Answer(later)) = Contents::unpack(conflicts)
+                {
+                    return *later;
+                }
+                match self {
+                    $(Self::$name(answer) => super::Answer::$name(answer),)*
+                }
+            }
+        }
+    };
+}
+
+released_commands! {
+    Publish(PolicyEvent), Put, Patch, Restore, Cancel, Save(Save), Discard, PutObject, DeleteObject,
+    MoveObject, Respond, EditCalendar, Resolve, ImportEdit(ImportEdit), FileImport(FileImport),
+    Event, Events(EventsQuery), History, Agenda(AgendaQuery), Undo, Erase, PlanErasure, ErasePerson,
+    PlanRetention, RequestPersonErasure, PersonErasures, Erasures, ErasureSlice, PlanRead,
+    SelectConflicts, ScanConflicts, CountConflicts, DescribeConflicts, Conflicts(ConflictsQuery),
+    Propose, Approve, Withdraw, Reject, Policy, Policies, Report(ReportQuery),
+    Evidence(EvidenceQuery), AddResource(NewResource), EditResource, Resources, Book(BookRequest),
+    CancelBooking, Bookings(BookingsQuery), ScanBookings, Free, Invite(Invite), Admit(Admit),
+    Remove(Remove), EditMember, Keep(KeepEdit), FourEyes(FourEyes), ActivateLevel, Succeed(Succeed),
+    SkipCatchUp, SetUsers, SetPrivateVisibility, SaveRefreshToken, Unsubscribe, Members,
+    FormerMembers, Status, StatusWithoutConflicts, Subscribe(NewSubscription), EditSubscription,
+    Subscriptions, Target, Reach, Replay(Replay), Deliveries(DeliveriesQuery), FirstDeliveries,
+    Delivery, Unconfirmed, Split, ClaimKey, ReleaseKey, SignOff, RemoteUsers, ReceiptProofQuery,
+}
+
+released_answers! {
+    /// The event was written, or already was as wanted.
+    Written(Written),
+    /// False if it was not, as a state of the event is on its way to the system: what that has may be another thing by
+    /// now.
+    TakenOver(bool),
+    /// The effect, or after a dry run the predicted one.
+    FileImported(FileImported),
+    /// The event as it stands.
+    Event(EventView),
+    /// Events by uid, and whether there are more after the last.
+    Events((Vec<EventView<EventText>>, bool)),
+    /// The edits that count, with the fields that each wrote; those that it took away are not named. And whether there are
+    /// earlier ones.
+    History((Vec<WrittenView>, bool)),
+    /// What takes place.
+    Agenda(AgendaView),
+    /// By uid, and whether there are more: ask again, after the last.
+    Undone((Vec<UndoneView>, bool)),
+    /// How far it is.
+    Erased(ErasureView),
+    /// The affected events.
+    ErasurePlan(ErasurePlan),
+    /// The plan for one page of events, and the cursor of the next page.
+    RetentionPlan((ErasurePlan, Option<String>)),
+    /// The request's progress.
+    PersonErasure(PersonErasureView),
+    /// In the order of arrival.
+    PersonErasures(Vec<PersonErasureView>),
+    /// By when that was said.
+    Erasures(Vec<ErasureView>),
+    /// In order of arrival.
+    ErasureSlice(Vec<ErasureView>),
+    /// The plan.
+    ReadPlan(Box<ReadPlan>),
+    /// Sorted by ID.
+    SelectedConflicts(Vec<ConflictRef>),
+    /// One slice.
+    ConflictSlice(ConflictSlice),
+    /// One slice.
+    ConflictCounts(ConflictCounts),
+    /// Those that are still open.
+    DescribedConflicts(Vec<ConflictView>),
+    /// [`CONFLICTS_AT_ONCE`], those of one kind together; else there are no more.
+    Conflicts(Vec<ConflictView>),
+    /// The policy as it stands now.
+    Policy(PolicyView),
+    /// By uid: [`POLICIES_AT_ONCE`], unless there are no more.
+    Policies(Vec<PolicyView>),
+    /// The report, or what it is to be made of.
+    Report(Reported),
+    /// What a report is to be made of, see [`crate::query::report::proof`].
+    Evidence(Box<Evidence>),
+    /// The resource as it stands now.
+    Resource(ResourceView),
+    /// By name.
+    Resources(Vec<ResourceView>),
+    /// The event's bookings as they stand now.
+    Booked(Vec<BookingView>),
+    /// By resource and time, and whether there are more.
+    Bookings((Vec<BookingView>, bool)),
+    /// One slice.
+    BookingSlice(BookingSlice),
+    /// The resource; and in order when a booking with what it needs before and after it fits.
+    Free((ResourceId, Vec<FreeView>)),
+    /// The ticket is good, and leads to this network.
+    Invited(NetworkId),
+    /// It is as wanted.
+    Done(()),
+    /// By their keys.
+    Members(Vec<MemberView>),
+    /// By their keys.
+    FormerMembers(Vec<FormerMemberView>),
+    /// The node at a glance.
+    Status(StatusView),
+    /// The subscription as it stands now.
+    Subscription(SubscriptionView),
+    /// By name.
+    Subscriptions(Vec<SubscriptionView>),
+    /// With its secrets.
+    Target(Arc<Subscription>),
+    /// As far as this node has heard.
+    Reach(ReachView),
+    /// How many deliveries are owed by that at once; of a backlog none.
+    Replayed(u64),
+    /// By subscription and event, and whether there are more.
+    Deliveries((Vec<DeliveryView>, bool)),
+    /// One page, and the UID after which the next one starts.
+    FirstDeliveries((Vec<systems::Delivery>, Option<String>)),
+    /// To which subscription, and what.
+    Delivery((Arc<Subscription>, systems::Delivery)),
+    /// By system, the oldest first; and how many there are besides, which the office doesn't name.
+    Unconfirmed((Vec<UnconfirmedView>, u64)),
+    /// The shortened series and its continuation. After a dry run, their ETags are empty.
+    Parts([EventView; 2]),
+    /// Whether the caller now holds the key. False if an identical request claimed it earlier.
+    Claimed(bool),
+    /// This office's first sign-off of the version.
+    SignedOff(SignOffView),
+    /// Sorted.
+    Addresses(Vec<String>),
+    /// The signed entries.
+    ReceiptProof(ReceiptProof),
+}
+
+impl Command {
+    /// Whether it writes to the log, which requires membership.
+    pub fn writes(&self) -> bool {
+        self.right() != Right::Anyone
+    }
+
+    fn later(&self) -> Option<&super::Command> {
+        let Self::DescribeConflicts(request) = self else { return None };
+        let Contents::Command(later) = &request.conflicts.last()?.contents else { return None };
+        Some(later)
+    }
+}
+
+impl fmt::Debug for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.clone().unpack(), f)
+    }
+}
+
+impl fmt::Debug for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.clone().unpack(), f)
+    }
+}
+
+impl Contents {
+    fn pack(self) -> Vec<ConflictRef> {
+        vec![ConflictRef { id: String::new(), contents: self }]
+    }
+
+    fn unpack(conflicts: &mut Vec<ConflictRef>) -> Option<Self> {
+        let packed = conflicts.pop_if(|last| !matches!(last.contents, Self::Conflict(_)))?;
+        Some(packed.contents)
+    }
+}
