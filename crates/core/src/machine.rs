@@ -141,14 +141,11 @@ impl Core {
         }
         log.set_rebuilding(Recovery::is_rebuilding(&pages));
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
-        pages.each(Table::Notices, &[], |_, row| {
-            if let Ok(notice) = SignedNotice::decode(row)
-                && !log.roster().removed().contains_key(&notice.office)
-            {
+        for notice in pages.collect(Table::Notices, &[], |_, row| SignedNotice::decode(row).ok()) {
+            if !log.roster().removed().contains_key(&notice.office) {
                 gossip.latest.reload(notice);
             }
-            true
-        });
+        }
         let core = Self {
             outbox: Outbox::new(
                 stored_outbox,

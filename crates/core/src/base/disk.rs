@@ -217,6 +217,27 @@ pub(crate) fn read<T: DeserializeOwned>(
     disk.get(table, key)?.map(|row| decoded(table, &row)).transpose()
 }
 
+/// Visits the rows under a prefix, from the key `prefix + from` on, until `visit` returns false or fails. Keys lose the prefix.
+pub(crate) fn scan(
+    disk: &dyn Disk,
+    table: Table,
+    prefix: &[u8],
+    from: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<bool, DiskError>,
+) -> Result<(), DiskError> {
+    let mut result = Ok(true);
+    disk.range(table, &[prefix, from].concat(), &mut |key, row| {
+        result = key.strip_prefix(prefix).map_or(Ok(false), |key| visit(key, row));
+        matches!(result, Ok(true))
+    })?;
+    result.map(drop)
+}
+
+/// A key, or a part of one, that is a UID or a name.
+pub(crate) fn key_text(key: &[u8]) -> String {
+    String::from_utf8_lossy(key).into_owned()
+}
+
 type Rows = BTreeMap<(Table, Vec<u8>), Vec<u8>>;
 
 /// A disk in memory. A clone is another disk, with the same rows.
@@ -317,14 +338,7 @@ impl Pages {
 
     /// Removes all rows whose keys begin so.
     pub(crate) fn remove_all(&mut self, table: Table, prefix: &[u8]) {
-        let mut keys = Vec::new();
-        self.each(table, prefix, |key, _| {
-            let is_of_it = key.starts_with(prefix);
-            if is_of_it {
-                keys.push(key.to_vec());
-            }
-            is_of_it
-        });
+        let keys = self.collect(table, prefix, |key, _| Some([prefix, key].concat()));
         keys.iter().for_each(|key| self.remove(table, key));
     }
 
@@ -344,6 +358,22 @@ impl Pages {
         mut each: impl FnMut(&[u8], &[u8]) -> bool,
     ) {
         self.noted(self.range(table, from, &mut each));
+    }
+
+    /// Filters and maps all rows under a prefix. Keys lose the prefix.
+    pub(crate) fn collect<T>(
+        &self,
+        table: Table,
+        prefix: &[u8],
+        mut item: impl FnMut(&[u8], &[u8]) -> Option<T>,
+    ) -> Vec<T> {
+        let mut items = Vec::new();
+        self.each(table, prefix, |key, row| {
+            let Some(key) = key.strip_prefix(prefix) else { return false };
+            items.extend(item(key, row));
+            true
+        });
+        items
     }
 
     /// Like [`Self::each`], for the keys below `to`. Rows that were removed beyond it cost nothing.

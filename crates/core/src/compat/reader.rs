@@ -16,6 +16,7 @@ pub use crate::query::reader::{
     Commitments, Item, ItemHead, News, PersonMatches, RECORDS_MAX, RecordsIndex, SearchIndex,
     SearchQuery, Snapshot, present,
 };
+use crate::state::calendars::rows::uid_key;
 
 /// Reads events from a disk.
 #[derive(Clone, Copy)]
@@ -175,7 +176,8 @@ impl Reader<'_> {
 
     /// The same by the UID that apps know it by in a calendar.
     pub fn item_known_as(&self, calendar: &str, uid: &str) -> Result<Option<Item>, DiskError> {
-        self.current().item_known_as(calendar, uid)
+        let name = self.0.get(Table::Places, &uid_key(calendar, uid))?;
+        name.map_or(Ok(None), |name| self.item(calendar, &String::from_utf8_lossy(&name)))
     }
 
     /// What is different in a calendar after one number and until another, each with the number of its last change and in

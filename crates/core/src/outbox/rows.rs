@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use super::keys::key;
 use super::progress::Progress;
 use crate::base::codec::exactly;
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, read};
+use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read, scan};
 use crate::base::ids::LogId;
 use crate::model::systems::{
     Agreed, Confirmed, DeliveryState, Owed, Secret, Subscription, SubscriptionId,
@@ -66,38 +66,21 @@ impl Row {
     }
 }
 
-/// Reads all rows of a table whose keys begin so.
-fn each<T: DeserializeOwned>(
+/// Decodes a whole table.
+fn all<T: DeserializeOwned, U>(
     disk: &dyn Disk,
     table: Table,
-    prefix: &[u8],
-    mut take: impl FnMut(&[u8], T) -> bool,
-) -> Result<(), DiskError> {
-    let mut failed = None;
-    disk.range(table, prefix, &mut |key, row| {
-        let Some(rest) = key.strip_prefix(prefix) else { return false };
-        match decoded(table, row) {
-            Ok(row) => take(rest, row),
-            Err(error) => {
-                failed = Some(error);
-                false
-            }
-        }
+    item: impl Fn(&[u8], T) -> Option<U>,
+) -> Result<Vec<U>, DiskError> {
+    let mut items = Vec::new();
+    scan(disk, table, &[], &[], |key, row| {
+        items.extend(item(key, decoded(table, row)?));
+        Ok(true)
     })?;
-    failed.map_or(Ok(()), Err)
-}
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
-fn split(key: &[u8]) -> (SubscriptionId, String) {
-    let (id, uid) = key.split_first_chunk().unwrap_or((&[0; 8], &[]));
-    (SubscriptionId(u64::from_be_bytes(*id)), text(uid))
+    Ok(items)
 }
 
 /// What a node finds on its disk.
-#[derive(Default)]
 pub(crate) struct Stored {
     pub(crate) subscriptions: Vec<Subscription>,
     pub(crate) owed: Vec<(SubscriptionId, String, Owed)>,
@@ -108,26 +91,16 @@ pub(crate) struct Stored {
 
 impl Stored {
     pub(crate) fn read(disk: &dyn Disk) -> Result<Self, DiskError> {
-        let mut found = Self::default();
-        each(disk, Table::Subscriptions, &[], |_, it| {
-            found.subscriptions.push(it);
-            true
-        })?;
-        each(disk, Table::Owed, &[], |key, owed| {
-            let (id, uid) = split(key);
-            found.owed.push((id, uid, owed));
-            true
-        })?;
-        each(disk, Table::Watched, &[], |uid, state| {
-            found.watched.push((text(uid), state));
-            true
-        })?;
-        each(disk, Table::Held, &[], |log, seq| {
-            found.held.extend(exactly(log).map(|log| (log, seq)));
-            true
-        })?;
-        found.version = read(disk, Table::Meta, VERSION.as_bytes())?.unwrap_or_default();
-        Ok(found)
+        Ok(Self {
+            subscriptions: subscriptions(disk)?,
+            owed: all(disk, Table::Owed, |key, owed| {
+                let (id, uid) = key.split_first_chunk()?;
+                Some((SubscriptionId(u64::from_be_bytes(*id)), key_text(uid), owed))
+            })?,
+            watched: all(disk, Table::Watched, |uid, state| Some((key_text(uid), state)))?,
+            held: all(disk, Table::Held, |log, seq| Some((exactly(log).ok()?, seq)))?,
+            version: read(disk, Table::Meta, VERSION.as_bytes())?.unwrap_or_default(),
+        })
     }
 }
 
@@ -136,7 +109,7 @@ impl Stored {
 /// # Errors
 /// [`DiskError`]; likewise for all that follow.
 pub fn subscriptions(disk: &dyn Disk) -> Result<Vec<Subscription>, DiskError> {
-    Ok(Stored::read(disk)?.subscriptions)
+    all(disk, Table::Subscriptions, |_, subscription| Some(subscription))
 }
 
 /// What is owed to a system of an event.
@@ -161,11 +134,11 @@ pub fn confirmed_after(
     limit: usize,
 ) -> Result<Vec<(String, Confirmed)>, DiskError> {
     let mut found = Vec::new();
-    each(disk, Table::Confirmed, &id.0.to_be_bytes(), |uid, row| {
+    scan(disk, Table::Confirmed, &id.0.to_be_bytes(), after.as_bytes(), |uid, row| {
         if uid > after.as_bytes() {
-            found.push((text(uid), row));
+            found.push((key_text(uid), decoded(Table::Confirmed, row)?));
         }
-        found.len() < limit
+        Ok(found.len() < limit)
     })?;
     Ok(found)
 }
@@ -181,8 +154,8 @@ pub fn all_agreed(
     id: SubscriptionId,
     mut take: impl FnMut(&str, Agreed),
 ) -> Result<(), DiskError> {
-    each(disk, Table::Agreed, &id.0.to_be_bytes(), |uid, row| {
-        take(&text(uid), row);
-        true
+    scan(disk, Table::Agreed, &id.0.to_be_bytes(), &[], |uid, row| {
+        take(&key_text(uid), decoded(Table::Agreed, row)?);
+        Ok(true)
     })
 }

@@ -18,8 +18,8 @@ use jiff::civil::DateTime;
 use serde_json::json;
 
 use self::times::times_of;
-use crate::base::disk::{Disk, DiskError, Table, Viewer, decoded, read};
-use crate::base::error::{CommandError, Object};
+use crate::base::disk::{Disk, DiskError, Table, Viewer, decoded, key_text, read};
+use crate::base::error::{CommandError, Object, invalid};
 use crate::events::place::is_calendar;
 use crate::events::privacy::Privacy;
 use crate::events::schedule::Schedule;
@@ -124,10 +124,7 @@ impl Reader<'_> {
             let mut rows = Vec::with_capacity(ROWS_AT_ONCE);
             self.disk.range(Table::Views, after.as_bytes(), &mut |key, row| {
                 if key != after.as_bytes() {
-                    rows.push((
-                        String::from_utf8_lossy(key).into_owned(),
-                        decoded(Table::Views, row),
-                    ));
+                    rows.push((key_text(key), decoded(Table::Views, row)));
                 }
                 rows.len() < ROWS_AT_ONCE
             })?;
@@ -260,7 +257,7 @@ impl Reader<'_> {
     pub fn undated(&self) -> Result<Vec<String>, DiskError> {
         let mut found = Vec::new();
         self.disk.range(Table::Times, &[UNDATED], &mut |key, _| {
-            found.push(String::from_utf8_lossy(&key[9..]).into_owned());
+            found.push(key_text(&key[9..]));
             true
         })?;
         Ok(found)
@@ -275,8 +272,6 @@ impl Reader<'_> {
         query: &AgendaQuery,
         version: Version,
     ) -> Result<AgendaView, CommandError> {
-        let invalid =
-            |path: &str, problem: String| CommandError::Invalid { path: path.into(), problem };
         let zone = Zone::iana(&query.zone).ok_or_else(|| {
             let problem =
                 format!("{:?} is not an IANA time zone such as America/Denver", query.zone);
@@ -285,7 +280,7 @@ impl Reader<'_> {
         let moment = |name: &str, text: &str| {
             let local: Option<DateTime> = text.parse().ok();
             local.and_then(|local| zone.to_timestamp(local)).ok_or_else(|| {
-                invalid(name, "expected a local date-time such as 2024-04-01T00:00:00".into())
+                invalid(name, "expected a local date-time such as 2024-04-01T00:00:00")
             })
         };
         let range = moment("from", &query.from)?..moment("to", &query.to)?;

@@ -6,7 +6,7 @@ use fasti_calendar::Kind;
 use serde_json::json;
 
 use super::Reader;
-use crate::base::disk::{DiskError, Table, decoded, read};
+use crate::base::disk::{DiskError, Table, decoded, key_text, read, scan};
 use crate::base::error::Object;
 use crate::base::person::Tag;
 use crate::events::personal::Personal;
@@ -18,7 +18,7 @@ use crate::replication::log::row::Row;
 use crate::replication::statement::Statement;
 use crate::state::calendars::rows::{
     ChangeRow, EffectiveRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored,
-    change_place, departure_key, last_in, place_key, uid_key,
+    change_place, departure_key, last_in, place_key,
 };
 use crate::state::present::{Access, Audience, RoomNotes, UserInput, present};
 
@@ -66,14 +66,10 @@ pub enum News {
     Departed(String),
 }
 
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
-
 fn head(name: &[u8], row: &[u8]) -> Result<ItemHead, DiskError> {
     let Placed { uid, etag, kind } = decoded(Table::Places, row)?;
     let kind = Kind::ALL.get(usize::from(kind)).copied().unwrap_or(Kind::Event);
-    Ok(ItemHead { uid, name: text(name), etag, kind })
+    Ok(ItemHead { uid, name: key_text(name), etag, kind })
 }
 
 impl Reader<'_> {
@@ -111,8 +107,7 @@ impl Reader<'_> {
     }
 
     fn fact<T: Default + serde::de::DeserializeOwned>(&self, name: &str) -> Result<T, DiskError> {
-        let row = self.disk.get(Table::Meta, name.as_bytes())?;
-        row.map_or(Ok(T::default()), |bytes| decoded(Table::Meta, &bytes))
+        Ok(read(self.disk, Table::Meta, name.as_bytes())?.unwrap_or_default())
     }
 
     /// The calendars that there are, and what is said of each (a Group: RFC 8984, 5.3; or nothing): those that somebody
@@ -124,27 +119,21 @@ impl Reader<'_> {
         loop {
             let mut found = None;
             self.disk.range(Table::Places, &from, &mut |key, _| {
-                found = key.split(|byte| *byte == 0).next().map(text);
+                found = key.split(|byte| *byte == 0).next().map(key_text);
                 false
             })?;
             let Some(id) = found else { break };
             from = [id.as_bytes(), &[1]].concat();
             calendars.entry(id).or_default();
         }
-        let mut failed = None;
-        self.disk.range(Table::Views, CALENDAR_UIDS.as_bytes(), &mut |key, row| {
-            let uid = text(key);
-            let Some(id) = uid.strip_prefix(CALENDAR_UIDS) else { return false };
-            match decoded::<Stored>(Table::Views, row) {
-                Ok(stored) => {
-                    calendars.extend(told(&uid, stored).map(|about| (id.to_owned(), about)));
-                }
-                Err(error) => failed = Some(error),
-            }
-            failed.is_none()
+        scan(self.disk, Table::Views, CALENDAR_UIDS.as_bytes(), &[], |id, row| {
+            let (id, stored) = (key_text(id), decoded(Table::Views, row)?);
+            calendars
+                .extend(told(&format!("{CALENDAR_UIDS}{id}"), stored).map(|about| (id, about)));
+            Ok(true)
         })?;
         let mut visible = BTreeMap::new();
-        for (id, about) in failed.map_or(Ok(calendars), Err)? {
+        for (id, about) in calendars {
             visible.extend(self.own_calendar(&id, about)?.map(|about| (id, about)));
         }
         Ok(visible)
@@ -203,20 +192,16 @@ impl Reader<'_> {
         after: &str,
         limit: usize,
     ) -> Result<Vec<ItemHead>, DiskError> {
-        let (first, mut found, mut failed) = (place_key(calendar, ""), Vec::new(), None);
+        let mut found = Vec::new();
         // Names have no control characters: what begins with one is found by UID.
-        let from = place_key(calendar, if after.is_empty() { "\u{1}" } else { after });
-        self.disk.range(Table::Places, &from, &mut |key, row| {
-            let Some(name) = key.strip_prefix(&first[..]) else { return false };
+        let from = if after.is_empty() { "\u{1}" } else { after };
+        scan(self.disk, Table::Places, &place_key(calendar, ""), from.as_bytes(), |name, row| {
             if name != after.as_bytes() {
-                match head(name, row) {
-                    Ok(head) => found.push(head),
-                    Err(error) => failed = Some(error),
-                }
+                found.push(head(name, row)?);
             }
-            found.len() < limit && failed.is_none()
+            Ok(found.len() < limit)
         })?;
-        failed.map_or(Ok(found), Err)
+        Ok(found)
     }
 
     /// An event by its calendar and name.
@@ -253,14 +238,6 @@ impl Reader<'_> {
             let (place, event) = (Place { calendar, name }, presented.into_object());
             Item { uid: uid.to_owned(), place, etag, event, rsvps }
         }))
-    }
-
-    /// The same by the UID that apps know it by in a calendar.
-    pub fn item_known_as(&self, calendar: &str, uid: &str) -> Result<Option<Item>, DiskError> {
-        match self.disk.get(Table::Places, &uid_key(calendar, uid))? {
-            Some(name) => self.item(calendar, &text(&name)),
-            None => Ok(None),
-        }
     }
 
     /// What is different in a calendar after one number and until another, each with the number of its last change and in
@@ -330,7 +307,7 @@ impl Reader<'_> {
             let Some((number, name)) = rest else { return false };
             let number = u64::from_be_bytes(*number);
             if number <= until {
-                names.insert(text(name), (number, event.try_into().ok().map(Tag)));
+                names.insert(key_text(name), (number, event.try_into().ok().map(Tag)));
             }
             number <= until
         })?;
@@ -345,26 +322,20 @@ impl Reader<'_> {
     ) -> Result<(), DiskError> {
         let mut entries = Entries::new(self.disk);
         let (first, place) = change_place(after.saturating_add(1));
-        let (mut number, mut skipped, mut failed) = (after.saturating_add(1), place, None);
-        self.disk.range(Table::Changes, &first, &mut |_, row| {
-            let told = decoded::<Vec<ChangeRow>>(Table::Changes, row).and_then(|rows| {
-                for ChangeRow { entry, uids } in rows.into_iter().skip(skipped) {
-                    let row = entry.map(|entry| entries.row(entry)).transpose()?;
-                    let uids = uids.unwrap_or_else(|| row.as_ref().map(edited).unwrap_or_default());
-                    if !each(number, row, uids) {
-                        return Ok(false);
-                    }
-                    number += 1;
+        let (mut number, mut skipped) = (after.saturating_add(1), place);
+        scan(self.disk, Table::Changes, &[], &first, |_, row| {
+            let rows: Vec<ChangeRow> = decoded(Table::Changes, row)?;
+            for ChangeRow { entry, uids } in rows.into_iter().skip(skipped) {
+                let row = entry.map(|entry| entries.row(entry)).transpose()?;
+                let uids = uids.unwrap_or_else(|| row.as_ref().map(edited).unwrap_or_default());
+                if !each(number, row, uids) {
+                    return Ok(false);
                 }
-                skipped = 0;
-                Ok(true)
-            });
-            told.unwrap_or_else(|error| {
-                failed = Some(error);
-                false
-            })
-        })?;
-        failed.map_or(Ok(()), Err)
+                number += 1;
+            }
+            skipped = 0;
+            Ok(true)
+        })
     }
 }
 

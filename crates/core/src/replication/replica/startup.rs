@@ -87,14 +87,9 @@ fn has_stored_result(graph: &Graph, at: Index) -> bool {
 }
 
 fn read(graph: &Graph, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
-    let mut entries = Vec::new();
-    pages.each(Table::Statements, prefix, |key, _| {
-        let Some(rest) = key.strip_prefix(prefix) else { return false };
-        let at = rest.try_into().ok().map(Index::from_be_bytes);
-        entries.extend(at.filter(|at| *at < graph.len()));
-        true
-    });
-    entries
+    pages.collect(Table::Statements, prefix, |key, _| {
+        key.try_into().ok().map(Index::from_be_bytes).filter(|at| *at < graph.len())
+    })
 }
 
 fn short_key(at: Index) -> Vec<u8> {

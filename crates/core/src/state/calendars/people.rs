@@ -129,12 +129,9 @@ impl PeopleIndex {
     }
 
     pub(crate) fn copy_personal(&mut self, from: &str, to: &str) {
-        let (prefix, mut rows) = (personal_prefix(from), Vec::new());
-        self.pages.each(Table::Meta, &prefix, |key, row| {
-            let user = key.strip_prefix(&prefix[..]);
-            rows.extend(user.map(|user| ([&personal_prefix(to), user].concat(), row.to_vec())));
-            user.is_some()
-        });
+        let copy =
+            |user: &[u8], row: &[u8]| Some(([&personal_prefix(to), user].concat(), row.to_vec()));
+        let rows = self.pages.collect(Table::Meta, &personal_prefix(from), copy);
         rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
     }
 

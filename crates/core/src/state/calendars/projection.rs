@@ -9,7 +9,7 @@ use super::rows::{
     uid_key,
 };
 use super::working_copy::WorkingCopy;
-use crate::base::disk::{Pages, Table};
+use crate::base::disk::{Pages, Table, key_text};
 use crate::base::ids::OfficeId;
 use crate::base::person::Tag;
 use crate::events::place::{CALENDAR_UIDS, Place, is_calendar};
@@ -163,8 +163,7 @@ impl Projection {
 
     /// Visits the UIDs of events and calendars in order, until `visit` returns false.
     pub(crate) fn each_uid(&self, from: &str, mut visit: impl FnMut(String) -> bool) {
-        let text = |uid: &[u8]| String::from_utf8_lossy(uid).into_owned();
-        self.pages.each(Table::Views, from.as_bytes(), |uid, _| visit(text(uid)));
+        self.pages.each(Table::Views, from.as_bytes(), |uid, _| visit(key_text(uid)));
     }
 
     /// A page of the UIDs of events.
@@ -306,12 +305,7 @@ impl Projection {
     }
 
     pub(crate) fn unverified_uids(&self) -> Vec<String> {
-        let mut uids = Vec::new();
-        self.pages.each(Table::Unverified, &[], |uid, _| {
-            uids.push(String::from_utf8_lossy(uid).into_owned());
-            true
-        });
-        uids
+        self.pages.collect(Table::Unverified, &[], |uid, _| Some(key_text(uid)))
     }
 
     pub(crate) fn mark_unverified(&mut self, uid: &str) {

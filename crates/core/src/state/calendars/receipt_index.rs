@@ -31,13 +31,9 @@ impl ReceiptIndex {
 
     /// The receipts that make a claim about an entry, with any verdict, in order of arrival.
     pub(crate) fn naming(&self, entry: Index, claim: Claim) -> Vec<Index> {
-        let (prefix, mut receipts) = (prefix(entry, claim), Vec::new());
-        self.pages.each(Table::Meta, &prefix, |key, _| {
-            let receipt = key.strip_prefix(&prefix[..]).and_then(|rest| rest.try_into().ok());
-            receipts.extend(receipt.map(Index::from_be_bytes));
-            receipt.is_some()
-        });
-        receipts
+        self.pages.collect(Table::Meta, &prefix(entry, claim), |key, _| {
+            key.try_into().ok().map(Index::from_be_bytes)
+        })
     }
 
     pub(crate) fn take_new_versions(&mut self) -> Vec<(Index, String)> {
