@@ -11,4 +11,6 @@ pub(crate) mod views;
 
 pub use self::reader::{Reader, Snapshot};
 pub use self::viewer::Viewer;
-pub use crate::model::lists::{Batch, List, ListBookings, ListConflicts, ListErasures, Page};
+pub use crate::model::lists::{
+    Batch, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page,
+};

@@ -3,6 +3,7 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use data_encoding::BASE64URL_NOPAD;
+use fasti_core::query::Page;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -64,23 +65,30 @@ impl Paging {
         if limit.is_none() && self.is_first() {
             return Ok((items, Next::default()));
         }
-        if let Some(after) = &self.after {
-            let last = BASE64URL_NOPAD.decode(after.as_bytes()).map_err(|_| bad_cursor(after))?;
-            items.retain(|item| key(item).as_bytes() > &last[..]);
+        if let Some(last) = self.key()? {
+            items.retain(|item| key(item) > last);
         }
         items.sort_by_cached_key(&key);
-        let Some(limit) = limit.filter(|limit| items.len() > *limit) else {
-            return Ok((items, Next::default()));
-        };
-        items.truncate(limit);
-        let next = items.last().map(|last| BASE64URL_NOPAD.encode(key(last).as_bytes()));
-        Ok((items, Next { next }))
+        let page = Page::cut(items, limit.unwrap_or(usize::MAX), key);
+        Ok((page.items, Next::after_key(page.next)))
+    }
+
+    /// The cursor of a list that is paged with [`Next::after_key`].
+    pub(crate) fn key(&self) -> Result<Option<String>, Problem> {
+        let Some(after) = &self.after else { return Ok(None) };
+        let key = BASE64URL_NOPAD.decode(after.as_bytes()).map_err(|_| bad_cursor(after))?;
+        Ok(Some(String::from_utf8_lossy(&key).into_owned()))
     }
 }
 
 impl Next {
     pub(crate) fn is_some(&self) -> bool {
         self.next.is_some()
+    }
+
+    /// For a list that is sorted by a key.
+    pub(crate) fn after_key(key: Option<String>) -> Self {
+        Self::at(key.map(|key| BASE64URL_NOPAD.encode(key.as_bytes())))
     }
 
     /// For a list that has its own cursor.

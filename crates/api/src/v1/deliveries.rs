@@ -7,7 +7,7 @@ use fasti_core::command::{
     UnconfirmedView,
 };
 use fasti_core::outbox::{SubscriptionId, confirmed_deliveries};
-use fasti_core::query::{Page, Reader};
+use fasti_core::query::{ListDeliveries, Page, Reader};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -93,8 +93,8 @@ pub(crate) async fn deliveries(
     let page = if status == Some(DeliveryStatus::Confirmed) {
         confirmed(&app, query).await?
     } else {
-        let (mut items, more) = app.handle.ask(query.clone()).await?;
-        let next = items.last().filter(|_| more).map(|last| (last.subscription, last.uid.clone()));
+        let Page { mut items, next } =
+            app.handle.ask(ListDeliveries { query: query.clone() }).await?;
         if query.uid.is_some() && status.is_none() {
             let query = DeliveriesQuery { after: None, limit: PAGE_MAX, ..query };
             let mut done = confirmed(&app, query).await?.items;
@@ -133,7 +133,7 @@ pub(crate) async fn delivery_of(
         limit: 1,
         ..DeliveriesQuery::default()
     };
-    let view = titled(&app, app.handle.ask(query).await?.0).await?.pop();
+    let view = titled(&app, app.handle.ask(ListDeliveries { query }).await?.items).await?.pop();
     // The system may have confirmed it between the two requests.
     let view = view.ok_or(CommandError::NotOwed { system, uid })?;
     let (kind, body) = app.handle.services().targets.preview(&subscription.target, &delivery);

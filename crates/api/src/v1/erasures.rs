@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
-use crate::http::paging::{Next, Paging, time_key};
+use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
@@ -54,11 +54,9 @@ responses! {
 pub(crate) const LIST: Doc = Doc::new("listErasures", "List erasures and their progress");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<ErasureList>, Problem> {
-    let all = app.handle.page(ListErasures::default()).await?.items;
-    let (erasures, next) =
-        paging.page(all, |erasure| time_key(erasure.by.time, erasure.by.entry))?;
+    let page = app.handle.page(ListErasures::new(paging.key()?, paging.limit(LIMIT_MAX)?)).await?;
     let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };
-    Ok(Json(ErasureList { erasures, people, next }))
+    Ok(Json(ErasureList { erasures: page.items, people, next: Next::after_key(page.next) }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every office")

@@ -96,10 +96,7 @@ pub(crate) async fn list(
     if asked.zone.is_some() {
         return Err(Problem::malformed("zone requires expand=true"));
     }
-    let limit = asked.limit.unwrap_or(PAGE);
-    if !(1..=PAGE_MAX).contains(&limit) {
-        return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
-    }
+    let limit = Paging::new(asked.limit, None).limit(PAGE_MAX)?.unwrap_or(PAGE);
     let events = EventsQuery {
         after: asked.after,
         from: asked.from.map(|text| moment("from", &text, false)).transpose()?,
@@ -125,11 +122,8 @@ async fn expanded(
         let detail = "expand=true requires from and to, and does not support after";
         return Err(Problem::malformed(detail));
     };
-    let limit = asked.limit.unwrap_or(PAGE_MAX);
+    let limit = Paging::new(asked.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
     let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
-    if !(1..=OCCURRENCES_MAX).contains(&query.limit) {
-        return Err(Problem::malformed(format!("limit must be from 1 to {OCCURRENCES_MAX}")));
-    }
     let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
     let read = move |reader: Reader<'_>| {
         let mut agenda = reader.with_only_mine(asked.mine).agenda(&query, version)?;
@@ -331,8 +325,8 @@ pub(crate) async fn history(
     let (limit, before) = (paging.limit(PAGE_MAX)?.unwrap_or(PAGE), paging.position()?);
     let scope = ReadScope::One(uid);
     let reading =
-        app.handle.read_planned(scope, move |plan, disk| plan.history(disk, before, limit));
-    let (edits, next) = reading.await?;
+        app.handle.read_planned(scope, move |plan, disk| plan.history_page(disk, before, limit));
+    let Page { items: edits, next } = reading.await?;
     Ok(Json(EventHistory { edits, more: next.is_some(), next: Next::at(next) }))
 }
 

@@ -8,7 +8,7 @@ use crate::base::person::PersonRole;
 use crate::model::command::{
     BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictRef, ConflictSlice, Contents,
     POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _,
-    ScanBookings, StatusView, Version,
+    ScanBookings, StatusView, Version, WrittenView,
 };
 use crate::model::lists::{Batch, List, ListBookings, ListConflicts, ListErasures, Page};
 use crate::query::reader::Snapshot;
@@ -39,7 +39,7 @@ impl Context<'_> {
             }
             Command::History(query) => query.reply(|query| {
                 views::history(self, &query.uid, None, query.limit)
-                    .map(|(edits, next)| (edits, next.is_some()))
+                    .map(|page| (page.items, page.next.is_some()))
                     .ok_or(CommandError::UnknownEvent(query.uid))
             }),
             Command::Conflicts(query) => query.reply(|query| {
@@ -78,13 +78,12 @@ impl Context<'_> {
                     .collect())
             }),
             Command::Erasures(query) => query.reply(|_| {
-                finish(ListErasures::default(), |list| Ok(erasures::list(self, gossip, list)))
+                finish(ListErasures::new(None, None), |list| Ok(erasures::list(self, gossip, list)))
                     .map(|page| page.items)
             }),
             Command::ErasureSlice(query) => query.reply(|query| {
-                let Self { log, calendars, now, .. } = self;
-                let entries = log.erasures().all().iter().skip(query.skip).take(query.limit);
-                Ok(entries.map(|at| erasures::one(log, calendars, gossip, *at, now)).collect())
+                let entries = self.log.erasures().all().iter().skip(query.skip).take(query.limit);
+                Ok(entries.map(|at| erasures::one(self, gossip, *at)).collect())
             }),
             Command::Policies(query) => query.reply(|query| Ok(policies(self, query))),
             Command::Bookings(query) => query.reply(|query| {
@@ -111,6 +110,21 @@ impl Context<'_> {
             }),
             _ => Err(CommandError::Unavailable("internal error: unexpected command".into())),
         }
+    }
+}
+
+impl ReadPlan {
+    /// Like [`Self::history_page`], as a pair.
+    ///
+    /// # Errors
+    /// Those of [`Self::history_page`].
+    pub fn history(
+        &self,
+        disk: &Arc<dyn Disk>,
+        before: Option<u64>,
+        limit: usize,
+    ) -> Result<(Vec<WrittenView>, Option<u64>), CommandError> {
+        self.history_page(disk, before, limit).map(|page| (page.items, page.next))
     }
 }
 

@@ -199,7 +199,7 @@ impl Dispatcher<'_> {
             Command::Erase(request) => self.write(actor, request, |tx, request| {
                 let entry = erase::erase(tx, &request.uids, request.keep)?;
                 let at = tx.log().graph().index(&entry).unwrap_or_default();
-                Ok(views::erasures::one(tx.log(), tx.calendars(), gossip, at, now.wall))
+                Ok(views::erasures::one(tx.context(), gossip, at))
             }),
             Command::PlanErasure(request) => {
                 self.write(actor, request, |tx, request| plan::erasure(tx, &request))
@@ -240,9 +240,7 @@ impl Dispatcher<'_> {
             Command::ListErasures(list) => {
                 list.reply(|list| Ok(views::erasures::list(cx, gossip, list)))
             }
-            Command::PersonErasures(query) => {
-                query.reply(|_| Ok(views::erasures::of_people(log, calendars)))
-            }
+            Command::PersonErasures(query) => query.reply(|_| Ok(views::erasures::of_people(cx))),
 
             Command::Policy(query) => {
                 query.reply(|query| views::policies::one(log, calendars, actor, &query.policy))
@@ -296,7 +294,12 @@ impl Dispatcher<'_> {
             Command::Replay(request) => {
                 request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
             }
-            Command::Deliveries(query) => query.reply(|query| self.outbox.deliveries(cx, &query)),
+            Command::ListDeliveries(list) => {
+                list.reply(|list| self.outbox.deliveries(cx, &list.query))
+            }
+            Command::Deliveries(query) => query.reply(|query| {
+                self.outbox.deliveries(cx, &query).map(|page| (page.items, page.next.is_some()))
+            }),
             Command::FirstDeliveries(query) => query.reply(|query| {
                 self.outbox.preview(log, calendars, now.wall, *query.subscription, &query.after)
             }),

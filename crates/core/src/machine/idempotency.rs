@@ -76,7 +76,7 @@ impl Created {
 
     /// The reply to a retry: the original write, or the created object in its current state.
     pub(crate) fn reply(self, cx: Context<'_>, gossip: &Gossip, outbox: &Outbox) -> Reply {
-        let Context { log, calendars, actor, now: time } = cx;
+        let Context { log, calendars, actor, .. } = cx;
         Ok(match self {
             // `created` is not serialized, and keys guard only requests that create.
             Self::Event(written) => {
@@ -93,11 +93,11 @@ impl Created {
             }
             Self::Erasure(entry) => {
                 let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
-                Answer::Erased(views::erasures::one(log, calendars, gossip, at, time))
+                Answer::Erased(views::erasures::one(cx, gossip, at))
             }
             Self::PersonErasure(entry) => {
                 let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
-                Answer::PersonErasure(views::erasures::of_person(log, calendars, at))
+                Answer::PersonErasure(views::erasures::of_person(cx, at))
             }
             Self::Parts(uids) => {
                 let [old, new] = uids.map(|uid| {

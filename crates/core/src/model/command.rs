@@ -19,7 +19,7 @@ use crate::base::ids::{NetworkId, ResourceId};
 pub use crate::base::person::{Person, PersonRole};
 pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
-use crate::model::lists::{Batch, ListBookings, ListConflicts, ListErasures};
+use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
 pub use crate::model::read_plan::{
     PLANNED_POLICIES_MAX, PlanRead, PolicyRange, ReadPlan, ReadScope,
 };
@@ -144,6 +144,8 @@ commands! {
     Replayed(u64) for Replay;
     /// By subscription and event, and whether there are more.
     Deliveries((Vec<DeliveryView>, bool)) for Deliveries(DeliveriesQuery);
+    /// By subscription and event.
+    DeliveryPage(Page<DeliveryView, (systems::SubscriptionId, String)>) for ListDeliveries;
     /// One page, and the UID after which the next one starts.
     FirstDeliveries((Vec<systems::Delivery>, Option<String>)) for FirstDeliveries;
     /// To which subscription, and what.

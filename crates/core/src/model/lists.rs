@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use super::{
-    BookingView, BookingsQuery, ConflictView, ConflictsQuery, ErasureView, Position,
-    SelectedConflict,
+    BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
+    Position, SelectedConflict,
 };
 use crate::base::ids::ResourceId;
+use crate::replication::log::graph::Index;
 
 requests! {
     /// List open conflicts.
@@ -15,6 +16,11 @@ requests! {
     ListBookings(ListBookings) for Anyone, query = true;
     /// List erasures.
     ListErasures(ListErasures) for Anyone, query = true;
+    /// List unconfirmed deliveries.
+    ListDeliveries {
+        /// The filter and the page.
+        query: DeliveriesQuery,
+    } for Anyone, query = true;
 }
 
 /// A part of a list.
@@ -28,7 +34,7 @@ pub struct Page<T, Cursor = String> {
 
 impl<T, Cursor> Page<T, Cursor> {
     /// Keeps `limit` items. If there were more, the list continues after the last one kept.
-    pub(crate) fn cut(mut items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> Cursor) -> Self {
+    pub fn cut(mut items: Vec<T>, limit: usize, cursor: impl Fn(&T) -> Cursor) -> Self {
         let has_more = items.len() > limit;
         items.truncate(limit);
         Self { next: items.last().filter(|_| has_more).map(cursor), items }
@@ -98,10 +104,23 @@ impl List for ListBookings {
     type Item = BookingView;
 }
 
-/// All erasures on one page, oldest first.
-#[derive(Clone, Copy, Debug, Default)]
+/// A page of erasures, oldest first.
+#[derive(Clone, Debug)]
 pub struct ListErasures {
-    pub(crate) skip: usize,
+    pub(crate) after: String,
+    pub(crate) limit: usize,
+    /// `None` once all erasures are scanned.
+    pub(crate) from: Option<Index>,
+    /// The cursors and entries of the erasures that are still to be described.
+    pub(crate) selected: Page<(Arc<str>, Index)>,
+}
+
+impl ListErasures {
+    /// `after` is the previous page's cursor. Without a limit, the page has all later erasures.
+    pub fn new(after: Option<String>, limit: Option<usize>) -> Self {
+        let (after, limit) = (after.unwrap_or_default(), limit.unwrap_or(usize::MAX).max(1));
+        Self { after, limit, from: Some(0), selected: Page { items: Vec::new(), next: None } }
+    }
 }
 
 impl List for ListErasures {

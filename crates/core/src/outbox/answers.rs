@@ -10,6 +10,7 @@ use super::{
 };
 use crate::base::error::CommandError;
 use crate::base::time::{Instant, Now};
+use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::systems::subscription::{
     self, Backlog, NewSubscription, Pause, Start, SubscriptionEdit, Target,
@@ -276,11 +277,13 @@ impl Outbox {
         &self,
         cx: Context<'_>,
         query: &DeliveriesQuery,
-    ) -> Result<(Vec<DeliveryView>, bool), CommandError> {
+    ) -> Result<Page<DeliveryView, (SubscriptionId, String)>, CommandError> {
         let only = query.system.as_ref().map(|it| self.find(it)).transpose()?;
         let limit = query.limit.clamp(1, PAGE_MAX);
         let (mut page, is_listable) = (Vec::new(), cx.listable());
-        for (id, line) in self.lines.iter().filter(|it| only.is_none_or(|only| only == *it.0)) {
+        'lines: for (id, line) in
+            self.lines.iter().filter(|it| only.is_none_or(|only| only == *it.0))
+        {
             let after = match &query.after {
                 Some((subscription, _)) if id < subscription => continue,
                 Some((subscription, uid)) if id == subscription => Bound::Excluded(uid.as_str()),
@@ -295,14 +298,13 @@ impl Outbox {
                                 == (DeliveryStatus::Pending, DeliveryStatus::Behind)
                     })
                     && is_listable(uid);
-                if is_wanted && page.len() == limit {
-                    return Ok((page, true));
-                } else if is_wanted {
-                    page.push(view);
+                page.extend(is_wanted.then_some(view));
+                if page.len() > limit {
+                    break 'lines;
                 }
             }
         }
-        Ok((page, false))
+        Ok(Page::cut(page, limit, |last| (last.subscription, last.uid.clone())))
     }
 
     /// What is owed to a system of an event, as it would be tried now.

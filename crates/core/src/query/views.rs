@@ -17,6 +17,7 @@ use crate::base::error::CommandError;
 use crate::base::ids::OfficeId;
 use crate::base::person::PersonRole;
 use crate::events::parsed::Event;
+use crate::model::lists::Page;
 use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
     WrittenView,
@@ -69,7 +70,7 @@ pub(crate) fn history(
     uid: &str,
     before: Option<u64>,
     limit: usize,
-) -> Option<(Vec<WrittenView>, Option<u64>)> {
+) -> Option<Page<WrittenView, u64>> {
     let said = calendars.approvals().policy(uid).into_iter().flat_map(|it| &it.said);
     let decisions = said.map(|(at, said)| (*at, Some(decision(&said.what))));
     let edits = history::edits(log, calendars, uid).into_iter().map(|at| (at, None));
@@ -91,7 +92,7 @@ pub(crate) fn history(
     let mut edits: Vec<WrittenView> = edits.collect();
     // Nodes hold entries in the order in which they came.
     edits.sort_by_key(|it| (it.by.time, it.by.entry));
-    Some((edits, next))
+    Some(Page { items: edits, next })
 }
 
 fn decision(what: &What) -> Decision {

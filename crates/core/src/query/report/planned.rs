@@ -15,6 +15,7 @@ use crate::base::disk::Disk;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
 use crate::model::command::EvidenceQuery;
+use crate::model::lists::Page;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope};
 use crate::model::{
     AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, WrittenView,
@@ -215,12 +216,12 @@ impl ReadPlan {
     ///
     /// # Errors
     /// If the disk cannot be read, or the scope is not the UID of an event.
-    pub fn history(
+    pub fn history_page(
         &self,
         disk: &Arc<dyn Disk>,
         before: Option<u64>,
         limit: usize,
-    ) -> Result<(Vec<WrittenView>, Option<u64>), CommandError> {
+    ) -> Result<Page<WrittenView, u64>, CommandError> {
         let ReadScope::One(uid) = &self.scope else {
             return Err(CommandError::UnknownEvent(String::new()));
         };

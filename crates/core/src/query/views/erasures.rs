@@ -1,6 +1,7 @@
 //! The progress of erasures across the network.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::ITEMS_PER_STEP;
 use crate::model::lists::{Batch, ListErasures, Page};
@@ -8,19 +9,14 @@ use crate::model::{ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
-use crate::state::CalendarState;
 use crate::state::rules::history::{count_erased, signature};
 
-/// `now` is a Unix time in milliseconds.
-pub(crate) fn one(
-    log: &Replica,
-    calendars: &CalendarState,
-    gossip: &Gossip,
-    at: Index,
-    now: i64,
-) -> ErasureView {
+/// Each may need a block of the log from the disk.
+const SCANNED_PER_STEP: usize = 16;
+
+pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
+    let Context { log, calendars, now, .. } = cx;
     let is_open = log.erasures().open().contains(&at);
     let unaware = if is_open { gossip.unaware_of(log, at, now) } else { Vec::new() };
     ErasureView {
@@ -36,31 +32,43 @@ pub(crate) fn one(
     }
 }
 
-/// One step of the list. It follows the order of arrival, which only ever appends.
+/// One step of a page: selects among the next erasures in order of arrival or, after the last, describes a few.
 pub(crate) fn list(
     cx: Context<'_>,
     gossip: &Gossip,
-    ListErasures { skip }: ListErasures,
+    mut list: ListErasures,
 ) -> Batch<ListErasures, ErasureView> {
-    let (all, end) = (cx.log.erasures().all(), skip + ITEMS_PER_STEP);
-    let batch = all.iter().take(end).skip(skip);
-    let items = batch.map(|at| one(cx.log, cx.calendars, gossip, *at, cx.now)).collect();
-    if end < all.len() {
-        return Batch::Partial(items, ListErasures { skip: end });
+    let (selected, mut items) = (&mut list.selected.items, Vec::new());
+    if let Some(from) = list.from {
+        let mut rest = cx.log.erasures().all().range(from..).copied();
+        let keyed = rest.by_ref().take(SCANNED_PER_STEP).map(|at| {
+            let node = cx.log.graph().node(at);
+            (Arc::<str>::from(format!("{:016x}{}", node.time.abs_diff(i64::MIN), node.hash)), at)
+        });
+        selected.extend(keyed.filter(|(key, _)| **key > *list.after));
+        selected.sort();
+        list.from = rest.next();
+        if list.from.is_none() {
+            list.selected = Page::cut(list.selected.items, list.limit, |(key, _)| key.to_string());
+        }
+    } else {
+        let batch = selected.drain(selected.len().saturating_sub(ITEMS_PER_STEP)..);
+        items.extend(batch.map(|(_, at)| one(cx, gossip, at)));
     }
-    Batch::Last(Page { items, next: None })
+    if list.from.is_some() || !list.selected.items.is_empty() {
+        return Batch::Partial(items, list);
+    }
+    Batch::Last(Page { items, next: list.selected.next })
 }
 
-pub(crate) fn of_people(log: &Replica, calendars: &CalendarState) -> Vec<PersonErasureView> {
-    let requests = calendars.retention().person_requests().filter(|(at, _)| log.is_accepted(*at));
-    requests.map(|(at, _)| of_person(log, calendars, at)).collect()
+pub(crate) fn of_people(cx: Context<'_>) -> Vec<PersonErasureView> {
+    let requests =
+        cx.calendars.retention().person_requests().filter(|(at, _)| cx.log.is_accepted(*at));
+    requests.map(|(at, _)| of_person(cx, at)).collect()
 }
 
-pub(crate) fn of_person(
-    log: &Replica,
-    calendars: &CalendarState,
-    request: Index,
-) -> PersonErasureView {
+pub(crate) fn of_person(cx: Context<'_>, request: Index) -> PersonErasureView {
+    let Context { log, calendars, .. } = cx;
     let by = signature(log, request);
     let results =
         calendars.retention().completions(&by.entry).filter(|(at, _)| log.is_accepted(*at));

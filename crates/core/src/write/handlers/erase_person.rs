@@ -117,7 +117,7 @@ pub(crate) fn request(
     let hashed = HashedNames::new(tx.salt(), names);
     let entry = tx.acting_as(actor).append(Cleanup::ErasePerson(hashed))?;
     let at = tx.log().graph().index(&entry).unwrap_or_default();
-    Ok(views::erasures::of_person(tx.log(), tx.calendars(), at))
+    Ok(views::erasures::of_person(tx.context(), at))
 }
 
 /// Repeats the erasures that this office had completed before it was restored from an older backup.
