@@ -163,8 +163,7 @@ impl Deliverer {
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
     pub async fn serves_calendar(&self, target: &Target) -> bool {
-        match System::new(target, self.0.reach, &self.0.proxy, &self.0.disk, &self.0.refresh_tokens)
-        {
+        match self.open(target) {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
             _ => false,
         }
@@ -179,13 +178,7 @@ impl Deliverer {
         target: &Target,
         deliveries: mpsc::Receiver<Vec<Delivery>>,
     ) -> Result<SyncPreview, DeliveryError> {
-        match System::new(
-            target,
-            self.0.reach,
-            &self.0.proxy,
-            &self.0.disk,
-            &self.0.refresh_tokens,
-        )? {
+        match self.open(target)? {
             System::Calendar(mirror) => mirror.preview(deliveries).await,
             _ => Err(CalendarError::NoPreview.into()),
         }
@@ -259,18 +252,16 @@ impl Deliverer {
             return Ok(Arc::clone(&known.system));
         }
         let (target, importer) = (target.clone(), None);
-        let system = Arc::new(System::new(
-            &target,
-            self.0.reach,
-            &self.0.proxy,
-            &self.0.disk,
-            &self.0.refresh_tokens,
-        )?);
+        let system = Arc::new(self.open(&target)?);
         // An attempt from before the subscription was changed leaves alone what came after it.
         if known.is_none() {
             systems.insert(*id, CachedSystem { target, system: Arc::clone(&system), importer });
         }
         Ok(system)
+    }
+
+    fn open(&self, target: &Target) -> Result<System, TargetError> {
+        System::new(target, self.0.reach, &self.0.proxy, &self.0.disk, &self.0.refresh_tokens)
     }
 
     fn systems(&self) -> MutexGuard<'_, BTreeMap<SubscriptionId, CachedSystem>> {

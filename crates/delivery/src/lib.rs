@@ -21,10 +21,6 @@
 
 mod address;
 mod attempt_log;
-#[cfg(feature = "brokers")]
-mod brokers;
-#[cfg(not(feature = "brokers"))]
-#[path = "brokers/absent.rs"]
 mod brokers;
 mod caldav;
 mod cloud;

@@ -47,7 +47,7 @@ use crate::import::Obstacle;
 use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::outcome::Confirmation;
 use crate::reach::Reach;
-use crate::target::{TIMEOUT_S, TargetError, parse_options, timeout};
+use crate::target::{TargetError, Timeout, parse_options};
 use crate::tls;
 
 pub(crate) const EXAMPLE: &str = "smtps://name:password@mail.example.org";
@@ -71,8 +71,7 @@ const INTERRUPTED_MAX: usize = 256;
 #[derive(Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// How long to wait for an answer.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
     /// Whom invitations come from, and answers go to.
@@ -96,7 +95,7 @@ struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
-            timeout_s: TIMEOUT_S,
+            timeout_s: Timeout::default(),
             ca: None,
             from: None,
             to: None,
@@ -144,7 +143,7 @@ impl Mail {
         refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));

@@ -30,7 +30,7 @@ use crate::error::{DeliveryError, FeedError, ImportError};
 use crate::http::{self, Answer, Http};
 use crate::import::{Obstacle, Refusal, import};
 use crate::reach::Reach;
-use crate::target::{TIMEOUT_S, TargetError, parse_options, timeout};
+use crate::target::{TargetError, Timeout, parse_options};
 
 pub(crate) const EXAMPLE: &str = "webcal://calendars.example.org/holidays.ics";
 
@@ -49,8 +49,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// How long to wait for an answer.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
     /// How often to ask whether it is different.
@@ -68,7 +67,7 @@ struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
-            timeout_s: TIMEOUT_S,
+            timeout_s: Timeout::default(),
             ca: None,
             look_every_s: 900,
             calendar: None,
@@ -96,7 +95,7 @@ impl Published {
         disk: Arc<dyn Disk>,
     ) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         if !(1..=LOOK_EVERY_S_MAX).contains(&options.look_every_s) {
             let problem = format!("expected 1 to {LOOK_EVERY_S_MAX} seconds");
             return Err(TargetError::new("look_every_s", problem));

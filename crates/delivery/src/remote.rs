@@ -25,7 +25,7 @@ use crate::error::{CalendarError, DeliveryError, EventError, OAuthError};
 use crate::http::{self, Answer, Http};
 use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::reach::Reach;
-use crate::target::{TIMEOUT_S, TargetError, parse_options, timeout};
+use crate::target::{TargetError, Timeout, parse_options};
 
 /// How much of an answer is read: a list of 100,000 events, or some events with what is attached to them.
 pub(crate) const ANSWER_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -239,8 +239,7 @@ pub(crate) enum Written {
 #[derive(Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Options {
-    /// How long to wait for an answer.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
     /// The node's outbound proxy, which a subscription cannot choose.
@@ -267,7 +266,7 @@ pub(crate) struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
-            timeout_s: TIMEOUT_S,
+            timeout_s: Timeout::default(),
             ca: None,
             proxy: Proxy::default(),
             look_every_s: None,
@@ -343,7 +342,7 @@ impl Client {
             reach,
             &options.proxy,
             options.ca.as_deref(),
-            timeout(options.timeout_s)?,
+            options.timeout_s.checked()?,
         )?;
         let http = Arc::new(http);
         let tokens = options.oauth.as_ref().map(|credentials| {

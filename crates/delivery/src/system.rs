@@ -9,7 +9,7 @@ use fasti_proxy::Proxy;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::brokers::Broker;
+use crate::brokers::{self, Broker};
 use crate::caldav::{self, CalDav};
 use crate::cloud::{Cloud, Google, Microsoft, google, microsoft};
 use crate::envelope;
@@ -32,7 +32,7 @@ pub(crate) enum System {
     Mail(Arc<Mail>),
     Published(Arc<Published>),
     Webhook(Box<Webhook>),
-    Broker(Broker),
+    Broker(Box<dyn Broker>),
     Folder(Folder),
 }
 
@@ -52,7 +52,7 @@ impl System {
             Some(Kind::Webhook) => Webhook::new(target, reach, proxy, refresh_tokens)
                 .map(|it| Self::Webhook(Box::new(it))),
             Some(Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
-                Broker::new(target, reach).map(Self::Broker)
+                brokers::open(target, reach).map(Self::Broker)
             }
             Some(kind @ (Kind::CalDav | Kind::Google | Kind::Microsoft)) => {
                 let (url, mut options) = (&target.url, Options::of(target, refresh_tokens)?);
@@ -90,7 +90,7 @@ impl System {
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         match self {
             Self::Webhook(it) => it.deliver(attempt).await,
-            Self::Broker(it) => it.deliver(attempt).await,
+            Self::Broker(it) => it.deliver(attempt).await.map(|()| Confirmation::default()),
             Self::Calendar(it) => it.deliver(attempt).await,
             Self::Mail(it) => it.deliver(attempt).await,
             // It is only read.
@@ -175,7 +175,7 @@ impl System {
 /// # Errors
 /// [`TargetError`]
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
-    System::new(target, reach, &Proxy::default(), &no_disk(), &RefreshTokens::default()).map(drop)
+    offline(target, reach).map(drop)
 }
 
 /// Whether a target is only read, and wants no changes.
@@ -190,21 +190,13 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             ("text/calendar", mirror::written(delivery))
         }
         Some(Kind::Directory) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Mail) => {
-            match Mail::new(
-                target,
-                Reach::Any,
-                &Proxy::default(),
-                no_disk(),
-                &RefreshTokens::default(),
-            ) {
-                Ok(mail) => match mail.preview(delivery) {
-                    Some(calendar) => ("text/calendar", calendar),
-                    None => ("text/plain", "nothing is sent for this event".into()),
-                },
-                Err(error) => ("text/plain", format!("nothing is sent: {error}")),
+        Some(Kind::Mail) => match offline(target, Reach::Any) {
+            Ok(System::Mail(mail)) if let Some(calendar) = mail.preview(delivery) => {
+                ("text/calendar", calendar)
             }
-        }
+            Ok(_) => ("text/plain", "nothing is sent for this event".into()),
+            Err(error) => ("text/plain", format!("nothing is sent: {error}")),
+        },
         Some(Kind::Webhook | Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
             (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
         }
@@ -214,8 +206,7 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
 
 /// A target's options, without secrets.
 pub fn shown(target: &Target) -> Value {
-    let system =
-        System::new(target, Reach::Any, &Proxy::default(), &no_disk(), &RefreshTokens::default());
+    let system = offline(target, Reach::Any);
     let mut shown = system.map_or(Value::Null, |system| system.shown());
     let stored: Value = serde_json::from_str(&target.options).unwrap_or_default();
     // The API has the kind as a field, and refuses it as an option.
@@ -227,6 +218,8 @@ pub fn shown(target: &Target) -> Value {
     shown
 }
 
-fn no_disk() -> Arc<dyn Disk> {
-    Arc::new(Memory::default())
+/// A system that is only inspected, and never contacted.
+fn offline(target: &Target, reach: Reach) -> Result<System, TargetError> {
+    let disk: Arc<dyn Disk> = Arc::new(Memory::default());
+    System::new(target, reach, &Proxy::default(), &disk, &RefreshTokens::default())
 }

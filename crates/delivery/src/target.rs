@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fasti_core::outbox::{CommonOptions, Target};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize as _, Serialize};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 /// What the URLs of brokers look like.
@@ -34,15 +34,24 @@ impl TargetError {
     }
 }
 
-/// How long an answer is waited for, in seconds, if nothing else is asked for.
-pub(crate) const TIMEOUT_S: u64 = 15;
-const TIMEOUT_S_MAX: u64 = 60;
+/// The `timeout_s` option: how long to wait for a response.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Timeout(u64);
 
-/// How long an answer is waited for, from seconds as they were given.
-pub(crate) fn timeout(seconds: u64) -> Result<Duration, TargetError> {
-    match seconds {
-        1..=TIMEOUT_S_MAX => Ok(Duration::from_secs(seconds)),
-        _ => Err(TargetError::new("timeout_s", format!("expected 1 to {TIMEOUT_S_MAX} seconds"))),
+impl Default for Timeout {
+    fn default() -> Self {
+        Self(15)
+    }
+}
+
+impl Timeout {
+    pub(crate) fn checked(self) -> Result<Duration, TargetError> {
+        const MAX: u64 = 60;
+        match self.0 {
+            1..=MAX => Ok(Duration::from_secs(self.0)),
+            _ => Err(TargetError::new("timeout_s", format!("expected 1 to {MAX} seconds"))),
+        }
     }
 }
 

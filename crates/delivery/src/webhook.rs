@@ -4,7 +4,7 @@
 mod client;
 
 use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use bytes::Bytes;
 use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
@@ -26,7 +26,7 @@ use crate::http::{self, Answer, Http};
 use crate::oauth::RefreshTokens;
 use crate::outcome::Confirmation;
 use crate::reach::Reach;
-use crate::target::{TIMEOUT_S, TargetError, parse_options, timeout};
+use crate::target::{TargetError, Timeout, parse_options};
 
 /// How much of an answer is read: what it says is one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
@@ -38,28 +38,16 @@ const PROBE_REDIRECTS_MAX: usize = 5;
 const PROBE_BYTES: usize = 64;
 
 /// How a webhook is called, as the subscription says it.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// How long to wait for an answer.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
     /// To be sent as well; they may hold secrets.
     headers: BTreeMap<String, String>,
     #[serde(flatten)]
     authentication: Authentication,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            timeout_s: TIMEOUT_S,
-            ca: None,
-            headers: BTreeMap::new(),
-            authentication: Authentication::default(),
-        }
-    }
 }
 
 pub(crate) struct Webhook {
@@ -78,7 +66,7 @@ impl Webhook {
         refresh_tokens: &RefreshTokens,
     ) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         let (uri, login) = http::parse(&target.url)?;
         let mut headers = named(&options.headers)?;
         if let Some(login) = login {
@@ -112,7 +100,7 @@ impl Webhook {
 
     /// With an event that no calendar has.
     pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
-        let now = now();
+        let now = jiff::Timestamp::now().as_second();
         let id = format!("test-{}-{now}", subscription.id);
         let mut body = json!({
             "specversion": "1.0",
@@ -176,7 +164,7 @@ impl Webhook {
         id: &str,
         body: String,
     ) -> Result<Answer, DeliveryError> {
-        let now = now();
+        let now = jiff::Timestamp::now().as_second();
         let sign = |secret: &Secret| Key::new(secret.0.clone()).sign(id, now, body.as_bytes());
         let signatures: Vec<String> =
             subscription.secrets(now.saturating_mul(1000)).iter().map(sign).collect();
@@ -246,9 +234,4 @@ fn named(headers: &BTreeMap<String, String>) -> Result<HeaderMap, TargetError> {
         );
     }
     Ok(map)
-}
-
-fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }

@@ -8,12 +8,12 @@ use super::{
     Current, DeliveryState, Line, Outbox, Owed, Progress, Row, SUBSCRIPTIONS_MAX, Selector, Slot,
     Subscription, SubscriptionId,
 };
-use crate::base::error::CommandError;
+use crate::base::error::{CommandError, invalid};
 use crate::base::time::{Instant, Now};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::systems::subscription::{
-    self, Backlog, NewSubscription, Pause, Start, SubscriptionEdit, Target,
+    self, Backlog, NewSubscription, Pause, SubscriptionEdit, Target,
 };
 use crate::model::{
     Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, Replay, Replayed,
@@ -64,24 +64,7 @@ impl Outbox {
         while self.lines.contains_key(&id) {
             id = SubscriptionId(self.rng.next() >> 16);
         }
-        let backlog = |since| Some(Backlog { after: String::new(), since });
-        let (since, backlog) = match new.start {
-            Start::Now => (now.wall, None),
-            Start::Beginning => (i64::MIN, backlog(i64::MIN)),
-            Start::Time(since) => (since, backlog(since)),
-        };
-        let subscription = Subscription {
-            id,
-            name: new.name,
-            filter: new.filter.with_defaults_for(&new.target),
-            target: new.target,
-            secrets: vec![new.secret],
-            rotation_ends: 0,
-            created: now.wall,
-            since,
-            backlog,
-            pause: None,
-        };
+        let subscription = new.into_subscription(id, now.wall);
         self.writes.push(Row::Subscription(Box::new(subscription.clone())));
         let line = Line::new(subscription);
         let view = view(&line);
@@ -92,10 +75,7 @@ impl Outbox {
 
     fn check_is_free(&self, name: &str) -> Result<(), CommandError> {
         match self.find(name) {
-            Ok(_) => Err(CommandError::Invalid {
-                path: "name".into(),
-                problem: format!("subscription {name:?} already exists"),
-            }),
+            Ok(_) => Err(invalid("name", format!("subscription {name:?} already exists"))),
             Err(_) => Ok(()),
         }
     }

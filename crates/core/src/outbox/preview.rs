@@ -4,7 +4,7 @@ use super::{BACKLOG_STEP, Current, Outbox, Selector};
 use crate::base::error::CommandError;
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
-    Delivery, DeliveryState, NewSubscription, Owed, Start, Subscription, SubscriptionId,
+    Backlog, Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId,
 };
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -23,22 +23,9 @@ impl Outbox {
         after: &str,
     ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
         check(&new.name, &new.filter)?;
-        let since = match new.start {
-            Start::Now => return Ok((Vec::new(), None)),
-            Start::Beginning => i64::MIN,
-            Start::Time(since) => since,
-        };
-        let subscription = Subscription {
-            id: UNUSED_ID,
-            name: new.name,
-            filter: new.filter.with_defaults_for(&new.target),
-            target: new.target,
-            secrets: Vec::new(),
-            rotation_ends: 0,
-            created: wall,
-            since,
-            backlog: None,
-            pause: None,
+        let subscription = new.into_subscription(UNUSED_ID, wall);
+        let Some(Backlog { since, .. }) = subscription.backlog else {
+            return Ok((Vec::new(), None));
         };
         let uids = calendars.projection().events_after(after, BACKLOG_STEP);
         let deliveries = uids.iter().filter_map(|uid| {

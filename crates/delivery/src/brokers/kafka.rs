@@ -18,46 +18,41 @@ use krafka::{Kafka as Client, KrafkaError, ProxyConfig, Record};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::Broker;
 use super::link::{Link, Message, within};
 use super::tunnel::Tunnel;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
-use crate::outcome::Confirmation;
 use crate::reach::Reach;
+use crate::remote::Asked;
 use crate::target::example::KAFKA as EXAMPLE;
-use crate::target::{TIMEOUT_S, parse_options, timeout};
+use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
 
 /// Longest name of a topic, as Kafka has it.
 const TOPIC_BYTES_MAX: usize = 249;
 
 /// How it is produced, as the subscription says it.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
     /// How user and password are shown to the brokers.
     sasl: Sasl,
-    /// How long to wait for a confirmation.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
 }
 
-#[derive(Clone, Copy, Deserialize, Serialize)]
+#[derive(Clone, Copy, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Sasl {
     Plain,
     #[serde(rename = "scram-sha-256")]
     ScramSha256,
     #[serde(rename = "scram-sha-512")]
+    #[default]
     ScramSha512,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self { sasl: Sasl::ScramSha512, timeout_s: TIMEOUT_S, ca: None }
-    }
 }
 
 pub(crate) struct Kafka {
@@ -75,6 +70,30 @@ struct Cluster {
     producer: Producer,
     /// Brokers tell the client where others are, which may be anywhere.
     tunnel: Tunnel,
+}
+
+impl Broker for Kafka {
+    fn shown(&self) -> Value {
+        json!({ "sasl": self.sasl, "timeout_s": self.timeout.as_secs(), "ca": self.ca })
+    }
+
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+        Box::pin(self.produce(attempt))
+    }
+
+    /// Whether the topic is there.
+    fn test(&self) -> Asked<'_, String> {
+        Box::pin(within(self.timeout, async {
+            let cluster = self.cluster().await?;
+            match cluster.producer.partitions_for(&self.topic).await {
+                Ok(partitions) if partitions.is_empty() => Err(self.no_topic()),
+                Ok(partitions) => {
+                    Ok(format!("topic {} has {} partitions", self.topic, partitions.len()))
+                }
+                Err(error) => Err(self.classify(&error, &cluster.tunnel)),
+            }
+        }))
+    }
 }
 
 impl Kafka {
@@ -109,32 +128,9 @@ impl Kafka {
             false => format!("{host}:{port}"),
         });
         let servers = servers.collect::<Vec<_>>().join(",");
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         let (ca, link) = (options.ca, Link::default());
         Ok(Self { servers, topic, auth, sasl, ca, timeout, reach, link })
-    }
-
-    pub(crate) fn shown(&self) -> Value {
-        json!({ "sasl": self.sasl, "timeout_s": self.timeout.as_secs(), "ca": self.ca })
-    }
-
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        self.produce(attempt).await.map(|()| Confirmation::default())
-    }
-
-    /// Whether the topic is there.
-    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
-        within(self.timeout, async {
-            let cluster = self.cluster().await?;
-            match cluster.producer.partitions_for(&self.topic).await {
-                Ok(partitions) if partitions.is_empty() => Err(self.no_topic()),
-                Ok(partitions) => {
-                    Ok(format!("topic {} has {} partitions", self.topic, partitions.len()))
-                }
-                Err(error) => Err(self.classify(&error, &cluster.tunnel)),
-            }
-        })
-        .await
     }
 
     /// It is not cut off from outside: the producer would write it all the same, it may be after a newer state.

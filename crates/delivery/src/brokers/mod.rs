@@ -1,62 +1,51 @@
-//! Message brokers. Their clients take longer to build than all the rest, so that they stand behind the feature `brokers`;
-//! `absent` is what stands here without it.
+//! Message brokers. Their clients take long to build, so they need the feature `brokers`.
 
+#[cfg(feature = "brokers")]
 mod kafka;
+#[cfg(feature = "brokers")]
 mod link;
+#[cfg(feature = "brokers")]
 mod nats;
+#[cfg(feature = "brokers")]
 mod rabbitmq;
+#[cfg(feature = "brokers")]
 mod template;
+#[cfg(feature = "brokers")]
 mod tunnel;
 
 use fasti_core::outbox::{Attempt, Target, TargetKind};
 use serde_json::Value;
 
-use self::kafka::Kafka;
-use self::nats::Nats;
-use self::rabbitmq::RabbitMq;
-use crate::TargetError;
-use crate::error::DeliveryError;
-use crate::outcome::Confirmation;
 use crate::reach::Reach;
+use crate::remote::Asked;
+use crate::target::TargetError;
 
-pub(crate) enum Broker {
-    RabbitMq(Box<RabbitMq>),
-    Nats(Box<Nats>),
-    Kafka(Box<Kafka>),
+pub(crate) trait Broker: Send + Sync {
+    /// Its options, without secrets.
+    fn shown(&self) -> Value;
+
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()>;
+
+    fn test(&self) -> Asked<'_, String>;
 }
 
-impl Broker {
-    pub(crate) fn new(target: &Target, reach: Reach) -> Result<Self, TargetError> {
+#[cfg(feature = "brokers")]
+pub(crate) fn open(target: &Target, reach: Reach) -> Result<Box<dyn Broker>, TargetError> {
+    Ok(match target.kind() {
+        Some(TargetKind::RabbitMq) => Box::new(rabbitmq::RabbitMq::new(target, reach)?),
+        Some(TargetKind::Nats) => Box::new(nats::Nats::new(target, reach)?),
+        _ => Box::new(kafka::Kafka::new(target, reach)?),
+    })
+}
+
+#[cfg(not(feature = "brokers"))]
+pub(crate) fn open(target: &Target, _: Reach) -> Result<Box<dyn Broker>, TargetError> {
+    Err(TargetError::url(format!(
+        "this build of fasti cannot deliver to {}; install a package, or build it with --features full",
         match target.kind() {
-            Some(TargetKind::RabbitMq) => {
-                RabbitMq::new(target, reach).map(|it| Self::RabbitMq(Box::new(it)))
-            }
-            Some(TargetKind::Nats) => Nats::new(target, reach).map(|it| Self::Nats(Box::new(it))),
-            _ => Kafka::new(target, reach).map(|it| Self::Kafka(Box::new(it))),
+            Some(TargetKind::RabbitMq) => "RabbitMQ",
+            Some(TargetKind::Nats) => "NATS",
+            _ => "Kafka",
         }
-    }
-
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        match self {
-            Self::RabbitMq(it) => it.deliver(attempt).await,
-            Self::Nats(it) => it.deliver(attempt).await,
-            Self::Kafka(it) => it.deliver(attempt).await,
-        }
-    }
-
-    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
-        match self {
-            Self::RabbitMq(it) => it.test().await,
-            Self::Nats(it) => it.test().await,
-            Self::Kafka(it) => it.test().await,
-        }
-    }
-
-    pub(crate) fn shown(&self) -> Value {
-        match self {
-            Self::RabbitMq(it) => it.shown(),
-            Self::Nats(it) => it.shown(),
-            Self::Kafka(it) => it.shown(),
-        }
-    }
+    )))
 }

@@ -17,15 +17,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
+use super::Broker;
 use super::link::{Link, Message, within};
 use super::template::Template;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
-use crate::outcome::Confirmation;
 use crate::reach::Reach;
+use crate::remote::Asked;
 use crate::target::example::NATS as EXAMPLE;
-use crate::target::{TIMEOUT_S, parse_options, timeout};
+use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,19 +34,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How it is published, as the subscription says it.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
-    /// How long to wait for the stream.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self { timeout_s: TIMEOUT_S, ca: None }
-    }
 }
 
 pub(crate) struct Nats {
@@ -65,6 +59,35 @@ struct Server {
     broke: watch::Receiver<bool>,
 }
 
+impl Broker for Nats {
+    fn shown(&self) -> Value {
+        json!({
+            "subject": self.subject.text(),
+            "timeout_s": self.timeout.as_secs(),
+            "ca": self.ca,
+        })
+    }
+
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+        Box::pin(within(self.timeout, self.publish(attempt)))
+    }
+
+    /// Whether a stream takes the subject.
+    fn test(&self) -> Asked<'_, String> {
+        Box::pin(within(self.timeout, async {
+            let subject = self.subject.sample();
+            let server = self.server().await?;
+            match server.streams.stream_by_subject(&*subject).await {
+                Ok(stream) => Ok(format!("stream {stream} accepts {subject}")),
+                Err(error) if error.kind() == GetStreamByNameErrorKind::NotFound => {
+                    Err(BrokerError::NoStream { subject }.into())
+                }
+                Err(error) => Err(DeliveryError::transport(error)),
+            }
+        }))
+    }
+}
+
 impl Nats {
     pub(crate) fn new(target: &Target, reach: Reach) -> Result<Self, TargetError> {
         let options: Options = parse_options(target)?;
@@ -76,37 +99,9 @@ impl Nats {
         }
         let is_tls = target.scheme() == "tls";
         let tls = tls::config(options.ca.as_deref())?;
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         let (ca, link) = (options.ca, Link::default());
         Ok(Self { address, subject, is_tls, ca, tls, timeout, reach, link })
-    }
-
-    pub(crate) fn shown(&self) -> Value {
-        json!({
-            "subject": self.subject.text(),
-            "timeout_s": self.timeout.as_secs(),
-            "ca": self.ca,
-        })
-    }
-
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        within(self.timeout, self.publish(attempt)).await.map(|()| Confirmation::default())
-    }
-
-    /// Whether a stream takes the subject.
-    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
-        within(self.timeout, async {
-            let subject = self.subject.sample();
-            let server = self.server().await?;
-            match server.streams.stream_by_subject(&*subject).await {
-                Ok(stream) => Ok(format!("stream {stream} accepts {subject}")),
-                Err(error) if error.kind() == GetStreamByNameErrorKind::NotFound => {
-                    Err(BrokerError::NoStream { subject }.into())
-                }
-                Err(error) => Err(DeliveryError::transport(error)),
-            }
-        })
-        .await
     }
 
     async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {

@@ -18,15 +18,16 @@ use lapin::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::Broker;
 use super::link::{Link, Message, within};
 use super::template::Template;
 use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
-use crate::outcome::Confirmation;
 use crate::reach::Reach;
+use crate::remote::Asked;
 use crate::target::example::RABBITMQ as EXAMPLE;
-use crate::target::{TIMEOUT_S, parse_options, timeout};
+use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
 
 /// So often, in seconds, both sides show that they are there.
@@ -35,24 +36,16 @@ const HEARTBEAT_S: u16 = 10;
 const PERSISTENT: u8 = 2;
 
 /// How it is published, as the subscription says it.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
     /// The exchange; the default exchange, if empty, which takes the name of a queue for the routing key.
     exchange: String,
     /// With `{uid}`, `{type}` and `{calendar}` to be filled in.
     routing_key: Option<String>,
-    /// How long to wait for a confirmation.
-    timeout_s: u64,
+    timeout_s: Timeout,
     /// Authorities to trust instead of the system's: certificates in PEM.
     ca: Option<String>,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        let (exchange, timeout_s) = (String::new(), TIMEOUT_S);
-        Self { exchange, routing_key: None, timeout_s, ca: None }
-    }
 }
 
 pub(crate) struct RabbitMq {
@@ -63,14 +56,59 @@ pub(crate) struct RabbitMq {
     tls: RustlsConnector,
     timeout: Duration,
     reach: Reach,
-    link: Link<Broker>,
+    link: Link<Server>,
 }
 
-struct Broker {
+struct Server {
     connection: Connection,
     /// Idle ones. Each has one message under way at most: a confirmation for several at once may hand
     /// the client a message that came back in another one's place.
     channels: Mutex<Vec<Channel>>,
+}
+
+impl Broker for RabbitMq {
+    fn shown(&self) -> Value {
+        json!({
+            "exchange": self.exchange.as_str(),
+            "routing_key": self.routing_key.text(),
+            "timeout_s": self.timeout.as_secs(),
+            "ca": self.ca,
+        })
+    }
+
+    fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
+        Box::pin(within(self.timeout, self.publish(attempt)))
+    }
+
+    /// Whether the exchange, or the queue, is there.
+    fn test(&self) -> Asked<'_, String> {
+        Box::pin(within(self.timeout, async {
+            let broker = self.broker().await?;
+            let channel = broker.connection.create_channel().await;
+            let channel = channel.map_err(|error| self.classify(&error))?;
+            let exchange = self.exchange.as_str();
+            let key = self.routing_key.fixed();
+            let (asked, said) = match (exchange, key) {
+                ("", None) => return Ok("connected; queues cannot be checked in advance".into()),
+                ("", Some(queue)) => {
+                    let queue = ShortString::try_new(queue).map_err(DeliveryError::request)?;
+                    let options = QueueDeclareOptions { passive: true, ..Default::default() };
+                    let said = format!("queue {queue} exists");
+                    let asked = channel.queue_declare(queue, options, FieldTable::default()).await;
+                    (asked.map(drop), said)
+                }
+                _ => {
+                    let options = ExchangeDeclareOptions { passive: true, ..Default::default() };
+                    let (name, table) = (self.exchange.clone(), FieldTable::default());
+                    // Asked so, the broker doesn't look at the kind.
+                    let asked = channel.exchange_declare(name, ExchangeKind::Topic, options, table);
+                    (asked.await, format!("exchange {exchange} exists"))
+                }
+            };
+            asked.map_err(|error| self.classify(&error))?;
+            Ok(said)
+        }))
+    }
 }
 
 impl RabbitMq {
@@ -102,53 +140,9 @@ impl RabbitMq {
             (None, _) => Template::new("routing_key", "{type}")?,
         };
         let tls = RustlsConnector::from(tls::config(options.ca.as_deref())?);
-        let timeout = timeout(options.timeout_s)?;
+        let timeout = options.timeout_s.checked()?;
         let (ca, link) = (options.ca, Link::default());
         Ok(Self { uri, exchange, routing_key, ca, tls, timeout, reach, link })
-    }
-
-    pub(crate) fn shown(&self) -> Value {
-        json!({
-            "exchange": self.exchange.as_str(),
-            "routing_key": self.routing_key.text(),
-            "timeout_s": self.timeout.as_secs(),
-            "ca": self.ca,
-        })
-    }
-
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        within(self.timeout, self.publish(attempt)).await.map(|()| Confirmation::default())
-    }
-
-    /// Whether the exchange, or the queue, is there.
-    pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
-        within(self.timeout, async {
-            let broker = self.broker().await?;
-            let channel = broker.connection.create_channel().await;
-            let channel = channel.map_err(|error| self.classify(&error))?;
-            let exchange = self.exchange.as_str();
-            let key = self.routing_key.fixed();
-            let (asked, said) = match (exchange, key) {
-                ("", None) => return Ok("connected; queues cannot be checked in advance".into()),
-                ("", Some(queue)) => {
-                    let queue = ShortString::try_new(queue).map_err(DeliveryError::request)?;
-                    let options = QueueDeclareOptions { passive: true, ..Default::default() };
-                    let said = format!("queue {queue} exists");
-                    let asked = channel.queue_declare(queue, options, FieldTable::default()).await;
-                    (asked.map(drop), said)
-                }
-                _ => {
-                    let options = ExchangeDeclareOptions { passive: true, ..Default::default() };
-                    let (name, table) = (self.exchange.clone(), FieldTable::default());
-                    // Asked so, the broker doesn't look at the kind.
-                    let asked = channel.exchange_declare(name, ExchangeKind::Topic, options, table);
-                    (asked.await, format!("exchange {exchange} exists"))
-                }
-            };
-            asked.map_err(|error| self.classify(&error))?;
-            Ok(said)
-        })
-        .await
     }
 
     async fn publish(&self, attempt: &Attempt) -> Result<(), DeliveryError> {
@@ -201,11 +195,11 @@ impl RabbitMq {
         }
     }
 
-    async fn broker(&self) -> Result<Arc<Broker>, DeliveryError> {
+    async fn broker(&self) -> Result<Arc<Server>, DeliveryError> {
         self.link.get(|it| it.connection.status().connected(), async || self.connect().await).await
     }
 
-    async fn connect(&self) -> Result<Broker, DeliveryError> {
+    async fn connect(&self) -> Result<Server, DeliveryError> {
         let runtime = lapin::runtime::default_runtime().map_err(DeliveryError::transport)?;
         let (reach, tls) = (self.reach, self.tls.clone());
         let dial = async move |uri: AMQPUri, runtime: async_rs::TokioRuntime| {
@@ -219,7 +213,7 @@ impl RabbitMq {
         let properties = ConnectionProperties::default().with_connection_name("fasti".into());
         let connection = Connection::connector(self.uri.clone(), runtime, dial, properties).await;
         let connection = connection.map_err(|error| self.classify(&error))?;
-        Ok(Broker { connection, channels: Mutex::default() })
+        Ok(Server { connection, channels: Mutex::default() })
     }
 
     fn classify(&self, error: &lapin::Error) -> DeliveryError {
@@ -237,7 +231,7 @@ impl RabbitMq {
     }
 }
 
-impl Broker {
+impl Server {
     async fn channel(&self) -> lapin::Result<Channel> {
         let known = || self.channels.lock().unwrap_or_else(PoisonError::into_inner).pop();
         // The broker closes those that asked for what it hasn't.

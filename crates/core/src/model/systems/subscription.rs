@@ -334,6 +334,28 @@ pub struct NewSubscription {
     pub secret: Secret,
 }
 
+impl NewSubscription {
+    pub(crate) fn into_subscription(self, id: SubscriptionId, now: i64) -> Subscription {
+        let since = match self.start {
+            Start::Now => None,
+            Start::Beginning => Some(i64::MIN),
+            Start::Time(since) => Some(since),
+        };
+        Subscription {
+            id,
+            name: self.name,
+            filter: self.filter.with_defaults_for(&self.target),
+            target: self.target,
+            secrets: vec![self.secret],
+            rotation_ends: 0,
+            created: now,
+            since: since.unwrap_or(now),
+            backlog: since.map(|since| Backlog { after: String::new(), since }),
+            pause: None,
+        }
+    }
+}
+
 /// What is to be different.
 #[derive(Clone, Debug, Default)]
 pub struct SubscriptionEdit {
