@@ -79,9 +79,7 @@ pub(crate) async fn parsed<T: DeserializeOwned>(
 
 /// Converts a parsed body to the handler's type.
 pub(crate) fn typed<T: DeserializeOwned>(value: Value) -> Result<T, Problem> {
-    serde_json::from_value(value).map_err(|error| {
-        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
-    })
+    serde_json::from_value(value).map_err(|error| Problem::unprocessable(error.to_string()))
 }
 
 /// Reads what is asked in JSON, of at most [`EVENT_BYTES_MAX`].

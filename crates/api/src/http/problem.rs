@@ -87,6 +87,15 @@ impl Problem {
         Self::new(StatusCode::BAD_REQUEST, "malformed", detail)
     }
 
+    /// The request is readable but not acceptable. Use [`invalid`] to name a field.
+    pub(crate) fn unprocessable(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+    }
+
+    pub(crate) fn unavailable(reason: impl ToString) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
+    }
+
     /// The core answered something else than it was asked: a bug, but not the caller's.
     pub(crate) fn unexpected() -> Self {
         let detail = "internal error: unexpected response from the node; please report this";
@@ -115,6 +124,11 @@ impl Problem {
             etag,
         }
     }
+}
+
+/// A field of the request has an unacceptable value.
+pub(crate) fn invalid(path: &str, problem: impl Into<String>) -> Problem {
+    CommandError::Invalid { path: path.into(), problem: problem.into() }.into()
 }
 
 impl Output for Problem {

@@ -52,16 +52,14 @@ pub(crate) async fn is_catching_up(app: &AppState) -> Result<bool, Problem> {
 
 /// Streams what a node writes, once its first piece has come.
 pub(crate) async fn pieces(begun: Result<ByteStream, ServiceError>) -> Result<Binary, Problem> {
-    let unavailable =
-        |why: String| Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", why);
-    let mut pieces = begun.map_err(|error| unavailable(error.to_string()))?;
+    let mut pieces = begun.map_err(Problem::unavailable)?;
     let first = match pieces.recv().await {
         Some(Ok(first)) => first,
         Some(Err(error)) => {
             let detail = format!("the backup failed: {error}");
             return Err(Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail));
         }
-        None => return Err(unavailable("the node is stopping".into())),
+        None => return Err(Problem::unavailable("the node is stopping")),
     };
     let rest = stream::poll_fn(move |context| pieces.poll_recv(context));
     let body = Body::from_stream(stream::iter([Ok::<_, io::Error>(first)]).chain(rest));

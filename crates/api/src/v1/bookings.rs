@@ -16,7 +16,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, Rendered};
 use crate::state::AppState;
 use crate::v1::events::random_uid;
@@ -128,11 +128,6 @@ fn owner(text: Option<String>) -> Result<Option<OfficeId>, Problem> {
     hex::decode_to_slice(text, &mut id)
         .map_err(|_| invalid("owner", "expected 64 hex digits; see /v1/members"))?;
     Ok(Some(OfficeId(id)))
-}
-
-fn invalid(path: &str, problem: &str) -> Problem {
-    let (path, problem) = (path.into(), problem.into());
-    fasti_core::CommandError::Invalid { path, problem }.into()
 }
 
 #[derive(Deserialize, JsonSchema)]

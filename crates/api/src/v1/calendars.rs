@@ -114,7 +114,7 @@ impl<S: Sync> FromRequest<S> for CalendarPatch {
         // Serde's errors do not name the member, so check each one separately.
         for (name, value) in &patch {
             Self::deserialize(json!({ name: value }))
-                .map_err(|error| invalid(format!("{name}: {error}")))?;
+                .map_err(|error| Problem::unprocessable(format!("{name}: {error}")))?;
         }
         body::typed(patch.into())
     }
@@ -126,10 +126,6 @@ impl Input for CalendarPatch {
         operation.body::<Self>(&[JSON]).content.push((MERGE_PATCH[0], None));
         operation.errors.insert(422);
     }
-}
-
-fn invalid(detail: String) -> Problem {
-    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editCalendar", "Create or edit a calendar").details(
@@ -144,8 +140,8 @@ pub(crate) async fn edit(
     patch: CalendarPatch,
 ) -> Result<Json<Calendar>, Problem> {
     if !is_name(&id) {
-        return Err(invalid(
-            "a calendar ID must be 1 to 259 bytes without control characters".into(),
+        return Err(Problem::unprocessable(
+            "a calendar ID must be 1 to 259 bytes without control characters",
         ));
     }
     let patch = body::object(json!(patch))?;

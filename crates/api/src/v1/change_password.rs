@@ -51,7 +51,7 @@ pub(crate) async fn change(
         let detail = format!(
             "new: expected {CHARS_MIN} to {CHARS_MAX} characters that differ from the current password"
         );
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail));
+        return Err(Problem::unprocessable(detail));
     }
     // A 401 would tell the web UI that its session has ended.
     let (person, old) = match auth::check_sign_in(&app, &name, current, source).await {

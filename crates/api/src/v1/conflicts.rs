@@ -1,7 +1,6 @@
 //! What needs a person: one list over all kinds.
 
 use axum::extract::{FromRequest, Request};
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, Resolve};
 use fasti_core::query::{ListConflicts, Page};
@@ -72,7 +71,7 @@ impl<S: Sync> FromRequest<S> for ResolveConflictBody {
         let (parts, body) = request.into_parts();
         body::typed(body::parsed(&parts.headers, body).await?).map_err(|_| {
             let detail = "\"keep\" is missing: the value to keep, such as {\"keep\": \"Room 2\"}";
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+            Problem::unprocessable(detail)
         })
     }
 }

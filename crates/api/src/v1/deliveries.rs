@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::http::extract::{Id, Query};
 use crate::http::operation::Doc;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::responses;
 use crate::listing::text;
 use crate::state::AppState;
-use crate::v1::subscriptions::{NAME, find, invalid, redact};
+use crate::v1::subscriptions::{NAME, find, redact};
 
 const PAGE: usize = 100;
 const PAGE_MAX: usize = 1000;

@@ -25,7 +25,7 @@ use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, ETag, Location, NotModified, Pending, Rendered, responses};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
@@ -243,11 +243,7 @@ fn creation(event: Value) -> Result<Put, Problem> {
         None => random_uid()?,
         Some(Value::String(uid)) => uid.clone(),
         Some(_) => {
-            return Err(CommandError::Invalid {
-                path: "uid".into(),
-                problem: "expected a string; omit it to generate one".into(),
-            }
-            .into());
+            return Err(invalid("uid", "expected a string; omit it to generate one"));
         }
     };
     Ok(Put { uid, event, condition: Condition::Absent })

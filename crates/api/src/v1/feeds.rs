@@ -93,14 +93,12 @@ pub(crate) async fn add(
     JsonObject(AddFeedBody { calendar }): JsonObject<AddFeedBody>,
 ) -> Result<(Extension<Did>, Created<Json<AddedFeed>>), Problem> {
     let names = super::calendars::names(&app).await?;
-    let id = names.find(&calendar).map_err(|error| invalid(format!("calendar: {error}")))?;
+    let id = names
+        .find(&calendar)
+        .map_err(|error| Problem::unprocessable(format!("calendar: {error}")))?;
     let added = create(&app, id.to_owned(), None).await?;
     let done = audit::did(format!("added feed {} of calendar {:?}", added.id, added.calendar));
     Ok((done, Created(Json(added))))
-}
-
-fn invalid(detail: String) -> Problem {
-    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
 }
 
 /// A user's new personal feed replaces their previous one.
@@ -121,7 +119,7 @@ pub(super) async fn create(
             if feed.user.is_some() {
                 feeds.retain(|_, old| old.user != feed.user);
             } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
-                return Err(invalid(format!(
+                return Err(Problem::unprocessable(format!(
                     "a node can have at most {FEEDS_MAX} feeds; remove one first"
                 )));
             }

@@ -1,7 +1,5 @@
 //! The network: its members and those who were, how the node stands to them, and invitations.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use axum::{Extension, Json};
 use fasti_core::command::{
     EditMember, FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, StatusView,
@@ -19,7 +17,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, NoContent};
 use crate::state::AppState;
 
@@ -153,10 +151,8 @@ pub(crate) async fn succeed(
     JsonBody(asked): JsonBody<SucceedBody>,
 ) -> Result<(Extension<Did>, NoContent), Problem> {
     let mut proof = [0; 64];
-    hex::decode_to_slice(&asked.proof, &mut proof).map_err(|_| CommandError::Invalid {
-        path: "proof".into(),
-        problem: "expected 128 hex digits".into(),
-    })?;
+    hex::decode_to_slice(&asked.proof, &mut proof)
+        .map_err(|_| invalid("proof", "expected 128 hex digits"))?;
     let succeed = Succeed { office: asked.office, proof: Signature::from_bytes(&proof) };
     app.handle.ask(succeed).await?;
     let done = audit::did(format!("rotated this office's key to {:?}", asked.office));
@@ -271,7 +267,7 @@ pub(crate) async fn invite(
 ) -> Result<(Extension<Did>, Created<Json<Invitation>>), Problem> {
     if !(1..=TTL_S_MAX).contains(&asked.ttl_s) {
         let problem = format!("expected 1 to {TTL_S_MAX} seconds (a year)");
-        return Err(CommandError::Invalid { path: "ttl_s".into(), problem }.into());
+        return Err(invalid("ttl_s", problem));
     }
     let mut roles = asked.roles;
     roles.sort();
@@ -281,7 +277,7 @@ pub(crate) async fn invite(
     }
     let mut secret = [0; 32];
     getrandom::fill(&mut secret).map_err(|_| Problem::unexpected())?;
-    let expires = now_ms() + (asked.ttl_s * 1000) as i64;
+    let expires = jiff::Timestamp::now().as_millisecond() + (asked.ttl_s * 1000) as i64;
     let node = &app.handle.services().network;
     let ticket = |network| {
         Ticket::new(network, secret, asked.name.clone(), expires, node.ticket_addresses())
@@ -300,9 +296,4 @@ pub(crate) async fn invite(
             warnings: warning.into_iter().collect(),
         })),
     ))
-}
-
-fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }

@@ -2,7 +2,6 @@
 
 use axum::http::HeaderValue;
 use axum::{Extension, Json};
-use fasti_core::CommandError;
 use fasti_core::command::{KeepEdit, PreviewRetention, RetentionPreview};
 use fasti_core::retention::Kept;
 use schemars::JsonSchema;
@@ -11,7 +10,7 @@ use serde::Deserialize;
 use crate::guard::audit::{self, Did};
 use crate::http::json::{JsonBody, nullable};
 use crate::http::operation::Doc;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::{NoContent, Warning, responses};
 use crate::state::AppState;
 
@@ -55,8 +54,7 @@ pub(crate) async fn edit(
         (Some(id), None) => Kept::Calendar(id),
         (None, Some(uid)) => Kept::Event(uid),
         _ => {
-            let problem = "expected a calendar, or an event".into();
-            return Err(CommandError::Invalid { path: "calendar".into(), problem }.into());
+            return Err(invalid("calendar", "expected a calendar, or an event"));
         }
     };
     let edit = KeepEdit { what, months: asked.months, hold: asked.hold };

@@ -6,9 +6,8 @@ mod preview;
 pub(super) mod redact;
 
 use std::collections::BTreeSet;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
     self, EditSubscription, Once, Replay, Replayed, SubscriptionView, Subscriptions, Unsubscribe,
@@ -34,7 +33,7 @@ use crate::http::extract::Id;
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Accepted, Created, NoContent};
 use crate::state::AppState;
 use crate::v1::idempotency::Idempotent;
@@ -183,10 +182,6 @@ enum Side {
 pub(crate) struct HeldChanges {
     /// The UIDs of the events that were held.
     uids: Vec<String>,
-}
-
-pub(super) fn invalid(path: &str, problem: impl Into<String>) -> Problem {
-    CommandError::Invalid { path: path.into(), problem: problem.into() }.into()
 }
 
 pub(crate) const LIST: Doc = Doc::new("listSubscriptions", "List this node's subscriptions");
@@ -465,8 +460,7 @@ pub(crate) const ROTATE: Doc = Doc::new("rotateSecret", "Rotate a subscription's
 pub(crate) async fn rotate(app: AppState, Id(system): Id) -> Result<Json<Subscription>, Problem> {
     let secret = new_secret()?;
     let text = secret.to_text();
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let until = i64::try_from((since + ROTATION).as_millis()).unwrap_or(i64::MAX);
+    let until = (Timestamp::now() + ROTATION).as_millisecond();
     let secret = Some((Secret(secret.into_bytes()), until));
     let edit = SubscriptionEdit { secret, ..SubscriptionEdit::default() };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
@@ -574,9 +568,7 @@ pub(crate) async fn resolve(
         .services()
         .targets
         .resolve_held(subscription, (!dry_run).then_some(keep == Side::Remote));
-    let uids = held.await.map_err(|reason| {
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
-    })?;
+    let uids = held.await.map_err(Problem::unavailable)?;
     if keep == Side::Fasti && !dry_run {
         let replay =
             |uid: &String| Replay { system: system.clone(), what: Replayed::Event(uid.clone()) };

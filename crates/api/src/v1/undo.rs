@@ -1,7 +1,6 @@
 //! Taking back what somebody did.
 
 use axum::{Extension, Json};
-use fasti_core::CommandError;
 use fasti_core::command::{Undo, UndoOutcome, UndoWithEffects};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -11,7 +10,7 @@ use crate::guard::audit::{self, Did};
 use crate::guard::auth::Caller;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
 #[derive(Deserialize, JsonSchema)]
@@ -36,11 +35,10 @@ pub(crate) struct UndoResult {
 }
 
 /// Milliseconds since 1970.
-fn moment(path: &str, text: &str) -> Result<i64, CommandError> {
-    text.parse().map(Timestamp::as_millisecond).map_err(|_| CommandError::Invalid {
-        path: path.into(),
-        problem: "expected a timestamp such as 2024-04-01T09:00:00Z".into(),
-    })
+fn moment(path: &str, text: &str) -> Result<i64, Problem> {
+    text.parse()
+        .map(Timestamp::as_millisecond)
+        .map_err(|_| invalid(path, "expected a timestamp such as 2024-04-01T09:00:00Z"))
 }
 
 pub(crate) const UNDO: Doc = Doc::new("undo", "Undo a user's edits at this office")

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use crate::http::body::ParseBudget;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 
 /// The event of a request in binary mode, whose attributes are `ce-` headers and whose body is `data`.
 pub(super) fn from_binary_mode(headers: &HeaderMap, data: Value) -> Result<Value, Problem> {
@@ -76,8 +76,4 @@ fn encoded_data(event: &Object) -> Result<Option<(&'static str, Vec<u8>)>, Probl
     };
     let json = BASE64_MIME.decode(base64.as_bytes());
     Ok(Some((field, json.map_err(|error| invalid(field, format!("expected Base64: {error}")))?)))
-}
-
-fn invalid(path: &str, problem: impl Into<String>) -> Problem {
-    CommandError::Invalid { path: path.into(), problem: problem.into() }.into()
 }

@@ -5,8 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::invalid;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
 /// The purpose of an HTTP URL.

@@ -1,15 +1,14 @@
 //! Previews the first sync with a calendar, before the subscription exists.
 
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{FirstDeliveries, SyncPreview};
 use tokio::sync::mpsc;
 
-use super::{SubscribeBody, invalid, kind, parse};
+use super::{SubscribeBody, kind, parse};
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
 pub(crate) const PREVIEW: Doc = Doc::new("previewSync", "Preview the first sync with a calendar")
@@ -40,8 +39,6 @@ pub(crate) async fn preview(
     };
     let (produced, plan) = futures::join!(produce, plan);
     produced?;
-    let plan = plan.map_err(|reason| {
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", reason.to_string())
-    })?;
+    let plan = plan.map_err(Problem::unavailable)?;
     Ok((done, Json(plan)))
 }
