@@ -126,6 +126,7 @@ pub(crate) fn keep_private(dir: &Path) -> Result<(), DirectoryError> {
 /// Writes a secret: wholly or not at all, for its owner's eyes only.
 pub(crate) fn write_private(dir: &Path, name: &str, text: &str) -> io::Result<()> {
     let unfinished = dir.join(format!("{name}.new"));
+    // A file left by a crash may have other permissions.
     match fs::remove_file(&unfinished) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}

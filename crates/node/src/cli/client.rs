@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
+use fasti_api::path_segment;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Request, Response};
-use ureq::{Agent, Body};
+use ureq::{Agent, AsSendBody, Body};
 
 use crate::folder::{NodeFile, local, startup};
 
@@ -90,6 +91,13 @@ pub(crate) fn read<T: DeserializeOwned>(answer: &Value) -> anyhow::Result<T> {
     )
 }
 
+/// `&name=value` for each parameter that has a value.
+pub(crate) fn parameters(all: &[(&str, Option<&str>)]) -> String {
+    all.iter()
+        .filter_map(|&(name, value)| Some(format!("&{name}={}", path_segment(value?))))
+        .collect()
+}
+
 /// The running node.
 #[derive(Clone)]
 pub(crate) struct Client {
@@ -138,20 +146,33 @@ impl Client {
         self.ask("GET", path, None, None).map(|(answer, _)| answer)
     }
 
-    /// The same where the node has to read all that it holds, which takes minutes if that is millions of entries.
+    /// Like [`Self::get`], for a request that reads the whole log, which can take minutes.
     pub(crate) fn search(&self, path: &str) -> anyhow::Result<Value> {
-        let request = self.request("GET", path).body(())?;
-        let request = self.agent.configure_request(request);
-        match self.agent.run(request.timeout_global(Some(SEARCH_TIMEOUT)).build()) {
-            Ok(response) => self.answer(response).map(|(answer, _)| answer),
-            Err(error) => Err(self.silence(error)),
+        self.run_long(self.request("GET", path).body(())?)
+    }
+
+    /// The items under `field` in all pages of a list. `path` must have a query, which may be empty.
+    pub(crate) fn all<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        field: &str,
+    ) -> anyhow::Result<Vec<T>> {
+        let (mut page, mut items) = (self.get(path)?, Vec::new());
+        loop {
+            items.extend(read::<Vec<T>>(&page[field])?);
+            let Some(next) = page["next"].as_str() else { return Ok(items) };
+            page = self.get(&format!("{path}&after={}", path_segment(next)))?;
         }
     }
 
     /// Sends a request that makes the node scan all events.
     pub(crate) fn scan(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
         let request = self.request(method, path).header("content-type", "application/json");
-        let request = self.agent.configure_request(request.body(body.to_string())?);
+        self.run_long(request.body(body.to_string())?)
+    }
+
+    fn run_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Value> {
+        let request = self.agent.configure_request(request);
         match self.agent.run(request.timeout_global(Some(SEARCH_TIMEOUT)).build()) {
             Ok(response) => self.answer(response).map(|(answer, _)| answer),
             Err(error) => Err(self.silence(error)),
@@ -168,10 +189,7 @@ impl Client {
             Ok(mut response) if response.status().is_success() => {
                 Ok(response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?)
             }
-            Ok(response) => match self.answer(response) {
-                Ok(_) => Err(anyhow!("unexpected response from the node at {}", self.node.http)),
-                Err(error) => Err(error),
-            },
+            Ok(response) => Err(self.failure(response)),
             Err(error) => Err(self.silence(error)),
         }
     }
@@ -189,10 +207,7 @@ impl Client {
             Ok(response) if response.status().is_success() => {
                 Ok(Some(response.into_body().into_reader()))
             }
-            Ok(response) => match self.answer(response) {
-                Ok(_) => Err(anyhow!("unexpected response from the node at {}", self.node.http)),
-                Err(error) => Err(error),
-            },
+            Ok(response) => Err(self.failure(response)),
             Err(error) if nobody_is_there(&error) => Ok(None),
             Err(error) => Err(self.silence(error)),
         }
@@ -206,6 +221,11 @@ impl Client {
                 None => format!("{}{path}", self.node.http),
             })
             .header("authorization", format!("Bearer {}", self.node.token))
+    }
+
+    fn failure(&self, response: Response<Body>) -> anyhow::Error {
+        let unexpected = || anyhow!("unexpected response from the node at {}", self.node.http);
+        self.answer(response).err().unwrap_or_else(unexpected)
     }
 
     /// Why there is no answer.

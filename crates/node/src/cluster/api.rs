@@ -63,10 +63,7 @@ impl Api {
         headers: &[(&str, &str)],
         body: &str,
     ) -> anyhow::Result<Answer> {
-        let mut request = ureq::http::Request::builder()
-            .method(method)
-            .uri(format!("{}{path}", self.http))
-            .header("authorization", format!("Bearer {}", self.token));
+        let mut request = self.request(path).method(method);
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
@@ -119,10 +116,7 @@ impl Api {
     /// # Errors
     /// If there is no answer, or it breaks off.
     pub fn bytes(&self, path: &str) -> anyhow::Result<Vec<u8>> {
-        let request = ureq::http::Request::builder()
-            .uri(format!("{}{path}", self.http))
-            .header("authorization", format!("Bearer {}", self.token))
-            .body(())?;
+        let request = self.request(path).body(())?;
         Ok(self.agent.run(request)?.body_mut().with_config().limit(1 << 30).read_to_vec()?)
     }
 
@@ -203,10 +197,7 @@ impl Api {
     /// # Errors
     /// If the node doesn't answer.
     pub fn follow(&self, query: &str) -> anyhow::Result<Stream> {
-        let request = ureq::http::Request::builder()
-            .uri(format!("{}/v1/stream{query}", self.http))
-            .header("authorization", format!("Bearer {}", self.token))
-            .body(())?;
+        let request = self.request(&format!("/v1/stream{query}")).body(())?;
         let response = self.agent.run(request)?;
         let mut stream = Stream {
             lines: BufReader::with_capacity(
@@ -217,6 +208,11 @@ impl Api {
         // The first message says where the stream begins: from here on nothing is missed.
         stream.next_message()?;
         Ok(stream)
+    }
+
+    fn request(&self, path: &str) -> ureq::http::request::Builder {
+        let request = ureq::http::Request::builder().uri(format!("{}{path}", self.http));
+        request.header("authorization", format!("Bearer {}", self.token))
     }
 }
 

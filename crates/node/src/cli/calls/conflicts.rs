@@ -25,16 +25,7 @@ pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::
 
 /// All of them, whoever decides.
 pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<ConflictView>> {
-    let mut all = Vec::new();
-    let mut after = String::new();
-    loop {
-        let page = client.get(&format!("/v1/conflicts?after={}", path_segment(&after)))?;
-        all.extend(read::<Vec<ConflictView>>(&page["conflicts"])?);
-        match page["next"].as_str() {
-            Some(next) => after = next.to_owned(),
-            None => return Ok(all),
-        }
-    }
+    client.all("/v1/conflicts?", "conflicts")
 }
 
 pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<String> {

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use super::agenda::occurrences;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
-use crate::cli::client::Client;
+use crate::cli::client::{Client, parameters};
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, written,
 };
@@ -99,25 +99,9 @@ pub(crate) fn all(
     from: Option<Local>,
     to: Option<Local>,
 ) -> anyhow::Result<Vec<Value>> {
-    let mut events: Vec<Value> = Vec::new();
-    let mut after = None;
-    loop {
-        let mut query = format!("/v1/events?limit={PAGE}");
-        let [from, to] = [&from, &to].map(|it| it.as_ref().map(Local::as_str));
-        for (name, value) in [("from", from), ("to", to), ("after", after.as_deref())] {
-            if let Some(value) = value {
-                query.push_str(&format!("&{name}={}", path_segment(value)));
-            }
-        }
-        let mut page = client.get(&query)?;
-        if let Value::Array(some) = page["events"].take() {
-            events.extend(some);
-        }
-        after = page["next"].as_str().map(str::to_owned);
-        if after.is_none() {
-            return Ok(events);
-        }
-    }
+    let [from, to] = [&from, &to].map(|time| time.as_ref().map(Local::as_str));
+    let range = parameters(&[("from", from), ("to", to)]);
+    client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
 }
 
 fn list(

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::member;
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{BOLD, clean, pretty, signer, time};
 
 pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::Result<String> {
@@ -99,13 +99,7 @@ fn proof(client: &Client, format: &str, args: &ReportArgs) -> anyhow::Result<Str
 }
 
 fn path(format: &str, args: &ReportArgs) -> String {
-    let mut path = format!("/v1/report?format={format}");
-    for (name, value) in
-        [("policy", args.policy.as_deref()), ("as_of", args.as_of.as_ref().map(AsOf::as_str))]
-    {
-        if let Some(value) = value {
-            path.push_str(&format!("&{name}={}", path_segment(value)));
-        }
-    }
-    path
+    let as_of = args.as_of.as_ref().map(AsOf::as_str);
+    let scope = parameters(&[("policy", args.policy.as_deref()), ("as_of", as_of)]);
+    format!("/v1/report?format={format}{scope}")
 }

@@ -17,7 +17,7 @@ use crate::args::{
     DeliveriesArgs, FilterArgs, Moment, ReplayArgs, Secret, Status, SystemArgs, SystemCall,
 };
 use crate::cli::ask;
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
     BOLD, Cell, DIM, GREEN, PLAIN, RED, YELLOW, ago, card, cell, clean, plain, pretty, styled,
     table, time, warnings, word,
@@ -343,9 +343,7 @@ fn deliveries(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Res
     });
     let wanted =
         [("system", args.system.as_deref()), ("uid", args.event.as_deref()), ("status", status)];
-    for (name, value) in wanted.into_iter().filter_map(|(name, it)| Some((name, it?))) {
-        let _ = write!(query, "&{name}={}", path_segment(value));
-    }
+    query += &parameters(&wanted);
     let answer = client.get(&format!("/v1/deliveries{query}"))?;
     if json {
         return Ok(pretty(&answer));
