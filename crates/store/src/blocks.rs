@@ -14,7 +14,7 @@
 use std::io::{self, Read, Write};
 
 /// Bytes of records after which a block ends: enough to compress well.
-pub(crate) const BLOCK_BYTES: usize = 1024 * 1024;
+const BLOCK_BYTES: usize = 1024 * 1024;
 
 /// The largest block, compressed or not. One row of a backup can hold several concurrent versions of a large event.
 pub(crate) const BLOCK_BYTES_MAX: usize = 16 * BLOCK_BYTES;
@@ -62,11 +62,6 @@ fn first_sha(opening: &[u8]) -> Sha {
     sha2::Sha256::digest(opening).into()
 }
 
-/// Packs what a block is to hold.
-pub(crate) fn pack(plain: &[u8]) -> Result<Vec<u8>, BlockError> {
-    zstd::bulk::compress(plain, ZSTD_LEVEL).map_err(BlockError::Write)
-}
-
 /// Gives what a block holds; never more than [`BLOCK_BYTES_MAX`].
 pub(crate) fn unpack(packed: &[u8]) -> Result<Vec<u8>, BlockError> {
     zstd::bulk::decompress(packed, BLOCK_BYTES_MAX)
@@ -77,11 +72,13 @@ pub(crate) struct BlockWriter<W> {
     sink: W,
     sha: Sha,
     written: u64,
+    /// The records of the next block.
+    records: Vec<u8>,
 }
 
 impl<W: Write> BlockWriter<W> {
     pub(crate) fn begin(sink: W, opening: &Opening) -> Result<Self, BlockError> {
-        let mut writer = Self { sink, sha: first_sha(opening), written: 0 };
+        let mut writer = Self { sink, sha: first_sha(opening), written: 0, records: Vec::new() };
         writer.write(opening)?;
         Ok(writer)
     }
@@ -94,8 +91,26 @@ impl<W: Write> BlockWriter<W> {
         self.write(&[&(bytes.len() as u32).to_be_bytes()[..], &self.sha, bytes].concat())
     }
 
+    /// Gathers records into compressed blocks.
+    pub(crate) fn record(&mut self, bytes: &[u8]) -> Result<(), BlockError> {
+        if self.records.len() + bytes.len() > BLOCK_BYTES_MAX {
+            self.end_block()?;
+        }
+        self.records.extend_from_slice(bytes);
+        if self.records.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+    }
+
+    fn end_block(&mut self) -> Result<(), BlockError> {
+        if self.records.is_empty() {
+            return Ok(());
+        }
+        let packed = zstd::bulk::compress(&std::mem::take(&mut self.records), ZSTD_LEVEL);
+        self.block(&packed.map_err(BlockError::Write)?)
+    }
+
     /// Gives the last checksum, and how many bytes were written.
     pub(crate) fn finish(mut self) -> Result<(Sha, u64), BlockError> {
+        self.end_block()?;
         self.sha = next_sha(&self.sha, &[]);
         self.write(&[&[0; 4][..], &self.sha].concat())?;
         self.sink.flush().map_err(BlockError::Write)?;

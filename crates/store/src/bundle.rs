@@ -12,8 +12,7 @@ use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified};
 use fasti_core::{Disk, DiskError};
 
 use crate::blocks::{
-    BLOCK_BYTES, BLOCK_BYTES_MAX, BlockError, BlockReader, BlockWriter, OPENING_BYTES, Opening,
-    pack, unpack,
+    BLOCK_BYTES_MAX, BlockError, BlockReader, BlockWriter, OPENING_BYTES, Opening, unpack,
 };
 use crate::scratch::Spill;
 
@@ -93,9 +92,10 @@ pub fn stream_bundle(
     if evidence.question.has_legacy_report() {
         return write_bundle(disk, evidence, sink).map(drop);
     }
-    let mut packer = Packer::begin(sink)?;
-    each_record(disk, evidence, |record| packer.add(&record))?;
-    packer.finish()
+    let mut blocks = BlockWriter::begin(sink, &opening())?;
+    each_record(disk, evidence, |record| add(&mut blocks, &record))?;
+    blocks.finish()?;
+    Ok(())
 }
 
 /// Writes a bundle that contains its report, and returns the report. Validates all entries again, as [`check_bundle`] does.
@@ -107,18 +107,18 @@ pub fn write_bundle(
     evidence: &Evidence,
     sink: impl Write,
 ) -> Result<Verified, BundleError> {
-    let mut packer = Packer::begin(sink)?;
+    let mut blocks = BlockWriter::begin(sink, &opening())?;
     let mut check = Check::with_scratch(Arc::new(Spill::default()));
     each_record(disk, evidence, |record| {
-        packer.add(&record)?;
+        add(&mut blocks, &record)?;
         Ok(check.take(record)?)
     })?;
     let pieces: Vec<Record> = check.judge()?.pieces().collect();
     for piece in pieces {
-        packer.add(&piece)?;
+        add(&mut blocks, &piece)?;
         check.take(piece)?;
     }
-    packer.finish()?;
+    blocks.finish()?;
     Ok(check.finish()?)
 }
 
@@ -154,40 +154,10 @@ fn each_record(
     evidence.notices.iter().cloned().map(Record::Notice).try_for_each(take)
 }
 
-struct Packer<W> {
-    blocks: BlockWriter<W>,
-    /// Records of the next block.
-    block: Vec<u8>,
-}
-
-impl<W: Write> Packer<W> {
-    fn begin(sink: W) -> Result<Self, BundleError> {
-        Ok(Self { blocks: BlockWriter::begin(sink, &opening())?, block: Vec::new() })
+fn add(blocks: &mut BlockWriter<impl Write>, record: &Record) -> Result<(), BundleError> {
+    let bytes = record.encode();
+    if bytes.len() > BLOCK_BYTES_MAX {
+        return Err(BundleError::Proof(ProofError::TooLarge));
     }
-
-    fn add(&mut self, record: &Record) -> Result<(), BundleError> {
-        let bytes = record.encode();
-        if bytes.len() > BLOCK_BYTES_MAX {
-            return Err(BundleError::Proof(ProofError::TooLarge));
-        }
-        if self.block.len() + bytes.len() > BLOCK_BYTES_MAX {
-            self.end_block()?;
-        }
-        self.block.extend_from_slice(&bytes);
-        if self.block.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
-    }
-
-    fn end_block(&mut self) -> Result<(), BundleError> {
-        if self.block.is_empty() {
-            return Ok(());
-        }
-        let packed = pack(&std::mem::take(&mut self.block))?;
-        Ok(self.blocks.block(&packed)?)
-    }
-
-    fn finish(mut self) -> Result<(), BundleError> {
-        self.end_block()?;
-        self.blocks.finish()?;
-        Ok(())
-    }
+    Ok(blocks.record(&bytes)?)
 }

@@ -3,13 +3,11 @@
 use std::io::{self, Write};
 
 use super::{BackupError, Contents, Head, Record, opening};
-use crate::blocks::{BLOCK_BYTES, BLOCK_BYTES_MAX, BlockWriter, pack};
+use crate::blocks::{BLOCK_BYTES_MAX, BlockWriter};
 
 pub(super) struct Packer<W> {
     blocks: BlockWriter<W>,
     head: Head,
-    /// Records of the next block.
-    block: Vec<u8>,
     key: Option<[u8; 32]>,
 }
 
@@ -17,19 +15,14 @@ impl<W: Write> Packer<W> {
     pub(super) fn begin(sink: W, head: &Head) -> Result<Self, BackupError> {
         let mut blocks = BlockWriter::begin(sink, &opening())?;
         blocks.block(&encode(head)?)?;
-        Ok(Self { blocks, head: head.clone(), block: Vec::new(), key: None })
+        Ok(Self { blocks, head: head.clone(), key: None })
     }
 
     pub(super) fn add(&mut self, record: &Record) -> Result<(), BackupError> {
         if let Record::Key(key) = record {
             self.key = Some(*key);
         }
-        let bytes = encode(record)?;
-        if self.block.len() + bytes.len() > BLOCK_BYTES_MAX {
-            self.end_block()?;
-        }
-        self.block.extend_from_slice(&bytes);
-        if self.block.len() >= BLOCK_BYTES { self.end_block() } else { Ok(()) }
+        Ok(self.blocks.record(&encode(record)?)?)
     }
 
     /// Writes a block as it came from another backup with the same head and the same blocks before it.
@@ -37,18 +30,9 @@ impl<W: Write> Packer<W> {
         Ok(self.blocks.block(bytes)?)
     }
 
-    pub(super) fn finish(mut self) -> Result<Contents, BackupError> {
-        self.end_block()?;
+    pub(super) fn finish(self) -> Result<Contents, BackupError> {
         let (sha256, bytes) = self.blocks.finish()?;
         Ok(Contents { head: self.head, key: self.key, sha256, bytes })
-    }
-
-    fn end_block(&mut self) -> Result<(), BackupError> {
-        if self.block.is_empty() {
-            return Ok(());
-        }
-        let bytes = pack(&std::mem::take(&mut self.block))?;
-        self.pass(&bytes)
     }
 }
 
