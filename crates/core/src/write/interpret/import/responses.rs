@@ -60,7 +60,7 @@ impl Responses {
             && self.series != before.map_or(Response::NeedsAction, |before| before.series)
             && self.series != participant.response()
         {
-            let status = json!({ participant.id(): { FIELD: name(self.series) } });
+            let status = json!({ participant.id(): { FIELD: self.series.as_str() } });
             patch.insert("participants".into(), status);
         }
         let earlier = before.map(|before| &before.occurrences);
@@ -73,7 +73,7 @@ impl Responses {
                 && response != earlier.and_then(|earlier| earlier.get(id))
                 && stored["excluded"] != true
             {
-                let status = json!(response.copied().map(name));
+                let status = json!(response.copied().map(Response::as_str));
                 overrides.insert(id.clone(), override_patch(stored, participant.id(), status));
             }
         }
@@ -117,15 +117,5 @@ fn override_patch(stored: &Value, id: &str, status: Value) -> Value {
         json!({ participant: { FIELD: status } })
     } else {
         json!({ format!("{participant}/{FIELD}"): status })
-    }
-}
-
-fn name(response: Response) -> &'static str {
-    match response {
-        Response::NeedsAction => "needs-action",
-        Response::Accepted => "accepted",
-        Response::Declined => "declined",
-        Response::Tentative => "tentative",
-        Response::Delegated => "delegated",
     }
 }
