@@ -2,7 +2,7 @@
 //! this node send requests, and could have it reach what is closed to himself.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -11,10 +11,17 @@ use tower_service::Service;
 
 use crate::error::AddressError;
 
+/// The metadata services that are not link-local: Alibaba Cloud's, and those of AWS and Google Cloud over IPv6.
+const METADATA: [IpAddr; 3] = [
+    IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
+    IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254)),
+    IpAddr::V6(Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)),
+];
+
 /// To which addresses deliveries go.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
-    /// All but those of links, among them the metadata services of clouds: an office's systems are in its own network.
+    /// All but link-local addresses and cloud metadata services: an office's systems are in its own network.
     #[default]
     Any,
     /// Public ones alone.
@@ -43,7 +50,7 @@ impl Reach {
             ),
         };
         match self {
-            _ if never => Some(AddressError::Reserved(ip)),
+            _ if never || METADATA.contains(&ip) => Some(AddressError::Reserved(ip)),
             Self::Public if private => Some(AddressError::Private(ip)),
             _ => None,
         }
@@ -83,9 +90,18 @@ mod tests {
     #[test]
     fn addresses_are_told_apart_however_they_are_written() {
         let refused = |reach: Reach, ip: &str| reach.refuses(ip.parse().unwrap()).is_some();
-        for never in
-            ["169.254.169.254", "0.0.0.0", "224.0.0.1", "fe80::1", "::", "::ffff:169.254.1.1"]
-        {
+        for never in [
+            "169.254.169.254",
+            "0.0.0.0",
+            "224.0.0.1",
+            "fe80::1",
+            "::",
+            "::ffff:169.254.1.1",
+            "100.100.100.200",
+            "::ffff:100.100.100.200",
+            "fd00:ec2::254",
+            "fd20:ce::254",
+        ] {
             assert!(refused(Reach::Any, never) && refused(Reach::Public, never), "{never}");
         }
         for private in [
@@ -93,6 +109,7 @@ mod tests {
             "10.1.2.3",
             "192.168.0.9",
             "100.64.0.1",
+            "100.100.100.201",
             "::1",
             "fd00::1",
             "::ffff:127.0.0.1",
