@@ -17,9 +17,9 @@ pub(crate) struct Period {
 impl Period {
     /// An end that is a date is the last day. An end that is a time is on the start's day.
     pub(crate) fn new(start: &Local, end: Option<&Local>, mut zone: Zone) -> anyhow::Result<Self> {
-        let rules = zone.rules();
+        let (rules, start) = (zone.rules(), start.truncated());
         let (begins, mut local) = (start.start(&rules)?, start.in_zone(&rules));
-        let duration = match end.map(|end| end.on_day(local.day())) {
+        let duration = match end.map(|end| end.truncated().on_day(local.day())) {
             None => None,
             Some(end) if end.is_day() && !start.is_day() => {
                 return Err(usage("--start has a time, so --end needs one too, such as 17:00"));

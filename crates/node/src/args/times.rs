@@ -158,6 +158,8 @@ impl FromStr for Zone {
 pub struct Local {
     /// The day, or the date and time with seconds. Relative days are those of the system time zone.
     text: String,
+    /// Only [`Local::start`] and [`Local::end`] use it, because events have whole seconds.
+    nanosecond: i32,
     offset: Option<Offset>,
     anchor: Anchor,
 }
@@ -212,6 +214,11 @@ impl Local {
         if self.has_offset() { self.in_zone(&TimeZone::UTC) } else { self }
     }
 
+    /// Drops a fraction of a second.
+    pub(crate) fn truncated(&self) -> Self {
+        Self { nanosecond: 0, ..self.clone() }
+    }
+
     /// Puts a time that has no day on this day.
     pub(crate) fn on_day(&self, day: Date) -> Self {
         if self.anchor == Anchor::Omitted { self.with_day(day) } else { self.clone() }
@@ -223,6 +230,7 @@ impl Local {
     /// It is further away than time goes.
     pub fn start(&self, zone: &TimeZone) -> Result<Timestamp, jiff::Error> {
         let local: DateTime = self.dated(zone).date_time().parse()?;
+        let local = local.with().subsec_nanosecond(self.nanosecond).build()?;
         self.offset.map_or_else(|| zone.to_timestamp(local), |offset| offset.to_timestamp(local))
     }
 
@@ -239,16 +247,13 @@ impl Local {
     }
 
     fn new(day: Date, time: Option<Time>, offset: Option<Offset>) -> Self {
+        let nanosecond = time.map_or(0, Time::subsec_nanosecond);
         let time = time.map(|time| time.strftime("T%H:%M:%S").to_string()).unwrap_or_default();
-        Self { text: format!("{day}{time}"), offset, anchor: Anchor::Date }
+        Self { text: format!("{day}{time}"), nanosecond, offset, anchor: Anchor::Date }
     }
 
     fn with_day(&self, day: Date) -> Self {
-        Self {
-            text: format!("{day}{}", &self.text[10..]),
-            offset: self.offset,
-            anchor: Anchor::Date,
-        }
+        Self { text: format!("{day}{}", &self.text[10..]), anchor: Anchor::Date, ..*self }
     }
 
     fn dated(&self, zone: &TimeZone) -> Self {
@@ -299,8 +304,15 @@ impl FromStr for Local {
             }
             None => (today, Anchor::Omitted),
         };
-        Ok(Self { anchor, ..Self::new(day, time, offset.filter(|_| time.is_some())) })
+        let local = Self::new(day, time, offset.filter(|_| time.is_some()));
+        Ok(Self { anchor, nanosecond: fraction(&text).unwrap_or(local.nanosecond), ..local })
     }
+}
+
+/// The nanoseconds of `9:00:01.25`, which [`Written`] keeps only after an ISO 8601 date.
+fn fraction(text: &str) -> Option<i32> {
+    let rest = text.split(':').nth(2)?.get(2..)?.strip_prefix('.')?;
+    format!("{:0<9.9}", rest.split(|c: char| !c.is_ascii_digit()).next()?).parse().ok()
 }
 
 /// A day: `2024-04-01`, `1 Apr 2024` or `today`.
@@ -333,7 +345,9 @@ impl FromStr for Moment {
         }
         match text.parse::<Local>().map(|local| local.in_zone(&TimeZone::UTC)) {
             Ok(day) if day.is_day() => Ok(Self(day.text)),
-            Ok(at) => Ok(Self(at.text + "Z")),
+            Ok(at) => {
+                Ok(Self(at.start(&TimeZone::UTC).map_err(|error| error.to_string())?.to_string()))
+            }
             Err(_) => Err(
                 "expected a date or a UTC date and time, such as 2024-04-01 or 2024-04-01T09:00"
                     .into(),
@@ -430,6 +444,23 @@ mod tests {
                     .contains(&read.text),
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn the_bounds_of_a_period_keep_fractions_of_a_second() {
+        for text in [
+            "2024-05-06T09:00:01.25",
+            "2024-05-06T03:00:01.250-06:00",
+            "6 May 2024 9:00:01.25",
+            "09:00:01.25",
+        ] {
+            let time = lately(text).unwrap();
+            for bound in [time.start(&TimeZone::UTC), time.end(&TimeZone::UTC)] {
+                assert!(bound.unwrap().to_string().ends_with("T09:00:01.25Z"), "{text}");
+            }
+            assert!(text.parse::<Moment>().unwrap().0.ends_with("T09:00:01.25Z"), "{text}");
+            assert!(time.date_time().ends_with(":00:01"), "{text}");
         }
     }
 
