@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    Approve, Condition, DeliveriesQuery, DeliveryStatus, Erase, Propose, Reach, Replay, Replayed,
-    Resolve, Withdraw,
+    Approve, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
+    PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Withdraw,
 };
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, Target,
@@ -375,4 +375,85 @@ fn a_subscription_from_a_date_gets_later_approvals_of_earlier_publications() {
     run(&mut world, denver, [approve()]);
     subscribe(&mut world, denver, PLAIN, Filter { approved: true, ..only("policy_start") }, since);
     assert_eq!(kinds(&run(&mut world, denver, [])), ["policy_start"]);
+}
+
+fn by_kim(request: impl Into<Command>) -> Command {
+    let person = Person { name: "kim".into(), role: PersonRole::Editor };
+    Command::By { person, command: Box::new(request.into()) }
+}
+
+fn put_event(uid: &str, mut event: Value) -> Command {
+    event["start"] = json!("2030-04-01T09:00:00");
+    by_kim(Put {
+        uid: uid.into(),
+        event: event.as_object().cloned().unwrap(),
+        condition: Condition::Always,
+    })
+}
+
+fn in_calendar(id: &str) -> Filter {
+    Filter { calendars: [id.to_owned()].into(), ..Filter::default() }
+}
+
+#[test]
+fn a_confidential_event_follows_the_filter_and_the_private_option() {
+    let events = || Filter {
+        types: ["event_update", "event_cancel"].map(String::from).into(),
+        ..Filter::default()
+    };
+    for (format, private, filter, is_sent) in [
+        (PLAIN, true, events(), true),
+        (PLAIN, false, events(), false),
+        (PLAIN, true, Filter::default(), false),
+        (CLOUD_EVENTS, true, in_calendar("default"), true),
+        (CLOUD_EVENTS, true, in_calendar("team"), false),
+        (CLOUD_EVENTS, true, only("policy_start"), false),
+        (CLOUD_EVENTS, false, Filter { approved: true, ..Filter::default() }, false),
+    ] {
+        let (mut world, denver) = World::new();
+        let options = json!({"format": format, "private": private}).to_string();
+        let case = format!("{options} {filter:?}");
+        let (target, secret) =
+            (Target { url: "https://crm.example".into(), options }, Secret(vec![7; 32]));
+        world
+            .ask(
+                denver,
+                NewSubscription { name: "crm".into(), target, filter, start: Start::Now, secret },
+            )
+            .unwrap();
+        let put = |uid, title| put_event(uid, json!({"title": title, "privacy": "secret"}));
+        for (command, kind, title) in [
+            (put("a", "Interview"), "event_update", Some("Interview")),
+            (put("a", "Offer"), "event_update", Some("Offer")),
+            (
+                by_kim(Cancel { uid: "a".into(), condition: Condition::Always }),
+                "event_cancel",
+                None,
+            ),
+            (put("b", "Review"), "event_update", Some("Review")),
+            (
+                by_kim(Discard { uid: "b".into(), condition: Condition::Always }),
+                "event_cancel",
+                None,
+            ),
+        ] {
+            let got = run(&mut world, denver, [command]);
+            assert_eq!(kinds(&got), Vec::from_iter(is_sent.then_some(kind)), "{case}");
+            if let Some(title) = title.filter(|_| is_sent) {
+                assert_eq!(got[0].event["title"], title, "{case}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_default_calendar_has_the_events_that_name_none() {
+    let (mut world, denver) = World::new();
+    subscribe(&mut world, denver, CLOUD_EVENTS, in_calendar("default"), Start::Now);
+    let others = [put_event("other", json!({"fasti:calendar": "team"})), start("2030-04-01")];
+    assert_eq!(run(&mut world, denver, others), []);
+    assert_eq!(kinds(&run(&mut world, denver, [put_event("a", json!({}))])), ["event_update"]);
+    let discard = |uid: &str| by_kim(Discard { uid: uid.into(), condition: Condition::Always });
+    assert_eq!(run(&mut world, denver, [discard("other")]), []);
+    assert_eq!(kinds(&run(&mut world, denver, [discard("a")])), ["event_cancel"]);
 }

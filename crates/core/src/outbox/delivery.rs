@@ -182,7 +182,8 @@ impl<'a> Current<'a> {
             state,
             finality,
             awaits_booking,
-            gone: last.is_none(),
+            // A confidential event has no entries.
+            gone: last.is_none() && !calendars.private().contains(uid),
             office,
             changed,
             decisions,
@@ -195,7 +196,8 @@ impl<'a> Current<'a> {
         let interest = interest.into();
         // A stand-in does not name its calendar.
         let event = if self.restricted.is_some() { &self.event } else { self.event_for(interest) };
-        let calendar = event.named_calendar();
+        // Nor does a tombstone, which must not count as part of the default calendar.
+        let calendar = (*event.object() != tombstone(&self.uid)).then(|| event.calendar());
         // A part changes only when its policy's effective version does.
         let decided = decided || self.source != self.uid || self.is_retyped_approval();
         Facts {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use fasti_core::OfficeId;
-use fasti_core::collection::DEFAULT_CALENDAR;
 use fasti_core::command::Members;
 use fasti_core::names::{self, CalendarNames, NameError};
 use fasti_core::outbox::Filter;
@@ -57,9 +56,6 @@ impl FilterNames {
     }
 
     pub(super) fn warnings(&self, filter: &Filter) -> Vec<String> {
-        let partial = filter.calendars.contains(DEFAULT_CALENDAR).then(|| {
-            format!("a filter on {DEFAULT_CALENDAR:?} omits events that name no calendar")
-        });
-        self.unmatched(filter).into_iter().map(|(_, warning)| warning).chain(partial).collect()
+        self.unmatched(filter).into_iter().map(|(_, warning)| warning).collect()
     }
 }
