@@ -8,7 +8,13 @@ use std::collections::BTreeSet;
 use common::{World, signer};
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
-    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase, ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
+    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
+    DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
+    ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
+    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, Request as _,
+    RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke,
+    Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport, SourceItem, Undo,
+    UndoWithEffects, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;

@@ -30,7 +30,27 @@ pub use crate::model::timeline::*;
 pub use crate::model::{
     Act, ActivateLevel, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView, Approve, AsOf,
     Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CONFLICTS_AT_ONCE, Cancel,
-    CancelBooking, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictValue, ConflictView, ConflictsQuery, CopyOwner, CountConflicts, Decision, DeleteObject, Deliveries, DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard, EditCalendar, EditMember, EditResource, EditSubscription, Erase, ErasePerson, ErasedView, ErasurePlan, ErasureState, ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery, EvidenceQuery, EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries, FormerMemberView, FormerMembers, Free, FreeView, History, HolderView, ImportContext, ImportEdit, ImportOutcome, ImportSource, ImportSourcePage, KeepEdit, KeepReason, KeptView, MemberView, Members, MoveObject, NewResource, OccurrenceView, OfficeEvidence, OfficeReach, OwnerView, PERSON_EVENTS_AT_ONCE, POLICIES_AT_ONCE, Patch, PersonErasureView, PersonErasures, PlanErasure, PlanRetention, PlannedAction, PlannedChange, Policies, Policy, PolicyReport, PolicyState, PolicyView, Predictions, PreviewRetention, PrivateVisibility, Propose, Put, PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, RemoteUsers, Replay, Replayed, ReportQuery, ReportView, Reported, RequestPersonErasure, Resolve, ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save, SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView, SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split, Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops, SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals, WinnerView, Withdraw, WrittenView,
+    CancelBooking, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictValue,
+    ConflictView, ConflictsQuery, CopyOwner, CountConflicts, Decision, DeleteObject, Deliveries,
+    DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard, EditCalendar, EditMember,
+    EditResource, EditSubscription, Erase, ErasePerson, ErasedView, ErasurePlan, ErasureState,
+    ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery, EvidenceQuery,
+    EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries, FormerMemberView,
+    FormerMembers, Free, FreeView, History, HolderView, ImportContext, ImportEdit, ImportOutcome,
+    ImportSource, ImportSourcePage, KeepEdit, KeepReason, KeptView, MemberView, Members,
+    MoveObject, NewResource, OccurrenceView, OfficeEvidence, OfficeReach, OwnerView,
+    PERSON_EVENTS_AT_ONCE, POLICIES_AT_ONCE, Patch, PersonErasureView, PersonErasures, PlanErasure,
+    PlanRetention, PlannedAction, PlannedChange, Policies, Policy, PolicyReport, PolicyState,
+    PolicyView, Predictions, PreviewRetention, PrivateVisibility, Propose, Put, PutObject, Reach,
+    ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, RemoteUsers, Replay, Replayed,
+    ReportQuery, ReportView, Reported, RequestPersonErasure, Resolve, ResourceEdit, ResourceView,
+    Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save, SaveRefreshToken,
+    SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView, SignatureView,
+    SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split, Status,
+    StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops, SyncPreview,
+    SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome,
+    UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals, WinnerView,
+    Withdraw, WrittenView,
 };
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
