@@ -407,6 +407,7 @@ fn a_confidential_event_follows_the_filter_and_the_private_option() {
         (PLAIN, true, Filter::default(), false),
         (CLOUD_EVENTS, true, in_calendar("default"), true),
         (CLOUD_EVENTS, true, in_calendar("team"), false),
+        (CLOUD_EVENTS, false, Filter::default(), false),
         (CLOUD_EVENTS, true, only("policy_start"), false),
         (CLOUD_EVENTS, false, Filter { approved: true, ..Filter::default() }, false),
     ] {

@@ -126,6 +126,11 @@ impl<'a> Selector<'a> {
                 pages.read_as(Table::Confirmed, &key(subscription.id, uid))?;
             return (confirmed.state != DeliveryState::Cancelled).then_some(newest);
         }
+        // The UID of a deleted confidential event goes only to systems that may have the event.
+        if facts.gone && self.current.calendars.people().of(uid).is_secret == Some(true) {
+            let tables = [Table::Confirmed, Table::Owed, Table::Agreed];
+            tables.into_iter().find_map(|table| pages.read(table, &key(subscription.id, uid)))?;
+        }
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
