@@ -2,7 +2,7 @@
 //! its owner's eyes only.
 
 use std::fs::{self, File, OpenOptions};
-use std::io;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,16 @@ impl NodeFile {
     /// # Errors
     /// Whatever the disk says.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
-        super::write_private(dir, "node.json", &serde_json::to_string_pretty(self)?)
+        let temporary = dir.join("node.json.new");
+        // What a crash left there may be readable for others: permissions are set for new files only.
+        match fs::remove_file(&temporary) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        let mut file = create_private(&temporary)?;
+        file.write_all(&serde_json::to_vec_pretty(self)?)?;
+        file.sync_all()?;
+        fs::rename(temporary, path(dir))
     }
 
     /// Removes it, when the node stops.
