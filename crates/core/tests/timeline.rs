@@ -412,3 +412,19 @@ fn an_added_office_gets_30_days_once() {
     network.go_to("2023-12-15T12:00:00Z");
     assert_eq!(network.duties(), [DutyState::Overdue]);
 }
+
+#[test]
+fn the_report_keeps_one_offices_stay_and_missed_request_apart_from_the_policys_history() {
+    let mut network =
+        Network::new(json!({"end_date": "2023-11-10", "fasti:implement_by": "2023-11-04"}));
+    let written = network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": ["Core"]}));
+    assert!(written.warnings[0].contains("during a stay"));
+    network.update(json!({"fasti:from": "2023-11-06", "fasti:suspended": false}));
+    let Compliance { timeline, offices, .. } = network.compliance();
+    assert_eq!(
+        [timeline[1].standing, offices[0].timeline[1].standing],
+        [Standing::InForce, Standing::Suspended]
+    );
+    assert!(offices[1].timeline.is_empty());
+    assert_eq!(offices[0].duties[0].state, DutyState::Missed);
+}

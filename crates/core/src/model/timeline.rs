@@ -245,7 +245,7 @@ pub struct Compliance {
     pub content: Object,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
-    /// The timeline of that office. Empty in an overview.
+    /// The periods, each with the most binding standing among the offices. Empty in an overview.
     pub timeline: Vec<PeriodView>,
     /// The members that it applies to on any day, or that have signed it off, sorted by name.
     pub offices: Vec<OfficeDuties>,
@@ -267,6 +267,8 @@ pub struct OfficeDuties {
     pub auditor: bool,
     /// Its standing on the report's day.
     pub standing: Standing,
+    /// Its own periods, without `changes`, if they differ from the policy's. Empty in an overview.
+    pub timeline: Vec<PeriodView>,
     /// One item for each sign-off request. Empty for an auditor.
     pub duties: Vec<DutyView>,
     /// All its sign-offs, oldest first, including retracted ones.

@@ -103,12 +103,19 @@ impl Request {
         signed: Option<Date>,
     ) -> DutyState {
         let binds = |on: Date| timeline.standing(office, on.max(self.period)).binds();
+        // A request that falls due during a stay becomes overdue when the stay ends.
+        let resumed = || {
+            timeline
+                .periods(office)
+                .iter()
+                .any(|period| (self.due..day).contains(&period.from) && binds(period.from))
+        };
         match signed {
             Some(signed) if signed > self.due => DutyState::Late,
             Some(_) => DutyState::Signed,
             None if binds(day) && day > self.due => DutyState::Overdue,
             None if binds(day) => DutyState::Open,
-            None if day > self.due && binds(self.due) => DutyState::Missed,
+            None if day > self.due && (binds(self.due) || resumed()) => DutyState::Missed,
             None => DutyState::NotRequired,
         }
     }

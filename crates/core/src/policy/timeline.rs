@@ -86,7 +86,7 @@ pub(crate) struct Successor {
 }
 
 /// Consecutive days with the same terms and standing.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Period {
     pub(crate) from: Date,
     pub(crate) until: Option<Date>,
@@ -158,9 +158,23 @@ impl Timeline {
 
     /// The periods from the first day on. Never empty.
     pub(crate) fn periods(&self, office: &OfficeId) -> Vec<Period> {
+        self.periods_among(&[*office])
+    }
+
+    /// The most binding standing among several offices.
+    pub(crate) fn standing_among(&self, offices: &[OfficeId], day: Date) -> Standing {
+        offices
+            .iter()
+            .map(|office| self.standing(office, day))
+            .min()
+            .unwrap_or(Standing::NotApplicable)
+    }
+
+    /// Like [`Self::periods`], with each day's most binding standing.
+    pub(crate) fn periods_among(&self, offices: &[OfficeId]) -> Vec<Period> {
         let mut periods: Vec<Period> = Vec::new();
         for from in self.turning_days().split_off(&self.first) {
-            let standing = self.standing(office, from);
+            let standing = self.standing_among(offices, from);
             match periods.last_mut() {
                 Some(last) if last.standing == standing && !self.amendments.contains(&from) => {
                     continue;

@@ -29,6 +29,11 @@ pub(super) fn timeline(compliance: &Compliance) -> Vec<String> {
     compliance.timeline.iter().map(ToString::to_string).collect()
 }
 
+/// Empty if the office has the policy's timeline.
+pub(super) fn own_timeline(office: &OfficeDuties) -> Vec<String> {
+    office.timeline.iter().map(ToString::to_string).collect()
+}
+
 pub(super) fn flags(compliance: &Compliance) -> Vec<String> {
     let describe = |FlagView { by, fields, concurrent, .. }: &FlagView| {
         let reason = match concurrent {
@@ -80,6 +85,7 @@ pub(super) fn sign_offs(office: &OfficeDuties) -> Vec<String> {
 pub(super) fn notable_offices(compliance: &Compliance) -> impl Iterator<Item = &OfficeDuties> {
     compliance.offices.iter().filter(|office| {
         office.standing != compliance.standing
+            || !office.timeline.is_empty()
             || !office.duties.is_empty()
             || !office.sign_offs.is_empty()
     })

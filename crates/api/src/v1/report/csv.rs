@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_core::command::{DatedReport, HolderView, OfficeDuties, OfficeEvidence, VersionReport};
 use serde_json::json;
 
-use super::compliance::{duties, flags, sign_offs, timeline};
+use super::compliance::{duties, flags, own_timeline, sign_offs, timeline};
 use super::schedule;
 use super::wording::{
     Section, clean, content, day, pending, rejections, reported, sections, signer, state, utc,
@@ -20,17 +20,30 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
          office,office_key,holds,holds_since,proof_entry,\
          evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
          signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
-         changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs\r\n",
+         changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline\r\n",
     );
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
         let approved = view.approved.first();
-        let by = approved.and_then(|it| it.by.first());
+        // A superseded policy stays in force until its successor starts.
+        let current =
+            policy.versions.iter().find(|version| version.current && compliance.is_some());
+        let by = approved
+            .and_then(|it| it.by.first())
+            .or(current.filter(|version| version.approved).map(|version| &version.by));
         let of_policy = [
             view.policy.clone(),
             state(policy),
             view.changed.to_string(),
-            approved.map_or_else(|| view.version.clone(), |it| it.version.clone()),
+            approved.map_or_else(
+                || {
+                    current
+                        .filter(|_| view.changed)
+                        .map_or(&view.version, |current| &current.version)
+                        .clone()
+                },
+                |it| it.version.clone(),
+            ),
             content(section, "title").to_owned(),
             day(section, "start").to_owned(),
             day(section, "end").to_owned(),
@@ -110,11 +123,17 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
 }
 
 /// The office's standing, its worst duty, its requests and its sign-offs.
-fn duty_cells(office: &OfficeDuties) -> [String; 4] {
+fn duty_cells(office: &OfficeDuties) -> [String; 5] {
     let worst = office.duties.iter().map(|duty| duty.state).min();
     let [standing, worst] = [json!(office.standing), json!(worst)]
         .map(|word| word.as_str().unwrap_or_default().to_owned());
-    [standing, worst, duties(office).join("; "), sign_offs(office).join("; ")]
+    [
+        standing,
+        worst,
+        duties(office).join("; "),
+        sign_offs(office).join("; "),
+        own_timeline(office).join(" | "),
+    ]
 }
 
 fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDENCE_COLUMNS] {

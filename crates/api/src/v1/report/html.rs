@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_core::command::{Compliance, DatedReport, EvidenceView, VersionReport};
 
-use super::compliance::{duties, notable_offices, sign_offs};
+use super::compliance::{duties, notable_offices, own_timeline, sign_offs};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, facts,
@@ -151,12 +151,14 @@ fn html_duties(out: &mut String, compliance: &Compliance) {
          <th>Sign-offs</th></tr></thead><tbody>\n",
     );
     for office in notable_offices(compliance) {
-        let [duties, sign_offs] = [duties(office), sign_offs(office)]
-            .map(|lines| lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>"));
+        let [timeline, duties, sign_offs] =
+            [own_timeline(office), duties(office), sign_offs(office)].map(|lines| {
+                lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>")
+            });
         let (name, standing) = (escaped(&office.name), office.standing);
         let _ = writeln!(
             out,
-            "<tr><td>{name}</td><td>{standing}</td><td>{duties}</td><td>{sign_offs}</td></tr>"
+            "<tr><td>{name}</td><td>{standing}<br>{timeline}</td><td>{duties}</td><td>{sign_offs}</td></tr>"
         );
     }
     out.push_str("</tbody></table>");

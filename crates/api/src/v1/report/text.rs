@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_core::command::{Compliance, DatedReport, PolicyReport, ReportView};
 
-use super::compliance::{duties, notable_offices, sign_offs};
+use super::compliance::{duties, notable_offices, own_timeline, sign_offs};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, facts,
@@ -82,7 +82,7 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
         }
         for office in compliance.into_iter().flat_map(notable_offices) {
             wrap(&mut out, "  office    ", &format!("{}: {}", office.name, office.standing));
-            for line in duties(office).into_iter().chain(sign_offs(office)) {
+            for line in [own_timeline(office), duties(office), sign_offs(office)].concat() {
                 wrap(&mut out, INDENT, &line);
             }
         }

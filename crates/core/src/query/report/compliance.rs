@@ -9,10 +9,12 @@ use super::offices::Offices;
 use crate::base::error::Object;
 use crate::base::ids::OfficeId;
 use crate::events::policy_terms::Policy;
-use crate::model::{Compliance, DutyView, FlagView, OfficeDuties, ReportDetail, SignOffRecord};
+use crate::model::{
+    Compliance, DutyView, FlagView, OfficeDuties, PeriodView, ReportDetail, SignOffRecord,
+};
 use crate::policy::duties::Request;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
-use crate::policy::{Standing, amendments, display, marks};
+use crate::policy::{amendments, display, marks};
 use crate::query::views::terms;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::Role;
@@ -47,6 +49,8 @@ impl Audit<'_> {
         {
             by_office.entry(scope.log.origin_of(signed.at)).or_default().push(signed);
         }
+        let members = Vec::from_iter(offices.members().map(|office| office.origin));
+        let detailed = (detail == ReportDetail::Full).then(|| timeline.periods_among(&members));
         let mut rows = Vec::new();
         for office in offices.members() {
             let (origin, own) =
@@ -70,16 +74,20 @@ impl Audit<'_> {
                     name: scope.log.name_of(&office.newest_key),
                     auditor: office.is_auditor,
                     standing: timeline.standing(origin, day),
+                    timeline: match &detailed {
+                        Some(common) if *common != timeline.periods(origin) => {
+                            let periods = terms::timeline(adopted, &[*origin]).into_iter();
+                            periods
+                                .map(|period| PeriodView { changes: Vec::new(), ..period })
+                                .collect()
+                        }
+                        _ => Vec::new(),
+                    },
                     duties: requests.iter().filter(|_| !office.is_auditor).map(duty).collect(),
                     sign_offs: own.iter().map(|signed| self.record(signed, &requests)).collect(),
                 });
             }
         }
-        let most_bound = offices
-            .members()
-            .map(|office| office.origin)
-            .min_by_key(|origin| timeline.standing(origin, day));
-        let detailed = most_bound.filter(|_| detail == ReportDetail::Full);
         let titles = amendments::values(adopted.content(), &TITLE)
             .filter(|(from, _)| *from <= day.max(timeline.first));
         let edits = scope.edits(uid);
@@ -91,16 +99,12 @@ impl Audit<'_> {
                 .last()
                 .unwrap_or_default()
                 .to_owned(),
-            standing: most_bound
-                .map_or(Standing::NotApplicable, |origin| timeline.standing(&origin, day)),
-            content: match detail {
-                ReportDetail::Full => amendments::on(adopted.content(), day),
-                ReportDetail::Overview => original_terms(adopted.content()),
-            },
+            standing: timeline.standing_among(&members, day),
             fields: detailed
+                .as_ref()
                 .map(|_| terms::fields(&terms::payload(adopted, day)))
                 .unwrap_or_default(),
-            timeline: detailed.map(|origin| terms::timeline(adopted, &origin)).unwrap_or_default(),
+            timeline: detailed.map(|_| terms::timeline(adopted, &members)).unwrap_or_default(),
             offices: rows,
             flags: self.flags(&edits),
             conflicts: self.conflicts(&edits),

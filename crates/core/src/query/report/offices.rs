@@ -111,7 +111,7 @@ impl<'a> Offices<'a> {
         let requests = Request::all(&version.content);
         let implement_by = requests
             .iter()
-            .rfind(|request| request.period <= self.day)
+            .rfind(|request| is_current && request.period <= self.day)
             .or(requests.first())
             .map(|request| request.due);
         let rows = compliance.into_iter().flat_map(|compliance| &compliance.offices);

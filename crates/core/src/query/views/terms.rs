@@ -61,7 +61,7 @@ pub(crate) fn view(
         standing: adopted.timeline.standing(office, day),
         fields: fields(&payload),
         payload,
-        timeline: timeline(adopted, office),
+        timeline: timeline(adopted, &[*office]),
     }
 }
 
@@ -88,13 +88,16 @@ pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
     fields.collect()
 }
 
-pub(crate) fn timeline(adopted: &Adopted<'_>, office: &OfficeId) -> Vec<PeriodView> {
+/// Each period has the most binding standing among the offices.
+pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeId]) -> Vec<PeriodView> {
     let mut amendments = amendments::all(adopted.content()).into_iter().peekable();
     let view = |Period { from, until, standing }| {
         let begun =
             Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));
-        let successor =
-            adopted.timeline.successor(office, from).filter(|_| standing == Standing::Superseded);
+        let successor = offices
+            .iter()
+            .find_map(|office| adopted.timeline.successor(office, from))
+            .filter(|_| standing == Standing::Superseded);
         PeriodView {
             from: from.to_string(),
             until: until.map(|day| day.to_string()),
@@ -108,7 +111,7 @@ pub(crate) fn timeline(adopted: &Adopted<'_>, office: &OfficeId) -> Vec<PeriodVi
     };
     adopted
         .timeline
-        .periods(office)
+        .periods_among(offices)
         .into_iter()
         .filter(|period| period.from > Date::MIN)
         .map(view)
