@@ -55,7 +55,7 @@ class TimelineTest(unittest.TestCase):
         engine.remove_amendment("OT/24", january)
         self.assertEqual(limit("OT/24", office="Texas"), ("in_force", 844))
         self.assertEqual(limit("OT/24", on=january), ("suspended", 844))
-        with self.assertRaisesRegex(RequestError, "HTTP 404"):
+        with self.assertRaisesRegex(RequestError, "did not exist"):
             engine.terms("OT/24", as_of=july)
         with self.assertRaises(ValueError):
             engine.suspend("OT/24", offices=[])

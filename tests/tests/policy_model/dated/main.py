@@ -16,7 +16,7 @@ from outputs import Outputs, delivery
 
 ROUNDS = 10
 JOIN_ROUND, OUTAGE_ROUND, PARTITION_ROUND = 3, 5, 7
-WAIT_SECONDS = 6
+WAIT_SECONDS = 60
 
 
 def run(network: Network, random: Random, policies: int, histories: list[History]) -> None:

@@ -99,6 +99,9 @@ def delivery(history: History, office: str) -> Iterator[Check]:
         if takeover:
             expected["end_date"] = after(takeover, -1)
         yield "delivery", (False, expected), (last and last["type"] == "policy_cancel", actual)
+    elif last and not (model.covers(office, day) and model.covers(office, today)):
+        # An office outside the audience gets no second cancellation, so an earlier reason can remain.
+        yield "delivery", "policy_cancel", last["type"]
     elif last:
         yield "delivery", ("policy_cancel", standing), (last["type"], last["payload"].get("fasti:status"))
 
