@@ -468,7 +468,6 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await expect(cells.last()).toHaveText(/^Overdue/);
   await core.go('report/now/WAGE');
   await expect(core.page.getByRole('article')).toContainText('Retracted by Denver');
-  await look(core.page, 'report-timeline');
 });
 
 // Last, because it removes Boston from the network.

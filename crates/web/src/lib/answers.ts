@@ -400,6 +400,27 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description Where a policy binds on a report's day, and what each office owes. */
+        Compliance: {
+            /** @description The report's day. */
+            day: string;
+            /** @description The time zone in which days begin. */
+            time_zone: string;
+            /** @description The policy's title on that day. */
+            title: string;
+            /** @description The standing at the office that it binds most. */
+            standing: components["schemas"]["Standing"];
+            /** @description The terms on that day. Empty in an overview. */
+            fields: components["schemas"]["PolicyField"][];
+            /** @description The timeline of that office. Empty in an overview. */
+            timeline: components["schemas"]["Period"][];
+            /** @description The members that it applies to on any day, or that have signed it off, sorted by name. */
+            offices: components["schemas"]["OfficeDuties"][];
+            /** @description The edits that an auditor should review, oldest first. */
+            flags: components["schemas"]["Flag"][];
+            /** @description The labels of the fields whose concurrent values await a decision. */
+            conflicts: string[];
+        };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
             /** @description The conflict's ID, which is the same on every node while it is open. */
@@ -734,6 +755,29 @@ export interface components {
          * @enum {string}
          */
         DoctorStatus: "ok" | "warning" | "error";
+        /** @description The state of one sign-off request at one office. */
+        Duty: {
+            /** @description `original`, or the day of the amendment that it is for. */
+            request: string;
+            /** @description This office's last day for signing off. */
+            due: string;
+            /** @description The state on the report's day. */
+            state: components["schemas"]["DutyState"];
+            /** @description The day of the first sign-off that answers it. */
+            signed: string | null;
+        };
+        /**
+         * @description The state of a sign-off request at an office. The worst sorts first.
+         *
+         *     - `overdue`: The due date has passed.
+         *     - `missed`: It was overdue when the policy stopped binding the office.
+         *     - `open`: The office still has time.
+         *     - `late`: The office signed off after the due date.
+         *     - `signed`: The office signed off in time.
+         *     - `not_required`: The policy does not bind the office.
+         * @enum {string}
+         */
+        DutyState: "overdue" | "missed" | "open" | "late" | "signed" | "not_required";
         /** @description A log entry and the fields that it wrote. */
         Edit: {
             /** @description The office's public key. */
@@ -763,6 +807,12 @@ export interface components {
         };
         EditMeBody: {
             sync_only_mine: boolean;
+        };
+        EditPolicySettingsBody: {
+            /** @description The IANA time zone in which policies' days begin. */
+            time_zone?: string | null;
+            /** @description Whether every later policy edit awaits approval. */
+            require_approval?: boolean | null;
         };
         /** @description Changes to a resource. Absent fields keep their values. */
         EditResourceBody: {
@@ -1026,14 +1076,10 @@ export interface components {
             /** @description The published fields of a policy. */
             "fasti:policy"?: {
                 id?: string;
-                type?: components["schemas"]["PolicyType"];
                 /** Format: date */
                 start?: string;
                 /** Format: date */
                 end?: string;
-                payload?: {
-                    [key: string]: unknown;
-                };
                 offices?: components["schemas"]["PolicyOffice"][];
                 meetings?: components["schemas"]["PolicyMeeting"][];
                 deadlines?: {
@@ -1041,6 +1087,19 @@ export interface components {
                 };
                 /** Format: date */
                 implementBy?: string;
+                suspended?: boolean | components["schemas"]["PolicyOffice"][];
+                movedMeetings?: {
+                    [key: string]: string;
+                };
+                amendments?: {
+                    [key: string]: {
+                        [key: string]: unknown;
+                    };
+                };
+                type?: components["schemas"]["PolicyType"];
+                payload?: {
+                    [key: string]: unknown;
+                };
             } & {
                 [key: string]: unknown;
             };
@@ -1150,6 +1209,18 @@ export interface components {
             feeds: components["schemas"]["Feed"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
+        };
+        /** @description An edit that took effect without an approval, and that an auditor should review. */
+        Flag: {
+            /** @description The edit. */
+            by: components["schemas"]["Signature"];
+            /** @description The labels of the fields in question. */
+            fields: string[];
+            /**
+             * @description True if it is concurrent with the admin's decision to require approval. Otherwise, its office neither created the
+             *     policy nor approves policies.
+             */
+            concurrent: boolean;
         };
         /** @description An office that left or was removed. */
         FormerMember: {
@@ -1693,6 +1764,21 @@ export interface components {
             /** @description The event with this occurrence's overrides applied. Absent if there are none. */
             event?: components["schemas"]["Event"];
         };
+        /** @description One office's standing and duties under a policy. */
+        OfficeDuties: {
+            /** @description The office's newest public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description Whether it is an auditor, which does not sign off. */
+            auditor: boolean;
+            /** @description Its standing on the report's day. */
+            standing: components["schemas"]["Standing"];
+            /** @description One item for each sign-off request. Empty for an auditor. */
+            duties: components["schemas"]["Duty"][];
+            /** @description All its sign-offs, oldest first, including retracted ones. */
+            sign_offs: components["schemas"]["SignOffRecord"][];
+        };
         /** @description One office's evidence for a policy version. */
         OfficeEvidence: {
             /** @description The office's newest public key. */
@@ -1707,9 +1793,9 @@ export interface components {
             received: components["schemas"]["Evidence"] | null;
             /** @description When every system that was sent the version had confirmed it. Null for an office without such systems. */
             confirmed: components["schemas"]["Evidence"] | null;
-            /** @description Its first sign-off. */
+            /** @description Its first sign-off of this wording, unless retracted. */
             signed_off: components["schemas"]["Evidence"] | null;
-            /** @description Whether the version is in force and past its due date without a sign-off. */
+            /** @description Whether the version is current, and the office has an overdue sign-off request. */
             overdue: boolean;
         };
         /** @description The level that a member is known to support. */
@@ -1755,11 +1841,13 @@ export interface components {
             /** @description Auditors do not sign off. */
             auditor: boolean;
         };
-        /** @description The version in effect, or else the newest one. The lists of offices contain indexes into the page's `offices`. */
+        /** @description A policy on the report's day. The lists of offices contain indexes into the page's `offices`. */
         OverviewPolicy: {
             policy: string;
             title: string;
             state: components["schemas"]["PolicyState"];
+            /** @description The standing at the office that the policy binds most. */
+            standing: components["schemas"]["Standing"];
             /** @description Whether a change is pending. */
             changed: boolean;
             disputed: boolean;
@@ -1768,7 +1856,7 @@ export interface components {
             start: string | null;
             /** @description The last day. */
             end: string | null;
-            /** @description The day by which offices must sign off. */
+            /** @description The earliest due date of an unanswered sign-off request, or else that of the last request. */
             implement_by: string | null;
             /** @description Days by name. */
             deadlines: {
@@ -1777,8 +1865,29 @@ export interface components {
             applies_to: number[];
             received: number[];
             confirmed: number[];
+            /** @description The offices that have signed off and owe no further sign-off. */
             signed_off: number[];
             overdue: number[];
+            /** @description The offices with an unanswered request that is not yet overdue. */
+            open: number[];
+            /** @description The offices that answered a request after its due date. */
+            late: number[];
+            /** @description The offices that were overdue when the policy stopped binding them. */
+            missed: number[];
+            /** @description The standing at each office of `applies_to`, in the same order. */
+            standings: components["schemas"]["Standing"][];
+            /** @description The day of the latest sign-off by each office of `applies_to`, in the same order. */
+            signed_on: (string | null)[];
+            /**
+             * Format: int64
+             * @description The number of edits that an auditor should review.
+             */
+            flags: number;
+            /**
+             * Format: int64
+             * @description The number of fields whose concurrent values await a decision.
+             */
+            conflicts: number;
         };
         /** @description The office that owns a resource. */
         Owner: {
@@ -1805,6 +1914,21 @@ export interface components {
             passwords: components["schemas"]["Password"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
+        };
+        /** @description Consecutive days with the same terms and standing. */
+        Period: {
+            /** @description The first day. */
+            from: string;
+            /** @description The last day. Null for the last period. */
+            until: string | null;
+            /** @description The office's standing. */
+            standing: components["schemas"]["Standing"];
+            /** @description The successor that applies instead, if the standing is `superseded`. */
+            superseded_by: string | null;
+            /** @description The days of the amendments that take effect with this period. They can precede the policy's first day. */
+            amendments: string[];
+            /** @description The fields that those amendments set. */
+            changes: components["schemas"]["PolicyField"][];
         };
         PersonBusy: {
             address: string;
@@ -1923,7 +2047,7 @@ export interface components {
             /** @description Why the event is skipped. */
             problem: string | null;
         };
-        /** @description A policy and its approval. */
+        /** @description A policy, its approval, and its terms for this office today. */
         Policy: {
             /** @description The publisher's policy ID, or the event's UID. */
             policy: string;
@@ -1939,7 +2063,7 @@ export interface components {
             version: string;
             /** @description The approval state. */
             state: components["schemas"]["PolicyState"];
-            /** @description Whether the policy was edited after its approval. */
+            /** @description Whether a change to the adopted version awaits approval. */
             changed: boolean;
             /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
             disputed: boolean;
@@ -1955,8 +2079,21 @@ export interface components {
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
+            /** @description Null for an event without a first day. */
+            terms: components["schemas"]["Terms"] | null;
+            /** @description The version that applies while a change is pending, unless `approved` has it. */
+            adopted?: components["schemas"]["Approval"];
         };
         PolicyEvent: components["schemas"]["Publication"] | components["schemas"]["CloudEvent"];
+        /** @description A policy field for display. */
+        PolicyField: {
+            /** @description Its name in a payload. */
+            name: string;
+            /** @description Its name in English. */
+            label: string;
+            /** @description Its value as text. */
+            text: string;
+        };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PolicyList: {
             /** @description Sorted by event UID. */
@@ -2008,6 +2145,7 @@ export interface components {
             start_date?: string | null;
             /** @description The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end. */
             end_date?: string | null;
+            /** @description The title in calendars. */
             title?: string | null;
             /** @description The offices that the policy applies to. Null or empty means all. */
             "fasti:offices"?: components["schemas"]["PolicyOffice"][] | null;
@@ -2022,6 +2160,25 @@ export interface components {
              * @description The day by which offices must sign off.
              */
             "fasti:implement_by"?: string | null;
+            /** @description A stay for all offices or the listed ones, from today by default. False ends it. */
+            "fasti:suspended"?: (boolean | components["schemas"]["PolicyOffice"][]) | null;
+            /** @description New local start times, by the meeting's regular day. Null moves one or all back. */
+            "fasti:moved_meetings"?: {
+                [key: string]: string | null;
+            } | null;
+            /**
+             * Format: date
+             * @description Makes the publication an amendment that applies from this day.
+             */
+            "fasti:from"?: string | null;
+            /** @description The fields of amendments, by day. Null removes that amendment. */
+            "fasti:amendments"?: {
+                [key: string]: {
+                    [key: string]: unknown;
+                } | null;
+            } | null;
+            /** @description Makes the publication await approval, as a new draft or as a proposal. */
+            "fasti:review"?: string | null;
         };
         /** @description A policy as of a report. */
         PolicyReport: {
@@ -2039,7 +2196,7 @@ export interface components {
             version: string;
             /** @description The approval state. */
             state: components["schemas"]["PolicyState"];
-            /** @description Whether the policy was edited after its approval. */
+            /** @description Whether a change to the adopted version awaits approval. */
             changed: boolean;
             /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
             disputed: boolean;
@@ -2066,6 +2223,17 @@ export interface components {
              * @description The number of older unapproved versions that are not listed. A report about an earlier time has them.
              */
             omitted_versions: number;
+            /** @description Its standing and each office's duties. Absent in a bundle from release 0.1 or 0.2. */
+            compliance?: components["schemas"]["Compliance"];
+        };
+        /** @description The network's settings for policies. */
+        PolicySettings: {
+            /** @description The IANA time zone in which policies' days begin. */
+            time_zone: string;
+            /** @description The current day in that zone. */
+            today: string;
+            /** @description Whether every policy edit awaits approval. */
+            require_approval: boolean;
         };
         /**
          * @description A policy's approval state.
@@ -2149,6 +2317,21 @@ export interface components {
             systems: number;
             /** @description All members. */
             offices: components["schemas"]["OfficeReach"][];
+        };
+        /** @description An office's record that it has implemented a policy version. */
+        RecordedSignOff: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description A digest of the version's content. */
+            version: string;
+            /** @description Who signed off, and when. */
+            by: components["schemas"]["Signature"];
+            /** @description The note, if there is one. */
+            note: string | null;
+            /** @description True if the office had already signed off this version. The response then describes the first sign-off. */
+            repeated: boolean;
         };
         RejectPolicyBody: {
             /** @description The explanation for the change's authors. All offices can read it. */
@@ -2252,7 +2435,7 @@ export interface components {
             /** @description The resource's kind. */
             kind: components["schemas"]["ResourceKind"];
             /** @description The booking limits. Changes apply only to later bookings. */
-            terms: components["schemas"]["Terms"];
+            terms: components["schemas"]["Terms2"];
             /** @description The address that calendar apps invite, such as `room-1@fasti.invalid`. */
             address: string;
             /** @description The office that grants its bookings. */
@@ -2312,6 +2495,10 @@ export interface components {
             held: number;
             /** @description Explains a name that matched nothing. */
             warnings: string[];
+        };
+        RetractSignOffBody: {
+            /** @description The reason, up to 2,000 bytes. All offices can read it. */
+            note?: string | null;
         };
         /**
          * @description A role of a member office.
@@ -2383,7 +2570,7 @@ export interface components {
          * @enum {string}
          */
         Side: "fasti" | "remote";
-        /** @description An office's record that it has implemented a policy version. */
+        /** @description A sign-off, and the requests that it answers. */
         SignOff: {
             /** @description The publisher's policy ID, or the event's UID. */
             policy: string;
@@ -2397,12 +2584,43 @@ export interface components {
             note: string | null;
             /** @description True if the office had already signed off this version. The response then describes the first sign-off. */
             repeated: boolean;
+            /** @description The requests that it answers. */
+            answered: components["schemas"]["SignOffRequest"][];
+            /** @description The requests that this office has not answered. */
+            open: components["schemas"]["SignOffRequest"][];
         };
         SignOffPolicyBody: {
             /** @description The digest of the version that was implemented. The default is the version in force. */
             version?: string | null;
             /** @description Up to 2,000 bytes. All offices can read it. */
             note?: string | null;
+            /**
+             * @description The requests to answer: `original`, or the day of an amendment. The default is those whose period has begun or that
+             *     are due within 30 days.
+             */
+            requests?: string[] | null;
+        };
+        /** @description A sign-off in a report. */
+        SignOffRecord: {
+            /** @description Who signed off, and when. */
+            by: components["schemas"]["Signature"];
+            /** @description The digest of the signed wording. Null if the report does not list that version. */
+            version: string | null;
+            /** @description The current requests that it answers. */
+            requests: string[];
+            /** @description The note, if there is one. */
+            note: string | null;
+            /** @description Who retracted it, and when. */
+            retracted: components["schemas"]["Signature"] | null;
+            /** @description The reason for the retraction, if one was given. */
+            retraction_note: string | null;
+        };
+        /** @description A request that offices sign off. */
+        SignOffRequest: {
+            /** @description `original`, or the day of the amendment that it is for. */
+            request: string;
+            /** @description The last day for signing off. */
+            due: string;
         };
         /** @description The author of a log entry. */
         Signature: {
@@ -2445,6 +2663,20 @@ export interface components {
              */
             dry_run: boolean;
         };
+        /**
+         * @description Whether a policy binds an office on a day. The most binding standing sorts first.
+         *
+         *     - `in_force`: Its terms apply.
+         *     - `upcoming`: Its first day is still to come.
+         *     - `suspended`: A stay applies.
+         *     - `superseded`: A successor applies instead.
+         *     - `ended`: Its last day has passed.
+         *     - `cancelled`: It was canceled or withdrawn.
+         *     - `draft`: It is a draft or a first proposal.
+         *     - `not_applicable`: The office is outside its audience.
+         * @enum {string}
+         */
+        Standing: "in_force" | "upcoming" | "suspended" | "superseded" | "ended" | "cancelled" | "draft" | "not_applicable";
         /** @description A summary of a node's state. */
         Status: {
             /** @description This office's public key. */
@@ -2717,8 +2949,29 @@ export interface components {
          * @enum {string}
          */
         SystemStatus: "confirmed" | "pending" | "unknown";
-        /** @description The limits on a resource's bookings. */
+        /** @description The terms of a policy for one office on one day. */
         Terms: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The office's name. */
+            office: string;
+            /** @description The day. */
+            on: string;
+            /** @description The time zone in which days begin. */
+            time_zone: string;
+            /** @description Whether the terms bind the office on that day. */
+            standing: components["schemas"]["Standing"];
+            /** @description The policy's fields on that day, or on its first day if that is later. */
+            payload: {
+                [key: string]: unknown;
+            };
+            /** @description The same fields for display, without the ID. */
+            fields: components["schemas"]["PolicyField"][];
+            /** @description Each day on which the terms or this office's standing change, starting with the first day. */
+            timeline: components["schemas"]["Period"][];
+        };
+        /** @description The limits on a resource's bookings. */
+        Terms2: {
             /**
              * Format: int64
              * @description The maximum number of simultaneous bookings.
@@ -2844,11 +3097,11 @@ export interface components {
             title: string;
             /** @description False if it was published without an approval. */
             approved: boolean;
-            /** @description Whether it was in force as of the report. */
+            /** @description Whether it is the adopted version, and neither canceled nor superseded at every office. `compliance` has the standing. */
             current: boolean;
             /** @description The approval, or the last edit. */
             by: components["schemas"]["Signature"];
-            /** @description The last day for signing off, which ends in UTC. */
+            /** @description The last day for signing off, which ends in the network's time zone. */
             implement_by: string | null;
             /** @description The sums over `offices`, without former members. */
             totals: components["schemas"]["VersionTotals"];
@@ -2946,6 +3199,7 @@ export type Clock = components['schemas']['Clock'];
 export type CloudEvent = components['schemas']['CloudEvent'];
 export type Colleague = components['schemas']['Colleague'];
 export type ColleagueList = components['schemas']['ColleagueList'];
+export type Compliance = components['schemas']['Compliance'];
 export type Conflict = components['schemas']['Conflict'];
 export type ConflictKind = components['schemas']['ConflictKind'];
 export type ConflictPage = components['schemas']['ConflictPage'];
@@ -2967,8 +3221,11 @@ export type Direction = components['schemas']['Direction'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
 export type DoctorCheck = components['schemas']['DoctorCheck'];
 export type DoctorStatus = components['schemas']['DoctorStatus'];
+export type Duty = components['schemas']['Duty'];
+export type DutyState = components['schemas']['DutyState'];
 export type Edit = components['schemas']['Edit'];
 export type EditMeBody = components['schemas']['EditMeBody'];
+export type EditPolicySettingsBody = components['schemas']['EditPolicySettingsBody'];
 export type EditResourceBody = components['schemas']['EditResourceBody'];
 export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody'];
 export type EditUserBody = components['schemas']['EditUserBody'];
@@ -2993,6 +3250,7 @@ export type Evidence = components['schemas']['Evidence'];
 export type FeatureLevel = components['schemas']['FeatureLevel'];
 export type Feed = components['schemas']['Feed'];
 export type FeedList = components['schemas']['FeedList'];
+export type Flag = components['schemas']['Flag'];
 export type FormerMember = components['schemas']['FormerMember'];
 export type FormerMemberList = components['schemas']['FormerMemberList'];
 export type FourEyes = components['schemas']['FourEyes'];
@@ -3028,6 +3286,7 @@ export type MemberChange = components['schemas']['MemberChange'];
 export type MemberList = components['schemas']['MemberList'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type Occurrence = components['schemas']['Occurrence'];
+export type OfficeDuties = components['schemas']['OfficeDuties'];
 export type OfficeEvidence = components['schemas']['OfficeEvidence'];
 export type OfficeLevel = components['schemas']['OfficeLevel'];
 export type OfficeReach = components['schemas']['OfficeReach'];
@@ -3037,6 +3296,7 @@ export type OverviewPolicy = components['schemas']['OverviewPolicy'];
 export type Owner = components['schemas']['Owner'];
 export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
+export type Period = components['schemas']['Period'];
 export type PersonBusy = components['schemas']['PersonBusy'];
 export type PersonErasure = components['schemas']['PersonErasure'];
 export type PersonOutcome = components['schemas']['PersonOutcome'];
@@ -3047,11 +3307,13 @@ export type PlannedAction = components['schemas']['PlannedAction'];
 export type PlannedChange = components['schemas']['PlannedChange'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyEvent = components['schemas']['PolicyEvent'];
+export type PolicyField = components['schemas']['PolicyField'];
 export type PolicyList = components['schemas']['PolicyList'];
 export type PolicyMeeting = components['schemas']['PolicyMeeting'];
 export type PolicyOffice = components['schemas']['PolicyOffice'];
 export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
+export type PolicySettings = components['schemas']['PolicySettings'];
 export type PolicyState = components['schemas']['PolicyState'];
 export type PolicyType = components['schemas']['PolicyType'];
 export type Privacy = components['schemas']['Privacy'];
@@ -3060,6 +3322,7 @@ export type PrivateVisibility = components['schemas']['PrivateVisibility'];
 export type Problem = components['schemas']['Problem'];
 export type Publication = components['schemas']['Publication'];
 export type Reach = components['schemas']['Reach'];
+export type RecordedSignOff = components['schemas']['RecordedSignOff'];
 export type RejectPolicyBody = components['schemas']['RejectPolicyBody'];
 export type Rejection = components['schemas']['Rejection'];
 export type RemovedFeed = components['schemas']['RemovedFeed'];
@@ -3076,6 +3339,7 @@ export type ResourceKind = components['schemas']['ResourceKind'];
 export type ResourceList = components['schemas']['ResourceList'];
 export type RestoreEventBody = components['schemas']['RestoreEventBody'];
 export type RetentionPreview = components['schemas']['RetentionPreview'];
+export type RetractSignOffBody = components['schemas']['RetractSignOffBody'];
 export type Role = components['schemas']['Role'];
 export type RsvpBody = components['schemas']['RsvpBody'];
 export type RsvpResponse = components['schemas']['RsvpResponse'];
@@ -3086,8 +3350,11 @@ export type SetFaultsBody = components['schemas']['SetFaultsBody'];
 export type Side = components['schemas']['Side'];
 export type SignOff = components['schemas']['SignOff'];
 export type SignOffPolicyBody = components['schemas']['SignOffPolicyBody'];
+export type SignOffRecord = components['schemas']['SignOffRecord'];
+export type SignOffRequest = components['schemas']['SignOffRequest'];
 export type Signature = components['schemas']['Signature'];
 export type SplitEventBody = components['schemas']['SplitEventBody'];
+export type Standing = components['schemas']['Standing'];
 export type Status = components['schemas']['Status'];
 export type Subscription = components['schemas']['Subscription'];
 export type SubscriptionKind = components['schemas']['SubscriptionKind'];
@@ -3099,6 +3366,7 @@ export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type Terms = components['schemas']['Terms'];
+export type Terms2 = components['schemas']['Terms2'];
 export type TestResult = components['schemas']['TestResult'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type UnconfirmedList = components['schemas']['UnconfirmedList'];
