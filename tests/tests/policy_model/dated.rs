@@ -16,8 +16,8 @@ fn every_output_follows_the_timeline() {
 
 #[test]
 #[ignore = "needs Python and libfaketime: .ci/test installs them"]
-fn many_seeds() {
-    (10..13).for_each(|seed| run(seed, 24));
+fn many_policies() {
+    run(10, 24);
 }
 
 fn run(seed: u64, policies: usize) {

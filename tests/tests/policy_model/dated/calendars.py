@@ -70,7 +70,7 @@ def feed(network: Network, office: str) -> Iterator[Occurrence]:
 
 def compare(history: History, office: str, calendar: list[Occurrence]) -> Iterator[Check]:
     model, today = history.model, history.network.today
-    standings = {day: model.standing(office, day) for day in DAYS}
+    standings = {day: history.standing(office, day) for day in DAYS}
     in_force = [day for day in DAYS if standings[day] == "in_force"]
     shown = [item for item in calendar if f"{history.id} title" in item.title]
     own = [item for item in shown if item.uid == f"policy-{history.id}"]

@@ -1,5 +1,6 @@
 """Random steps, each applied to the reference model and to the network."""
 
+from functools import cache
 from random import Random
 from typing import Any
 
@@ -18,6 +19,7 @@ class History:
     def __init__(self, network: Network, random: Random, name: str, predecessor: "History | None") -> None:
         self.network, self.random, self.id = network, random, name
         self.model = Policy()
+        self.standing = cache(self.model.standing)  # Cleared after each round of changes.
         self.log: list[str] = []
         self.sign_offs: dict[str, list[dict[int, str]]] = {}
         self.is_approved = self.is_revoked = False
@@ -50,7 +52,9 @@ class History:
 
     def note_audience(self) -> None:
         for office in self.audience():
-            self.added.setdefault(office, self.network.today)
+            # An amendment that adds the office does so on its own day.
+            entered = min(day for day in self.model.periods if self.model.covers(office, day))
+            self.added.setdefault(office, max(entered, self.network.today))
 
     def audience(self) -> list[str]:
         """The members that the policy applies to on any day."""
@@ -84,7 +88,8 @@ class History:
 
     def cancel(self) -> None:
         self.model.cancellations[self.network.today] = True
-        self.is_revoked = self.is_approved and self.random.random() < 0.5
+        # Approving a superseded version again would end its supersession, which is outside the model.
+        self.is_revoked = self.is_approved and self.random.random() < 0.5 and not self.model.successors
         if self.is_revoked:
             self.decide("Core", "revoke", {})
         else:

@@ -40,6 +40,7 @@ def run(network: Network, random: Random, policies: int, histories: list[History
             histories.append(History(network, random, f"P{len(histories)}", predecessor))
         for history in histories:
             history.change()
+            history.standing.cache_clear()
         network.control("sync")
         for history in histories:
             history.sign_or_retract(random.choice(sorted(network.offices)))

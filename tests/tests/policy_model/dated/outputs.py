@@ -36,7 +36,7 @@ class Outputs:
             found = self.get(query)
             yield (
                 query,
-                (model.standing(office, day), plain(model.terms(day))),
+                (history.standing(office, day), plain(model.terms(day))),
                 (found["standing"], plain(found["payload"])),
             )
         timeline = self.get(path)["timeline"]
@@ -46,12 +46,12 @@ class Outputs:
             for day in DAYS
             if item["from"] <= day <= (item["until"] or day)
         ]
-        yield "timeline", [(day, model.standing(self.office, day)) for day in DAYS if day >= history.start], actual
+        yield "timeline", [(day, history.standing(self.office, day)) for day in DAYS if day >= history.start], actual
 
     def lists(self, history: History) -> Iterator[Check]:
         for day in (after(self.today, offset) for offset in (-11, 0, 20)):
             listed = self.find(f"/v1/policies?from={day}&to={day}&zone={ZONE}", history)
-            standing = history.model.standing(self.office, day)
+            standing = history.standing(self.office, day)
             # The list has always included policies that are scheduled for other offices.
             if standing != "not_applicable":
                 yield f"listed on {day}", standing == "in_force", listed is not None
@@ -62,7 +62,7 @@ class Outputs:
         rows = {row["name"]: row for row in compliance["offices"]}
         yield "offices missing in the report", set(), set(history.audience()) - rows.keys()
         for office, row in rows.items():
-            expected = history.model.standing(office, self.today), history.duties(office)
+            expected = history.standing(office, self.today), history.duties(office)
             yield f"report on {office}", expected, (row["standing"], [duty["state"] for duty in row["duties"]])
 
     def overview(self, history: History) -> Iterator[Check]:
@@ -71,9 +71,9 @@ class Outputs:
         for state in ("overdue", "open", "missed"):
             expected = {office for office in self.network.offices if state in history.duties(office)}
             yield f"overview: {state}", expected, {names[index] for index in row[state]}
-        standings = [history.model.standing(names[index], self.today) for index in row["applies_to"]]
+        standings = [history.standing(names[index], self.today) for index in row["applies_to"]]
         yield "overview: standings", standings, row["standings"]
-        is_in_force = any(history.model.standing(office, self.today) == "in_force" for office in self.network.offices)
+        is_in_force = any(history.standing(office, self.today) == "in_force" for office in self.network.offices)
         yield "overview: in force", is_in_force, row["standing"] == "in_force"
 
     def find(self, path: str, history: History) -> Any:
@@ -87,7 +87,7 @@ def delivery(history: History, office: str) -> Iterator[Check]:
     terms = model.terms(today)
     # A subscriber reads from the dates that a policy is upcoming or has ended.
     day = max(history.start, min(today, terms.get("end_date", today)))
-    standing = model.standing(office, day)
+    standing = history.standing(office, day)
     if day != today and model.is_canceled(day) != model.is_canceled(today):
         if not model.is_canceled(today):
             return  # The model does not cover a reinstatement after the last day.
@@ -95,11 +95,11 @@ def delivery(history: History, office: str) -> Iterator[Check]:
     if standing == "in_force":
         expected, actual = plain(terms), plain(last["payload"]) if last else {}
         # A successor that is still to come shortens the term.
-        takeover = next((on for on in DAYS if on > day and model.standing(office, on) == "superseded"), None)
+        takeover = next((on for on in DAYS if on > day and history.standing(office, on) == "superseded"), None)
         if takeover:
             expected["end_date"] = after(takeover, -1)
         yield "delivery", (False, expected), (last and last["type"] == "policy_cancel", actual)
-    elif last and not (model.covers(office, day) and model.covers(office, today)):
+    elif last and standing == "not_applicable":
         # An office outside the audience gets no second cancellation, so an earlier reason can remain.
         yield "delivery", "policy_cancel", last["type"]
     elif last:
