@@ -513,8 +513,9 @@ impl<'a> Current<'a> {
     pub(super) fn applies_to(&self, origin: &OfficeId) -> bool {
         let mut timelines =
             self.decisions.iter().flat_map(|all| [&all.working_timeline, &all.effective.timeline]);
-        timelines
-            .all(|timeline| !timeline.is_draft && timeline.covers(origin, self.calendars.today()))
+        timelines.all(|timeline| {
+            !timeline.is_draft && timeline.covers_nearest(origin, self.calendars.today())
+        })
     }
 
     /// Whether the subscription may not read a user's private event.
@@ -557,7 +558,7 @@ impl<'a> Current<'a> {
     fn is_withheld(&self, interest: Interest<'_>) -> bool {
         let is_outside = |timeline: &Timeline| match interest.is_calendar() {
             true => !timeline.ever_covers(&self.log.origin()),
-            false => !timeline.covers(&self.log.origin(), self.calendars.today()),
+            false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
         };
         self.decisions.as_ref().is_some_and(|all| all.effective.timeline.is_draft)
             || interest.is_local

@@ -228,6 +228,11 @@ impl Timeline {
         self.includes(&self.audiences, office, day).unwrap_or(true)
     }
 
+    /// Like [`Self::covers`], but a policy that has ended keeps the audience of its last day.
+    pub(crate) fn covers_nearest(&self, office: &OfficeId, day: Date) -> bool {
+        self.covers(office, day.min(self.last.unwrap_or(day)))
+    }
+
     pub(crate) fn is_canceled(&self, day: Date) -> bool {
         self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
     }
