@@ -111,6 +111,45 @@ export interface components {
             /** @description The policies that this one replaces. */
             supersedes?: string[] | null;
         };
+        /** @description A policy after its approval. */
+        ApprovedPolicy: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The current title. */
+            title: string;
+            /** @description The event's current entity tag. */
+            etag: string;
+            /** @description The content that an approval would sign now, without derived properties. */
+            content: components["schemas"]["Event"];
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The approval state. */
+            state: components["schemas"]["PolicyState"];
+            /** @description Whether a change to the adopted version awaits approval. */
+            changed: boolean;
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            disputed: boolean;
+            /** @description The approved version. There are several only in a dispute. */
+            approved: components["schemas"]["Approval"][];
+            /** @description The versions that await a decision. */
+            proposed: components["schemas"]["Approval"][];
+            /** @description The authors of the pending change, each with their last edit, oldest first. Absent if there is none. */
+            changed_by?: components["schemas"]["Signature"][];
+            /** @description The rejections since the last other decision, oldest first. Absent if there are none. */
+            rejected?: components["schemas"]["Rejection"][];
+            /** @description The policy that replaced this one. */
+            superseded_by: string | null;
+            /** @description The actions that the caller may take now. Absent if the request has no user. */
+            may?: components["schemas"]["Action"][];
+            /** @description Null for an event without a first day. */
+            terms: components["schemas"]["Terms"] | null;
+            /** @description The version that applies while a change is pending, unless `approved` has it. */
+            adopted?: components["schemas"]["Approval"];
+            /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
+            warnings?: string[];
+        };
         /** @description The point in history that a report covers. */
         AsOf: "now" | {
             /** Format: int64 */
@@ -179,7 +218,7 @@ export interface components {
         BookBody: {
             /** @description The resource's name or ID. */
             resource: string;
-            /** @description The event's UID. Without `event`, the event must exist. */
+            /** @description The event's UID. Without `event`, the event must exist. For a policy's meeting, the policy's ID or UID. */
             uid?: string | null;
             /** @description An event to write before booking. */
             event?: components["schemas"]["Event"] | null;
@@ -381,6 +420,8 @@ export interface components {
             source: string;
             type: components["schemas"]["PolicyType"];
             data: components["schemas"]["PolicyPayload"];
+            /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
+            base?: string | null;
         };
         /** @description A user at any office. */
         Colleague: {
@@ -2291,6 +2332,8 @@ export interface components {
         Publication: {
             type: components["schemas"]["PolicyType"];
             payload: components["schemas"]["PolicyPayload"];
+            /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
+            base?: string | null;
         };
         /** @description The offices and external systems that have the current version of a policy. */
         Reach: {
@@ -3171,6 +3214,7 @@ export type Agenda = components['schemas']['Agenda'];
 export type Approval = components['schemas']['Approval'];
 export type ApprovalStatus = components['schemas']['ApprovalStatus'];
 export type ApprovePolicyBody = components['schemas']['ApprovePolicyBody'];
+export type ApprovedPolicy = components['schemas']['ApprovedPolicy'];
 export type AsOf = components['schemas']['AsOf'];
 export type AttemptList = components['schemas']['AttemptList'];
 export type AttemptStatus = components['schemas']['AttemptStatus'];
