@@ -24,7 +24,7 @@ fn workbook(cases: &[(&str, f64)]) -> Vec<u8> {
         codes += &format!(r#"<numFmt numFmtId="{}" formatCode="{}"/>"#, row + 200, escape(*code));
         styles += &format!(r#"<xf numFmtId="{}" xfId="0" applyNumberFormat="1"/>"#, row + 200);
         rows += &format!(
-            r#"<row r="{row}"><c r="A{row}"><v>{row}</v></c><c r="B{row}" s="{}"><v>{number}</v></c></row>"#,
+            r#"<row r="{row}"><c r="A{row}"><v>{row}</v></c><c r="C{row}" s="{}"><v>{number}</v></c></row>"#,
             row + 2
         );
     }

@@ -3,7 +3,7 @@
 use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
-use super::sources::{member, missing};
+use super::sources::missing;
 use super::{import, messages};
 use crate::common::json;
 
@@ -28,7 +28,7 @@ fn publish(node: &TestNode, mut payload: Value) {
 
 /// The original limit and the amendments.
 fn terms(node: &TestNode) -> Value {
-    let terms = &member(node, "/fasti:policy")[0];
+    let terms = &json(node, "GET /v1/events/policy-A", "").json()["fasti:policy"];
     json!([terms["payload"]["limit"], terms["amendments"]])
 }
 
