@@ -428,3 +428,13 @@ fn the_report_keeps_one_offices_stay_and_missed_request_apart_from_the_policys_h
     assert!(offices[1].timeline.is_empty());
     assert_eq!(offices[0].duties[0].state, DutyState::Missed);
 }
+
+#[test]
+fn the_30_days_of_a_new_office_start_when_a_narrowed_audience_adds_it() {
+    let mut network = Network::new(json!({"fasti:implement_by": "2023-11-02"}));
+    network.update(json!({"fasti:offices": ["Core"]}));
+    network.branch = network.world.join(network.core, 3, "Waco");
+    network.go_to("2024-03-01T12:00:00Z");
+    network.update(json!({"fasti:offices": ["Core", "Waco"]}));
+    assert_eq!(network.duties(), [DutyState::Open]);
+}

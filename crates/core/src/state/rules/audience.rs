@@ -38,15 +38,22 @@ impl<'a> Additions<'a> {
             scope.log.roster().known(origin)?.admissions().filter(|at| (scope.includes)(*at));
         let joined =
             admissions.min_by_key(|at| scope.rank(*at)).filter(|at| !scope.precedes(*at, first));
-        let (named, timeline) =
-            versions.iter().find(|(_, timeline)| timeline.ever_covers(origin))?;
-        let entered = timeline
-            .periods(origin)
-            .into_iter()
-            .find(|period| period.standing != Standing::NotApplicable);
-        let entries = joined.into_iter().chain(Some(*named).filter(|at| *at != first));
-        let days = entries.map(|at| scope.day_of(at));
-        days.chain(entered.map(|period| period.from).filter(|from| *from > timeline.first)).max()
+        // An audience from before the office joined does not count.
+        let current = joined
+            .and_then(|joined| versions.iter().rposition(|(at, _)| scope.precedes(*at, joined)));
+        let joined = joined.map(|at| scope.day_of(at));
+        let entered = versions[current.unwrap_or(0)..].iter().find_map(|(at, timeline)| {
+            let period = timeline.periods(origin).into_iter().find(|period| {
+                period.standing != Standing::NotApplicable
+                    && period.until.is_none_or(|until| Some(until) >= joined)
+            })?;
+            Some(
+                (*at != first)
+                    .then(|| scope.day_of(*at))
+                    .max(Some(period.from).filter(|from| *from > timeline.first)),
+            )
+        });
+        joined.max(entered.flatten())
     }
 
     fn read(&self) -> Vec<(Index, Timeline)> {
@@ -69,7 +76,15 @@ impl<'a> Additions<'a> {
                     .push((at, Timeline::of(&event::unflatten(&marks::visible(fields.clone())))));
             }
             // Every office has been in the audience now.
-            if versions.last().is_some_and(|(_, timeline)| timeline.some_office().is_none()) {
+            if versions.last().is_some_and(|(_, timeline)| timeline.some_office().is_none())
+                && scope
+                    .log
+                    .roster()
+                    .members()
+                    .values()
+                    .flat_map(|member| member.admissions())
+                    .all(|admission| scope.precedes(admission, at))
+            {
                 return versions;
             }
         }
