@@ -30,8 +30,11 @@ pub(crate) fn values<'a>(
     event: &'a Object,
     term: &'static Term,
 ) -> impl Iterator<Item = (Date, &'a Value)> {
-    let amended =
-        all(event).into_iter().filter_map(|(day, fields)| Some((day, fields.get(term.name)?)));
+    let all = AMENDMENTS.value(event).and_then(Value::as_object).into_iter().flatten();
+    let amended = all.filter_map(|(day, fields)| {
+        fields.get(term.name).and_then(|value| Some((parse_day(day)?, value)))
+    });
+    let amended = BTreeMap::from_iter(amended);
     term.value(event).map(|value| (ORIGINAL, value)).into_iter().chain(amended)
 }
 

@@ -259,7 +259,19 @@ fn describe(
         if policies.len() == limit {
             break;
         }
-        let Some((etag, event)) = event_at(scope, uid) else { continue };
+        let mut edits = history::edits(log, calendars, uid);
+        // The stored merge spares an overview reading every edit.
+        let is_stored = !is_full
+            && edits.len() > 1
+            && edits.iter().all(|at| has(*at))
+            && !calendars.private().contains(uid)
+            && !calendars.awaits_merge(log, uid);
+        let stored = is_stored.then(|| calendars.projection().working_copy(uid)).flatten();
+        let Some((etag, event)) =
+            stored.map(|copy| (copy.etag, copy.event)).or_else(|| event_at(scope, uid))
+        else {
+            continue;
+        };
         let adopted = Adopted::of(scope, uid, event.object(), day);
         if adopted.adoption.basis == Basis::Draft {
             continue;
@@ -287,7 +299,7 @@ fn describe(
                 false => Listing::Newest(event.object()),
             };
             let all = PolicyVersions::of(scope, uid, &adopted.adoption, listing);
-            let edits = if is_0_2 { Vec::new() } else { history::edits(log, calendars, uid) };
+            edits.retain(|_| !is_0_2);
             rows += all.listed.len() * offices.len();
             if rows > HOLDERS_MAX {
                 let problem = format!(

@@ -273,7 +273,9 @@ fn unapproved_sources(
 ) -> BTreeSet<Source> {
     let newest = |sources: BTreeSet<Source>, count: usize| {
         let mut sources = Vec::from_iter(sources);
-        sources.sort_by_cached_key(|source| causal_rank(graph, source));
+        if sources.len() > count {
+            sources.sort_by_cached_key(|source| causal_rank(graph, source));
+        }
         sources.into_iter().rev().take(count)
     };
     let recent = (EDIT_READS_MAX / edits.len().max(1)).clamp(1, UNAPPROVED_MAX);
@@ -299,7 +301,8 @@ pub(crate) fn heads(graph: &Graph, edits: &[Index]) -> Source {
 
 /// Sorts ancestors first, in the same order on every node.
 fn causal_rank(graph: &Graph, source: &Source) -> impl Ord + use<> {
-    let depth = source.iter().map(|at| graph.node(*at).depth).max();
-    let hashes: BTreeSet<_> = source.iter().map(|at| graph.node(*at).hash).collect();
-    (depth, source.len(), hashes)
+    let nodes = source.iter().map(|at| graph.node(*at));
+    let (depths, mut hashes): (Vec<_>, Vec<_>) = nodes.map(|node| (node.depth, node.hash)).unzip();
+    hashes.sort_unstable();
+    (depths.into_iter().max(), source.len(), hashes)
 }

@@ -182,6 +182,8 @@ impl ReadPlan {
         if is_rewound {
             opened = self.open(disk, true, Some(&cut.inside))?;
         }
+        // Stored merges have today's verdicts.
+        let detail = if is_rewound { ReportDetail::Full } else { detail };
         let (uids, next) = match &self.scope {
             ReadScope::One(id) => {
                 if is_rewound {
