@@ -24,6 +24,8 @@ pub(crate) mod write_back;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
+#[doc(hidden)]
+pub use self::amendments::published_amendments;
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
 pub use self::display::differences;
@@ -32,8 +34,6 @@ pub use self::duties::DutyState;
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
-#[doc(hidden)]
-pub use self::payload::published_amendments;
 pub(crate) use self::payload::{amended_fields, name_in_payload, payload, published};
 pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;

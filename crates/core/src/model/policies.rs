@@ -146,3 +146,21 @@ pub struct RejectionView {
     /// The approver.
     pub by: SignatureView,
 }
+
+/// An office's record that it has implemented a policy version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "RecordedSignOff")]
+pub struct SignOffView {
+    /// The publisher's policy ID, or the event's UID.
+    pub policy: String,
+    /// The event's UID.
+    pub uid: String,
+    /// A digest of the version's content.
+    pub version: String,
+    /// Who signed off, and when.
+    pub by: SignatureView,
+    /// The note, if there is one.
+    pub note: Option<String>,
+    /// True if the office had already signed off this version. The response then describes the first sign-off.
+    pub repeated: bool,
+}

@@ -1,9 +1,9 @@
 //! Compliance reports.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
-use super::{AsOf, PolicyView, SignatureView, WrittenView};
+use super::{AsOf, Compliance, PolicyView, SignatureView, WrittenView};
 use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 use crate::model::evidence::Evidence;
 
@@ -68,7 +68,7 @@ pub struct ReportView {
     /// The newest entries covered. Pass them as `as_of` to reproduce the report at any node.
     pub heads: Vec<EntryHash>,
     /// Sorted by event UID.
-    #[schemars(with = "Vec<super::timeline::ReportedPolicy>")]
+    #[schemars(with = "Vec<ReportedPolicy>")]
     pub policies: Vec<PolicyReport>,
     /// The erasures up to that point.
     pub erased: Vec<ErasedView>,
@@ -182,24 +182,6 @@ pub struct EvidenceView {
     pub note: Option<String>,
 }
 
-/// An office's record that it has implemented a policy version.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "RecordedSignOff")]
-pub struct SignOffView {
-    /// The publisher's policy ID, or the event's UID.
-    pub policy: String,
-    /// The event's UID.
-    pub uid: String,
-    /// A digest of the version's content.
-    pub version: String,
-    /// Who signed off, and when.
-    pub by: SignatureView,
-    /// The note, if there is one.
-    pub note: Option<String>,
-    /// True if the office had already signed off this version. The response then describes the first sign-off.
-    pub repeated: bool,
-}
-
 /// Evidence that an office held a version of a policy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "Holder")]
@@ -213,4 +195,46 @@ pub struct HolderView {
     pub since: Option<i64>,
     /// The office's first descendant entry. Null if the only proof is a signed acknowledgment.
     pub entry: Option<EntryHash>,
+}
+
+/// A report with the standing and duties of each policy.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct DatedReport {
+    /// The versions and their evidence.
+    pub report: ReportView,
+    /// One item for each of the report's policies. `None` in a bundle from release 0.1 or 0.2.
+    pub compliance: Vec<Option<Compliance>>,
+}
+
+impl DatedReport {
+    /// Removes the policies, for writing the items of [`Self::to_json`] in batches.
+    pub fn take_policies(&mut self) -> Vec<impl Serialize + use<>> {
+        let pairs = self.report.policies.drain(..).zip(self.compliance.drain(..));
+        pairs.map(|(policy, compliance)| ReportedPolicy { policy, compliance }).collect()
+    }
+
+    /// The report as JSON, with a `compliance` member in each policy.
+    pub fn to_json(&self) -> serde_json::Value {
+        let mut json = serde_json::json!(self.report);
+        let policies = json["policies"].as_array_mut().into_iter().flatten();
+        for (policy, compliance) in policies.zip(&self.compliance) {
+            if compliance.is_some() {
+                policy["compliance"] = serde_json::json!(compliance);
+            }
+        }
+        json
+    }
+}
+
+/// A policy as of a report.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "PolicyReport")]
+struct ReportedPolicy {
+    #[serde(flatten)]
+    policy: PolicyReport,
+    /// Its standing and each office's duties. Absent in a bundle from release 0.1 or 0.2.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Compliance")]
+    compliance: Option<Compliance>,
 }

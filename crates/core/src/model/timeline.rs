@@ -3,9 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    ApprovalView, PolicyReport, PolicyView, ReportView, SignOff, SignOffView, SignatureView,
-};
+use super::{ApprovalView, PolicyView, SignOff, SignOffView, SignatureView};
 use crate::base::error::Object;
 use crate::base::ids::OfficeId;
 use crate::policy::{DutyState, Standing};
@@ -184,48 +182,6 @@ pub enum ReportDetail {
     Full,
     /// The newest and the signed versions, without `written` and `holders`.
     Overview,
-}
-
-/// A report with the standing and duties of each policy.
-#[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
-pub struct DatedReport {
-    /// The versions and their evidence.
-    pub report: ReportView,
-    /// One item for each of the report's policies. `None` in a bundle from release 0.1 or 0.2.
-    pub compliance: Vec<Option<Compliance>>,
-}
-
-/// A policy as of a report.
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "PolicyReport")]
-pub(super) struct ReportedPolicy {
-    #[serde(flatten)]
-    policy: PolicyReport,
-    /// Its standing and each office's duties. Absent in a bundle from release 0.1 or 0.2.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Compliance")]
-    compliance: Option<Compliance>,
-}
-
-impl DatedReport {
-    /// Removes the policies, for writing the items of [`Self::to_json`] in batches.
-    pub fn take_policies(&mut self) -> Vec<impl Serialize + use<>> {
-        let pairs = self.report.policies.drain(..).zip(self.compliance.drain(..));
-        pairs.map(|(policy, compliance)| ReportedPolicy { policy, compliance }).collect()
-    }
-
-    /// The report as JSON, with a `compliance` member in each policy.
-    pub fn to_json(&self) -> serde_json::Value {
-        let mut json = serde_json::json!(self.report);
-        let policies = json["policies"].as_array_mut().into_iter().flatten();
-        for (policy, compliance) in policies.zip(&self.compliance) {
-            if compliance.is_some() {
-                policy["compliance"] = serde_json::json!(compliance);
-            }
-        }
-        json
-    }
 }
 
 /// Where a policy binds on a report's day, and what each office owes.

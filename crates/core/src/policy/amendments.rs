@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::fields::{AMENDMENTS, CUSTOM, DUE, REQUEST, Scope, TERMS, Term};
-use super::payload::{VERBATIM, is_verbatim, null_marks};
+use super::payload::{VERBATIM, amended_fields, is_verbatim, null_marks};
 use super::{parse_day, text};
 use crate::base::error::Object;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
@@ -194,4 +194,10 @@ fn merge(target: &mut Object, patch: &Object) {
             merged => target.insert(name.clone(), merged),
         };
     }
+}
+
+/// The fields of each amendment by day, as `fasti:amendments` takes them.
+pub fn published_amendments(event: &Object) -> Object {
+    let all = all(event).into_iter();
+    all.map(|(day, fields)| (day.to_string(), amended_fields(fields).into())).collect()
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::amendments::{self, ORIGINAL};
+use super::amendments::{self, ORIGINAL, published_amendments};
 use super::fields::{CUSTOM, Kind, Term};
 use super::meeting::Meeting;
-use super::payload::{published, published_amendments};
+use super::payload::published;
 use super::text;
 use crate::base::error::Object;
 use crate::events::event::flatten;

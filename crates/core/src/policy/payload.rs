@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::fields::{TERMS, Term, optional};
-use super::{STATUS, amendments, text};
+use super::{STATUS, text};
 use crate::base::error::Object;
 use crate::events::policy_terms::Policy;
 
@@ -52,12 +52,6 @@ pub(super) fn take_terms(payload: &mut Object) -> Object {
     let take =
         |term: &Term| Some((term.member.to_owned(), term.stored(payload.shift_remove(term.name)?)));
     optional().filter_map(take).collect()
-}
-
-/// The fields of each amendment by day, as `fasti:amendments` takes them.
-pub fn published_amendments(event: &Object) -> Object {
-    let all = amendments::all(event).into_iter();
-    all.map(|(day, fields)| (day.to_string(), amended_fields(fields).into())).collect()
 }
 
 /// An amendment's fields as they were published.

@@ -22,6 +22,7 @@ pub(crate) mod retention;
 pub(crate) mod settings;
 pub(crate) mod sign_off;
 pub(crate) mod split;
+mod submission;
 pub(crate) mod sweep;
 pub(crate) mod undo;
 pub(crate) mod write_back;

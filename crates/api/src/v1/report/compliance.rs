@@ -3,14 +3,15 @@
 use fasti_core::command::{Compliance, DutyView, FlagView, OfficeDuties, SignOffRecord};
 use fasti_core::policy::DutyState;
 
-use super::wording::{dated, signer};
+use super::schedule;
+use super::wording::{Section, dated, reported, signer};
 
 /// The fields that have their own line or column, and the text, which can be many pages long.
 const NOT_LISTED: [&str; 6] =
     ["title", "start_date", "end_date", "fasti:meeting", "fasti:deadlines", "description"];
 
 /// The phrases about the whole policy, each with a label.
-pub(super) fn facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
+fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
     let Compliance { standing, day, time_zone, fields, conflicts, .. } = compliance;
     let mut facts = vec![("standing", format!("{standing} on {day} ({time_zone})"))];
     let fields = fields.iter().filter(|field| !NOT_LISTED.contains(&field.name.as_str()));
@@ -93,4 +94,19 @@ pub(super) fn notable_offices(compliance: &Compliance) -> impl Iterator<Item = &
 
 pub(super) fn has_duty(office: &OfficeDuties, state: DutyState) -> bool {
     office.duties.iter().any(|duty| duty.state == state)
+}
+
+/// The reported times, standing and terms, each with a label.
+pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
+    let content = reported(section);
+    let labeled = [
+        ("time", Vec::from_iter(schedule::event_time(content))),
+        ("repeats", schedule::recurrence(content)),
+        ("meeting", schedule::meetings(content)),
+        ("deadline", schedule::deadlines(content)),
+    ];
+    let phrases =
+        |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
+    let dated = section.compliance.into_iter().flat_map(dated_facts);
+    labeled.into_iter().flat_map(phrases).chain(dated).collect()
 }

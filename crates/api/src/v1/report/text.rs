@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use fasti_core::command::{Compliance, DatedReport, PolicyReport, ReportView};
 
-use super::compliance::{duties, notable_offices, own_timeline, sign_offs};
+use super::compliance::{duties, facts, notable_offices, own_timeline, sign_offs};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, facts,
-    field_names, missing, pending, proposals, rejections, sections, signer, state, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
+    missing, pending, proposals, rejections, sections, signer, state, utc,
 };
 
 /// As wide as the narrowest terminal that people use.

@@ -10,8 +10,6 @@ use fasti_core::policy::differences;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{compliance, schedule};
-
 /// A policy in a report.
 #[derive(Clone, Copy)]
 pub(super) struct Section<'a> {
@@ -86,21 +84,6 @@ pub(super) fn day<'a>(section: Section<'a>, name: &str) -> &'a str {
 pub(super) fn reported(Section { policy, compliance }: Section<'_>) -> &Object {
     let approved = policy.policy.approved.first().map(|approval| &approval.content);
     compliance.map(|compliance| &compliance.content).or(approved).unwrap_or(&policy.policy.content)
-}
-
-/// The reported times, standing and terms, each with a label.
-pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
-    let content = reported(section);
-    let labeled = [
-        ("time", Vec::from_iter(schedule::event_time(content))),
-        ("repeats", schedule::recurrence(content)),
-        ("meeting", schedule::meetings(content)),
-        ("deadline", schedule::deadlines(content)),
-    ];
-    let phrases =
-        |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
-    let dated = section.compliance.into_iter().flat_map(compliance::facts);
-    labeled.into_iter().flat_map(phrases).chain(dated).collect()
 }
 
 /// The authors of the pending change.

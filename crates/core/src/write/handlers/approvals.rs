@@ -100,25 +100,6 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
     tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
 }
 
-/// Proposes the working copy if it awaits approval, unless it is a draft or already proposed.
-pub(super) fn submit(
-    tx: &mut Transaction<'_>,
-    uid: &str,
-    even_as_draft: bool,
-) -> Result<(), CommandError> {
-    let Some(policy) = policies::current(tx.log(), tx.calendars(), uid) else { return Ok(()) };
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
-    let awaits = match adoption.basis {
-        Basis::Draft => even_as_draft,
-        basis => basis == Basis::Proposal || adoption.is_revoked || policy.changed,
-    };
-    if awaits && policy.proposed.iter().all(|proposal| proposal.version != policy.version) {
-        let content = content(find_public(tx, uid, &Condition::Always)?.event.object());
-        tx.append(Approval::Propose(Propose { uid: uid.to_owned(), content }))?;
-    }
-    Ok(())
-}
-
 /// Rejects the working copy. If a version is adopted, the working copy returns to it.
 pub(crate) fn reject(
     tx: &mut Transaction<'_>,

@@ -3,7 +3,7 @@
 use fasti_calendar::Kind;
 
 use super::meeting_rooms;
-use super::reconcile::{self, reconcile};
+use super::reconcile::{self, reconcile, times};
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::ResourceId;
 use crate::booking::{Flag, Key};
@@ -12,7 +12,7 @@ use crate::policy::parts;
 use crate::replication::bodies::resource::{Grant, Reservation};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::rules::bookings::{self, Times};
+use crate::state::rules::bookings;
 use crate::state::rules::invitations::{INVITED_MAX, Invited};
 use crate::state::rules::permissions::check_claim_change;
 use crate::state::rules::wanted::{self, Demand};
@@ -159,17 +159,6 @@ pub(super) fn request(
     let wanted = event.and_then(|event| times(tx, resource, (uid, &event), Demand::Request));
     let wanted = wanted.filter(|(_, times)| !times.is_over(tx.time()));
     reconcile(tx, resource, Vec::from_iter(wanted), true)
-}
-
-/// An event's wanted times, as [`reconcile()`] takes them.
-pub(super) fn times<'a>(
-    tx: &Transaction<'_>,
-    resource: ResourceId,
-    event: (&'a str, &Event),
-    demand: Demand<'_>,
-) -> Option<(&'a str, Times)> {
-    let register = tx.calendars().bookings().register(&resource)?;
-    Some((event.0, wanted::times(tx.log(), tx.calendars(), register, event, demand, tx.time())?))
 }
 
 fn update(

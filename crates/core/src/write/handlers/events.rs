@@ -1,6 +1,6 @@
 //! Commands that write one event or calendar.
 
-use super::{approvals, claims};
+use super::{claims, submission};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
 use crate::events::place::{CALENDAR_UIDS, Place};
@@ -48,7 +48,7 @@ pub(super) fn publish_as(
         other => other,
     })?;
     if dating::is_proposal(publication) {
-        approvals::submit(tx, &uid, true)?;
+        submission::submit(tx, &uid, true)?;
     }
     warnings.extend(meeting_rooms::clashes(tx.log(), tx.calendars(), &uid, tx.time()));
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
@@ -161,23 +161,11 @@ pub(super) fn apply(
     let (entry, Effect { before, after, etag, warnings, is_own_part }) = tx.commit(*edit)?;
     if !is_own_part {
         claims::follow_edit(tx, uid, before.as_ref(), &after)?;
-        submit_if_required(tx, uid);
+        submission::submit_if_required(tx, uid);
     }
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
     Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }) })
-}
-
-/// Puts an edit before the approvers if the network requires approval.
-pub(super) fn submit_if_required(tx: &mut Transaction<'_>, uid: &str) {
-    if tx.calendars().settings().requires_approval(tx.log().graph(), &|_| true)
-        && policies::id_of(tx.log(), tx.calendars(), uid).is_some()
-        && let Err(error) = approvals::submit(tx, uid, false)
-    {
-        tx.alarm(format!(
-            "the change to {uid:?} awaits approval, but could not be proposed: {error}"
-        ));
-    }
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.

@@ -97,7 +97,7 @@ fn apply_copy(
             if let Ok(merged) = tx.event(uid) {
                 claims::follow_edit(tx, uid, effect.before.as_ref(), &merged.event)?;
             }
-            super::events::submit_if_required(tx, uid);
+            super::submission::submit_if_required(tx, uid);
             return Ok(vec![entry]);
         }
         sequential @ Interpretation::Edit(_) => {

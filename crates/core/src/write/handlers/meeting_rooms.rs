@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use super::claims;
 use super::reconcile::{self, reconcile};
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{OfficeId, ResourceId};
@@ -97,7 +96,7 @@ fn update(
             let is_request = requested == Some(resource) || is_named && last.is_none();
             let demand = if is_request { Demand::Request } else { Demand::Inherit(uid) };
             wanted.extend(match event {
-                Some(event) if is_wanted => claims::times(tx, resource, (uid, event), demand),
+                Some(event) if is_wanted => reconcile::times(tx, resource, (uid, event), demand),
                 Some(_) => Some((*uid, Times::none_after(tx.time()))),
                 None => Some((*uid, Times::none())),
             });

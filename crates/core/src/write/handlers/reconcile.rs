@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 use crate::base::error::CommandError;
 use crate::base::ids::{OfficeId, ResourceId};
 use crate::booking::{EXCHANGE_LEVEL, Flag, Key, ResourceBookings, Span, State};
+use crate::events::parsed::Event;
 use crate::replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation, Slot};
 use crate::state::rules::bookings::{self, Times};
+use crate::state::rules::wanted::{self, Demand};
 use crate::write::transaction::Transaction;
 
 /// Leaves room for a flag.
@@ -154,4 +156,15 @@ fn append(tx: &mut Transaction<'_>, books: Vec<Book>) -> Result<(), CommandError
     }
     tx.refresh_bookings();
     Ok(())
+}
+
+/// An event's wanted times, as [`reconcile()`] takes them.
+pub(super) fn times<'a>(
+    tx: &Transaction<'_>,
+    resource: ResourceId,
+    event: (&'a str, &Event),
+    demand: Demand<'_>,
+) -> Option<(&'a str, Times)> {
+    let register = tx.calendars().bookings().register(&resource)?;
+    Some((event.0, wanted::times(tx.log(), tx.calendars(), register, event, demand, tx.time())?))
 }

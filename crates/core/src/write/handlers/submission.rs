@@ -1,0 +1,40 @@
+//! Proposes the edits that await approval, so that approvers learn of them.
+
+use crate::base::error::CommandError;
+use crate::state::approvals::{Approval, Propose, content};
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::permissions::check_public;
+use crate::state::rules::policies;
+use crate::write::transaction::Transaction;
+
+/// Proposes the working copy if it awaits approval, unless it is a draft or already proposed.
+pub(super) fn submit(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    even_as_draft: bool,
+) -> Result<(), CommandError> {
+    let Some(policy) = policies::current(tx.log(), tx.calendars(), uid) else { return Ok(()) };
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
+    let awaits = match adoption.basis {
+        Basis::Draft => even_as_draft,
+        basis => basis == Basis::Proposal || adoption.is_revoked || policy.changed,
+    };
+    if awaits && policy.proposed.iter().all(|proposal| proposal.version != policy.version) {
+        check_public(tx.calendars(), uid)?;
+        let content = content(tx.event(uid)?.event.object());
+        tx.append(Approval::Propose(Propose { uid: uid.to_owned(), content }))?;
+    }
+    Ok(())
+}
+
+/// Puts an edit before the approvers if the network requires approval.
+pub(super) fn submit_if_required(tx: &mut Transaction<'_>, uid: &str) {
+    if tx.calendars().settings().requires_approval(tx.log().graph(), &|_| true)
+        && policies::id_of(tx.log(), tx.calendars(), uid).is_some()
+        && let Err(error) = submit(tx, uid, false)
+    {
+        tx.alarm(format!(
+            "the change to {uid:?} awaits approval, but could not be proposed: {error}"
+        ));
+    }
+}
