@@ -458,3 +458,13 @@ fn the_default_calendar_has_the_events_that_name_none() {
     assert_eq!(run(&mut world, denver, [discard("other")]), []);
     assert_eq!(kinds(&run(&mut world, denver, [discard("a")])), ["event_cancel"]);
 }
+
+#[test]
+fn a_private_events_erasure_is_delivered_while_another_office_is_offline() {
+    let (mut world, denver, boston) = two_offices();
+    subscribe(&mut world, denver, CLOUD_EVENTS, in_calendar("default"), Start::Now);
+    run(&mut world, denver, [put_event("a", json!({"title": "Interview", "privacy": "private"}))]);
+    world.cut(denver, boston);
+    let erase = Erase { uids: ["a".to_owned()].into(), keep: false };
+    assert_eq!(kinds(&run(&mut world, denver, [erase.into()])), ["event_cancel"]);
+}

@@ -130,6 +130,8 @@ impl<'a> Current<'a> {
         finality: DeliveryState,
     ) -> Self {
         let copy = calendars.event(log, uid);
+        // A confidential event has no entries. An erased one can keep its private details for a while.
+        let is_private = copy.is_some() && calendars.private().contains(uid);
         let source = effective::source(calendars, uid);
         let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
         let decisions =
@@ -182,8 +184,7 @@ impl<'a> Current<'a> {
             state,
             finality,
             awaits_booking,
-            // A confidential event has no entries.
-            gone: last.is_none() && !calendars.private().contains(uid),
+            gone: last.is_none() && !is_private,
             office,
             changed,
             decisions,
