@@ -1,6 +1,7 @@
 //! Spreadsheets through the command line: two offices, remembered choices and the policy workbook.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+use std::io::{Cursor, Write as _};
 use std::process::Command;
 
 use fasti_tests::{Cluster, fasti, has, refuses, says, tests_dir, wait_for};
@@ -140,6 +141,12 @@ fn an_edit_in_libreoffice_changes_one_field() {
     let event = cluster.nodes[0].api().get("/v1/events/policy-12E3").unwrap();
     assert_eq!(event["fasti:policy"]["payload"]["budget"], 9);
     assert_eq!(event["fasti:policy"]["amendments"]["2027-06-14"]["budget"], 8);
+    // Only the hidden baseline shows that this cell was edited, and that the policy was too.
+    std::fs::write(path(&cluster, "late.fods"), text.replace(">123456<", ">7<")).unwrap();
+    convert("late.fods", "xlsx");
+    let report =
+        says(cluster.nodes[0].dir(), &["policy", "import", &path(&cluster, "late.xlsx"), "--json"]);
+    assert!(report.contains("replace later edits of budget"), "{report}");
 }
 
 #[test]
@@ -255,4 +262,92 @@ fn a_source_survives_a_restore_and_keeps_nothing_of_erased_rows() {
         );
     }
     assert!(has(&dir, "Parks") && !has(&dir, "Zanzibar") && !has(&dir, "Counsel"));
+}
+
+fn export(cluster: &Cluster, office: usize) -> Vec<u8> {
+    cluster.wait_until_equal().unwrap();
+    let file = path(cluster, "export.xlsx");
+    says(cluster.nodes[office].dir(), &["policy", "export", "-o", &file]);
+    let bytes = std::fs::read(&file).unwrap();
+    std::fs::remove_file(file).unwrap();
+    bytes
+}
+
+/// Edits the XML of a workbook's visible sheet, imports it, and returns the report.
+fn import_edited(
+    cluster: &Cluster,
+    office: usize,
+    workbook: &[u8],
+    edit: impl Fn(&str) -> String,
+) -> Value {
+    let file = path(cluster, "edited.xlsx");
+    let mut archive = zip::ZipArchive::new(Cursor::new(workbook)).unwrap();
+    let names = Vec::from_iter(archive.file_names().map(|name| name.unwrap().to_string()));
+    let mut writer = zip::ZipWriter::new(std::fs::File::create(&file).unwrap());
+    for name in names {
+        let xml = std::io::read_to_string(archive.by_name(&name).unwrap()).unwrap();
+        let xml = if name == "xl/worksheets/sheet1.xml" { edit(&xml) } else { xml };
+        writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        writer.write_all(xml.as_bytes()).unwrap();
+    }
+    writer.finish().unwrap();
+    cluster.wait_until_equal().unwrap();
+    let args = ["policy", "import", &file, "--json", "--cancel-missing"];
+    serde_json::from_str(&says(cluster.nodes[office].dir(), &args)).unwrap()
+}
+
+#[test]
+fn an_edited_export_is_compared_with_the_values_that_it_was_exported_with() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let publish = |limit: u8| {
+        revise(&cluster, 0, "policy", &format!("ID,Start,Limit\nA,2031-01-01,{limit}"), &[]);
+    };
+    let set = |workbook: &[u8], limit: &str| {
+        let report =
+            import_edited(&cluster, 1, workbook, |xml| xml.replace(">50<", &format!(">{limit}<")));
+        assert_eq!(report["changed"], 1, "{report}");
+        report["warnings"].to_string()
+    };
+    publish(60);
+    publish(50);
+    let workbook = export(&cluster, 1);
+    for limit in ["60", "70", "", "50"] {
+        assert_eq!(set(&workbook, limit), "[]", "{limit}");
+    }
+    let workbook = export(&cluster, 1);
+    publish(30);
+    assert!(set(&workbook, "40").contains("replace later edits of limit"));
+}
+
+#[test]
+fn rows_deleted_from_an_export_are_missing_and_later_policies_are_not() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let list =
+        "ID,Amended from,Start,Title\nQ,,2031-01-01,Gone\nT,,2031-01-01,Travel\nT,2031-09-01,,Gone";
+    revise(&cluster, 0, "policy", list, &[]);
+    let workbook = export(&cluster, 0);
+    revise(&cluster, 0, "policy", &format!("{list}\nU,,2031-01-01,Later"), &[]);
+    for canceled in [2, 0] {
+        let report = import_edited(&cluster, 0, &workbook, |xml| {
+            xml.split_inclusive("</row>").filter(|row| !row.contains("Gone")).collect()
+        });
+        assert_eq!(report["canceled"], canceled, "{report}");
+    }
+    assert_eq!(cluster.nodes[0].api().get("/v1/events/policy-Q").unwrap()["status"], "cancelled");
+    assert_eq!(import_edited(&cluster, 0, &workbook, str::to_owned)["created"], 1);
+}
+
+#[test]
+fn a_register_changes_another_offices_policy_only_on_request() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    revise(&cluster, 0, "policy", "ID,Start,Title\n2,2031-01-01,Zoning", &[]);
+    cluster.wait_until_equal().unwrap();
+    let list = "ID,Amended from,Start,Title\n2,,2031-05-01,Parking\n2,2031-09-01,,Meters";
+    for _ in 0..2 {
+        let report = revise(&cluster, 1, "policy", list, &[]);
+        assert_eq!(report["skipped"], 2, "{report}");
+        assert!(report["warnings"].to_string().contains("belongs to Denver"));
+    }
+    let report = revise(&cluster, 1, "policy", list, &["--overwrite"]);
+    assert_eq!([&report["changed"], &report["created"]], [1, 1]);
 }

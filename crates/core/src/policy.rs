@@ -5,6 +5,7 @@
 
 pub(crate) mod advice;
 pub(crate) mod amendments;
+pub(crate) mod cells;
 pub(crate) mod dating;
 pub(crate) mod days;
 pub(crate) mod display;
@@ -26,6 +27,8 @@ use serde_json::{Value, json};
 
 #[doc(hidden)]
 pub use self::amendments::published_amendments;
+#[doc(hidden)]
+pub use self::cells::cell_digests;
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
 pub use self::display::differences;

@@ -53,6 +53,9 @@ pub struct Item {
     /// Whether the row comes from a status export, and so cannot create a policy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update_only: bool,
+    /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exported: Option<String>,
 }
 
 impl Item {

@@ -16,6 +16,7 @@
 //! ```
 
 mod archive;
+mod baseline;
 mod clock;
 pub mod dates;
 mod error;

@@ -1,6 +1,6 @@
 //! The user's choices about a spreadsheet, which its source remembers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,12 +32,20 @@ pub struct Mapping {
     /// The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub last_read: BTreeMap<String, BTreeMap<String, String>>,
+    /// What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub skipped_elsewhere: BTreeSet<String>,
 }
 
 impl Mapping {
     pub(crate) fn column(&self, name: &str) -> Option<&str> {
         let found = self.columns.iter().find(|(chosen, _)| is_same_name(chosen, name));
         found.map(|(_, meaning)| meaning.as_str())
+    }
+
+    pub(crate) fn is_skipped_elsewhere(&self, kind: &str, name: &str) -> bool {
+        let path = format!("{kind}/{name}");
+        self.skipped_elsewhere.iter().any(|skipped| is_same_name(skipped, &path))
     }
 
     pub(crate) fn reads_sheet(&self, name: &str) -> bool {

@@ -33,32 +33,38 @@ impl<'a> Revision<'a> {
         Self { options, sheets, read, withheld_columns: Vec::new() }
     }
 
-    /// Whether a sheet is new to a source that skips sheets, and so needs the user's choice.
+    /// Whether a sheet is new to a source that skips sheets, or is new and skipped by another, and so needs the user's choice.
     pub(crate) fn withholds(&self, sheet: &str) -> bool {
         let Options { mapping, remembered, .. } = self.options;
+        let is_inherited =
+            self.sheets.len() > 1 && remembered.is_skipped_elsewhere("sheets", sheet);
         !(sheet.is_empty()
-            || remembered.sheets.is_empty()
+            || remembered.sheets.is_empty() && !is_inherited
             || remembered.selects_sheets()
             || mapping.selects_sheets()
             || remembered.last_read.contains_key(&key(sheet)))
     }
 
-    /// Skips the new text columns of a source that skips columns.
+    /// Skips the new text columns of a source that skips columns, and those that another source skips.
     pub(crate) fn withhold_columns(&mut self, table: &mut Table) -> Vec<Finding> {
         let (remembered, mut findings) = (&self.options.remembered, Vec::new());
-        if !skips_columns(remembered) {
-            return findings;
-        }
+        let skips = skips_columns(remembered);
+        let cause = if skips {
+            "it is new and this source skips columns"
+        } else {
+            "another source skips it"
+        };
         let known = remembered.last_read.values().flat_map(BTreeMap::keys);
         let known = BTreeSet::from_iter(known.map(|label| key(label)));
         for (position, label) in labels(table).iter().enumerate() {
             let column = &table.columns.list[position];
             if FREE_TEXT.contains(&column.meaning)
+                && (skips || remembered.is_skipped_elsewhere("columns", &column.name))
                 && !known.contains(&key(label))
                 && !self.is_chosen(column)
             {
                 let reason = format!(
-                    "column {} is not imported, because it is new and this source skips columns; set it to {} or skip with --column",
+                    "column {} is not imported, because {cause}; set it to {} or skip with --column",
                     column.label(),
                     column.meaning
                 );
@@ -112,6 +118,7 @@ impl<'a> Revision<'a> {
 
     pub(crate) fn save(self, mapping: &mut Mapping) {
         mapping.last_read = self.read;
+        mapping.skipped_elsewhere.clear();
         // Forgetting a skipped column's old name must not release it under its new one.
         if !skips_columns(mapping) {
             mapping

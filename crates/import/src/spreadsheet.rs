@@ -3,6 +3,7 @@
 use fasti_calendar::Object;
 use fasti_calendar::reader::{self, Finding};
 
+use crate::baseline::Baseline;
 use crate::error::{Error, listed};
 use crate::item::{FROM, Item, Subject};
 use crate::mapping::{AUTO, Mapping, SKIP, TEXT, is_same_name};
@@ -15,7 +16,7 @@ use crate::table::sheet::Sheet;
 use crate::table::{Row, Table};
 use crate::{event_rows, policy_rows};
 
-const NEW_SHEET: &str = "it is new, and this source skips sheets; use --skip-sheet, or name all sheets to read with --sheet";
+const NEW_SHEET: &str = "it is new, and earlier imports skip sheets; use --skip-sheet, or name all sheets to read with --sheet";
 
 pub(crate) fn read(
     mut sheets: Vec<Sheet>,
@@ -26,6 +27,9 @@ pub(crate) fn read(
         Subject::Events => &event_rows::LAYOUT,
         Subject::Policies => &policy_rows::LAYOUT,
     };
+    if options.subject == Subject::Policies {
+        output.summary.baseline = Baseline::take(&mut sheets);
+    }
     let has_several = sheets.len() > 1;
     let mut mapping = choose_sheets(&sheets, options)?;
     sheets.retain(|sheet| sheet.is_hidden || !sheet.rows.is_empty());
@@ -114,6 +118,9 @@ pub(crate) fn read(
             None => table.infer_order(layout, mapping.date_order)?,
         };
         reading.date_order = table.order;
+        if !has_several {
+            mapping.date_order = table.proven_order(layout).or(mapping.date_order);
+        }
     }
     let zone = mapping.time_zone.as_deref().unwrap_or(&options.default_zone);
     let mut events = event_rows::Reader::new(zone);
@@ -170,7 +177,11 @@ pub(crate) fn read(
                     let former = row.get(key).and_then(|cell| cell.raw());
                     let former_id =
                         former.filter(|id| !id.is_empty() && !ids.contains(id)).map(str::to_owned);
-                    output.emit(source.as_deref(), Item { line: row.number(), former_id, ..item });
+                    let exported = output.summary.baseline.of(&item.content);
+                    output.emit(
+                        source.as_deref(),
+                        Item { line: row.number(), former_id, exported, ..item },
+                    );
                 }
                 Ok(None) => {}
                 Err(error) => {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::{NO_UID, fingerprint};
 
+use crate::baseline::Baseline;
 use crate::mapping::Mapping;
 use crate::reading::SheetReading;
 use crate::report::{Message, Report};
@@ -17,6 +18,7 @@ pub struct Summary {
     pub sheets: Vec<SheetReading>,
     /// The choices for the source to remember.
     pub mapping: Mapping,
+    pub(crate) baseline: Baseline,
     /// The fingerprints of the keys in the sheets that are read, including those of hidden rows.
     keys: BTreeSet<String>,
     /// Whether the file has a row whose key is unknown.
@@ -38,7 +40,7 @@ impl Summary {
         self.skipped_keys.extend(key.map(|key| fingerprint(&[key])));
     }
 
-    /// The keys of the [earlier rows](crate::Options::earlier_rows) that the file no longer has.
+    /// The keys of the [earlier rows](crate::Options::earlier_rows) and exported rows that the file no longer has.
     ///
     /// Adds a warning instead if the file is empty or has errors, because a refused row may be a missing one with a new key.
     pub fn missing(&mut self, rows: &[[String; 3]], report: &Report) -> Vec<String> {
@@ -46,7 +48,15 @@ impl Summary {
             self.sheets.iter().map(|sheet| (fingerprint(&[&sheet.name]), sheet.skipped.is_some())),
         );
         let (mut missing, mut moved) = (Vec::new(), 0);
-        for [key, sheet, traits] in rows.iter().filter(|[key, ..]| !self.keys.contains(key)) {
+        let known = BTreeSet::from_iter(rows.iter().map(|[key, ..]| key.as_str()));
+        let exported = Vec::from_iter(
+            self.baseline.rows().filter(|([key, ..], _)| !known.contains(key.as_str())),
+        );
+        let all = rows
+            .iter()
+            .map(|row| (row, &row[0]))
+            .chain(exported.iter().map(|entry| (&entry.0, &entry.1)));
+        for ([key, sheet, traits], name) in all.filter(|(row, _)| !self.keys.contains(&row[0])) {
             // A policy that is missing as a whole keeps its amendments, which are its history.
             let is_amendment = !traits.is_empty() && !traits.contains(NO_UID);
             match is_skipped.get(sheet) {
@@ -55,7 +65,7 @@ impl Summary {
                 _ if self.skipped_keys.contains(key) => moved += 1,
                 // The row's sheet may have been renamed.
                 None if self.has_unknown_skipped_rows => moved += 1,
-                _ => missing.push(key.clone()),
+                _ => missing.push(name.clone()),
             }
         }
         if moved > 0 {

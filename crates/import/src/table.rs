@@ -31,6 +31,8 @@ pub(crate) struct Table {
     pub(crate) order: Option<DateOrder>,
     /// Whether the header was identified, and is not merely the widest row.
     pub(crate) is_recognized: bool,
+    /// Whether the header may be a record.
+    is_header_doubtful: bool,
     header_row: usize,
     /// The rows below the header.
     sheet: Sheet,
@@ -44,15 +46,18 @@ impl Table {
         sheet.rows.first()?;
         let named = layout.header(&sheet, options);
         let position = named.unwrap_or_else(|| columns::widest_row(&sheet));
-        let header = sheet.rows.drain(..=position).next_back()?;
+        let mut header = sheet.rows.drain(..=position).next_back()?;
         // Printed reports repeat the header on each page.
         sheet.rows.retain(|row| !row.texts().eq(header.texts()));
+        let is_header_doubtful = named.is_none() && columns::has_date(&header);
+        columns::name_chosen(&mut header, &sheet, options);
         let columns = Columns::assign(&header, &sheet, layout, options);
         let fields = columns.list.iter().map(|column| (column.meaning, column.index)).collect();
         let mut table = Self {
             columns,
             order: None,
             is_recognized: named.is_some(),
+            is_header_doubtful,
             header_row: header.number,
             sheet,
             fields,
@@ -131,7 +136,20 @@ impl Table {
                     format!("{kind} are not imported: {}", listed(&names)),
                 )
             })
+            .chain(self.is_header_doubtful.then(|| {
+                let reason = "this row is read as the header and is not imported; if it is a record, add a row of column names above it";
+                Finding::warning(self.header_row, reason.to_owned())
+            }))
             .collect()
+    }
+
+    /// The table's order, if its dates allow no other.
+    pub(crate) fn proven_order(&self, layout: &Layout) -> Option<DateOrder> {
+        let order = self.order?;
+        let mut others = DateOrder::ALL.into_iter().filter(|other| *other != order);
+        others
+            .all(|other| self.infer_order(layout, Some(other)) == Ok(Some(order)))
+            .then_some(order)
     }
 
     /// The one order that fits all dates. One date such as 17/6/2027 settles it, and otherwise `fallback` does.

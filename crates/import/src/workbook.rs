@@ -11,6 +11,7 @@ use quick_xml::escape::escape;
 use serde_json::Value;
 use zip::write::SimpleFileOptions;
 
+use crate::baseline::{BASELINE_SHEET, Baseline, POLICY_SHEET};
 use crate::item::FROM;
 use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED};
 use crate::table::columns::field_name;
@@ -58,13 +59,13 @@ pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
     };
     let main = |name, content: &str| root(name, "spreadsheetml/2006/main", content);
     let related = format!("{SCHEMAS}/officeDocument/2006/relationships");
-    let relation = |kind: &str, target: &str| {
-        format!(r#"<Relationship Id="{kind}" Type="{related}/{kind}" Target="{target}"/>"#)
+    let relation = |id: &str, kind: &str, target: &str| {
+        format!(r#"<Relationship Id="{id}" Type="{related}/{kind}" Target="{target}"/>"#)
     };
     let relations =
         |list: &[String]| root("Relationships", "package/2006/relationships", &list.concat());
     let media = "application/vnd.openxmlformats";
-    let types = [("workbook", "sheet.main"), ("styles", "styles"), ("worksheets/sheet1", "worksheet")].map(|(part, kind)| {
+    let types = [("workbook", "sheet.main"), ("styles", "styles"), ("worksheets/sheet1", "worksheet"), ("worksheets/sheet2", "worksheet")].map(|(part, kind)| {
         format!(r#"<Override PartName="/xl/{part}.xml" ContentType="{media}-officedocument.spreadsheetml.{kind}+xml"/>"#)
     });
     let types = format!(
@@ -72,21 +73,23 @@ pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
         types.concat()
     );
     let sheets = format!(
-        r#"<sheets xmlns:r="{related}"><sheet name="Policies" sheetId="1" r:id="worksheet"/></sheets>"#
+        r#"<sheets xmlns:r="{related}"><sheet name="{POLICY_SHEET}" sheetId="1" r:id="rId1"/><sheet name="{BASELINE_SHEET}" sheetId="2" state="hidden" r:id="rId2"/></sheets>"#
     );
     let parts = [
         ("[Content_Types].xml", root("Types", "package/2006/content-types", &types)),
-        ("_rels/.rels", relations(&[relation("officeDocument", "xl/workbook.xml")])),
+        ("_rels/.rels", relations(&[relation("rId1", "officeDocument", "xl/workbook.xml")])),
         ("xl/workbook.xml", main("workbook", &sheets)),
         (
             "xl/_rels/workbook.xml.rels",
             relations(&[
-                relation("worksheet", "worksheets/sheet1.xml"),
-                relation("styles", "styles.xml"),
+                relation("rId1", "worksheet", "worksheets/sheet1.xml"),
+                relation("rId2", "worksheet", "worksheets/sheet2.xml"),
+                relation("rId3", "styles", "styles.xml"),
             ]),
         ),
         ("xl/styles.xml", main("styleSheet", STYLES)),
         ("xl/worksheets/sheet1.xml", main("worksheet", &sheet(policies))),
+        ("xl/worksheets/sheet2.xml", main("worksheet", &baseline_sheet(policies))),
     ];
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in parts {
@@ -125,6 +128,19 @@ fn sheet(policies: &[Object]) -> String {
         }
     }
     xml + "</row></sheetData>"
+}
+
+fn baseline_sheet(policies: &[Object]) -> String {
+    // Two exports with equal values are still separate starting points.
+    let export_id = jiff::Timestamp::now().to_string();
+    let rows = policies.iter().map(|policy| Baseline::cells(&export_id, policy));
+    let mut xml = String::from("<sheetData>");
+    for ([key, digests], row) in rows.filter(|cells| cells.iter().all(|text| fits(text))).zip(1..) {
+        let key = text_cell(&format!("A{row}"), TEXT, &key);
+        let digests = text_cell(&format!("B{row}"), TEXT, &digests);
+        let _ = write!(xml, r#"<row r="{row}">{key}{digests}</row>"#);
+    }
+    xml + "</sheetData>"
 }
 
 /// Each column's field and header. A custom field gets brackets if an import would read its name as another.

@@ -43,7 +43,7 @@ const OUTCOMES: &[(u16, &str)] = &[
 pub(crate) struct ImportFinish {
     /// The choices for the source to remember.
     mapping: Option<Mapping>,
-    /// The keys of the source's rows that the file no longer has.
+    /// The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`.
     #[serde(default)]
     missing: Vec<String>,
 }
@@ -355,6 +355,7 @@ fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message
         empty,
         unlinked,
         update_only,
+        exported,
     } = item;
     let sheet = source.clone().unwrap_or_default();
     let context = Box::new(ImportContext {
@@ -363,6 +364,7 @@ fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message
         empty,
         unlinked,
         traits,
+        exported,
         update_only,
         ..query.context()
     });

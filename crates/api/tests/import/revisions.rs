@@ -206,3 +206,46 @@ fn doubtful_years_and_ids_get_warnings_and_a_preview_marks_cut_text() {
     assert_warns(&report, "differ only in letter case");
     assert_eq!(report["sheets"][0]["preview"][0]["title"], "x".repeat(80) + "…");
 }
+
+#[test]
+fn a_new_source_leaves_out_what_another_skips_until_it_is_chosen() {
+    let list = b"ID,Start,Advice\nA,2027-06-14,Layoffs".to_vec();
+    for (file, skip, release) in [
+        (list, r#"{"columns":{"C":"skip"}}"#, r#"{"columns":{"C":"text"}}"#),
+        (case("revision-first.xlsx"), r#"{"sheets":{"HR":false}}"#, r#"{"sheets":{"HR":true}}"#),
+    ] {
+        let node = TestNode::start();
+        import(&node, &mapped(POLICIES, skip), &file);
+        assert_warns(&import(&node, "policies?source=b", &file), "skip");
+        import(&node, "policies?source=b", &file);
+        assert!(!has(&node, "Layoffs"));
+        import(&node, &mapped("policies?source=b", release), &file);
+        assert!(has(&node, "Layoffs"));
+    }
+}
+
+#[test]
+fn a_blank_header_cell_loses_no_record() {
+    let route = mapped(POLICIES, r#"{"columns":{"A":"policy_id","B":"title","C":"start_date"}}"#);
+    let rows = "L-1,One,7/15/20\nL-2,Two,7/16/20";
+    for header in ["Ordinance #,,Adopted", "Policy ID,,Start date", ",Topic,Adopted", "Ref,Topic,"]
+    {
+        let node = TestNode::start();
+        for route in [route.as_str(), POLICIES] {
+            let report = import(&node, route, format!("{header}\n{rows}").as_bytes());
+            assert!(report["found"] == 2 && messages(&report).is_empty(), "{report}");
+            assert_eq!(member(&node, "/title"), json!(["One", "Two"]));
+        }
+    }
+    assert_warns(&import(&TestNode::start(), &route, rows.as_bytes()), "read as the header");
+}
+
+#[test]
+fn a_source_remembers_a_date_order_that_its_dates_proved() {
+    let node = TestNode::start();
+    import(&node, POLICIES, b"ID,Start\nA,05/05/2024");
+    assert_eq!(upload(&node, POLICIES, b"ID,Start\nA,11/01/2024").status, 422);
+    import(&node, POLICIES, b"ID,Start\nA,15/01/2024");
+    let report = import(&node, POLICIES, b"ID,Start\nA,11/01/2024");
+    assert_eq!(report["sheets"][0]["preview"][0]["start_date"], "2024-01-11");
+}

@@ -1,6 +1,6 @@
 //! The request that imports one item of a file, and its result.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_calendar::merge::Incoming;
@@ -50,6 +50,8 @@ pub struct ImportContext {
     pub unlinked: Vec<String>,
     /// Hashes by which the next import recognizes an event without a UID, or an amendment's policy.
     pub traits: String,
+    /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.
+    pub exported: Option<String>,
     /// Whether the policy must exist.
     pub update_only: bool,
 }
@@ -66,6 +68,11 @@ pub struct ImportSource {
 }
 
 impl ImportSource {
+    /// Shared by a user's lists of events, or by the office's lists of policies.
+    pub(crate) fn group(&self, user: &str) -> Tag {
+        Self { has_policies: self.has_policies, ..Self::default() }.tag(user)
+    }
+
     pub(crate) fn tag(&self, user: &str) -> Tag {
         let user = Some(user).filter(|name| is_user_name(name) && !self.has_policies);
         Tag::of(&serde_json::json!([self.has_policies, user, self.calendar, self.name]).to_string())
@@ -79,6 +86,8 @@ pub struct ImportSourcePage {
     pub mapping: Option<String>,
     /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`].
     pub rows: Vec<[String; 3]>,
+    /// What the other sources of the same owner skip, as `columns/NAME` and `sheets/NAME`.
+    pub skipped_elsewhere: BTreeSet<String>,
     /// The first row key of the next page.
     pub next: Option<String>,
 }
@@ -113,7 +122,7 @@ pub enum SourceItem {
     Policy(Object),
     /// A row of the source that the file no longer has.
     Missing {
-        /// Its key in [`ImportSourcePage::rows`].
+        /// Its key in [`ImportSourcePage::rows`], or the JSON `[policy ID, day or null]` of an exported row.
         key: String,
         /// Whether to cancel its event or policy.
         cancel: bool,

@@ -158,7 +158,7 @@ impl Reader<'_> {
         user: &str,
         from: &str,
     ) -> Result<ImportSourcePage, DiskError> {
-        imports::page(self.disk, source.tag(user), from)
+        imports::page(self.disk, source.tag(user), source.group(user), from)
     }
 
     /// A page of events, by UID.

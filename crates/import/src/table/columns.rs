@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::sheet::{Cells, Sheet, letters};
+use super::sheet::{Cells, Content, Details, Sheet, letters};
 use crate::clock;
 use crate::item::FROM;
 use crate::mapping::{AUTO, SKIP, TEXT, is_same_name};
@@ -167,7 +167,7 @@ impl Columns {
             .iter()
             .find(|column| column.meaning == TEXT && !names.insert(field_name(&column.name)));
         let conflict = conflict
-            .or(twice.map(|column| format!("there are two columns named {:?}", column.name)));
+            .or(twice.map(|column| format!("there are two columns named {:?}, ignoring case and punctuation; rename or skip {}", column.name, letters(column.index))));
         Self { list, is_export: export.is_some(), conflict }
     }
 
@@ -193,11 +193,45 @@ impl Column {
     }
 }
 
-/// The position of the first row that is nearly as wide as any, which is the likely header.
+/// The position of the likely header: the first row that is nearly as wide as any, or a row with blank names above it.
 pub(super) fn widest_row(sheet: &Sheet) -> usize {
     let mut widths = sheet.rows.iter().take(TITLE_ROWS_MAX).map(|row| row.cells.len());
     let max = widths.clone().max().unwrap_or(0);
-    widths.position(|width| width * 4 >= max * 3).unwrap_or(0)
+    let widest = widths.position(|width| width * 4 >= max * 3).unwrap_or(0);
+    let is_record = sheet.rows.get(widest).is_some_and(has_date);
+    let is_header = |row: &Cells| {
+        let spans = row.cells.len() * 2 > max
+            && row.cells.last().is_some_and(|(index, _)| index + 1 >= max);
+        row.cells.len() > 1 && !has_date(row) && (is_record || spans)
+    };
+    sheet.rows[..widest].iter().rposition(is_header).unwrap_or(widest)
+}
+
+/// Names the columns that have no header, and that the user chose by letter.
+pub(super) fn name_chosen(header: &mut Cells, sheet: &Sheet, options: &Options) {
+    let mut unnamed = BTreeSet::new();
+    let filled = sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index);
+    unnamed.extend(filled.filter(|index| header.get(*index).is_none()));
+    for index in unnamed {
+        let letters = letters(index);
+        let name = format!("Column {letters}");
+        let by_name = options.mapping.column(&name).or(options.remembered.column(&name));
+        let by_letter = options
+            .mapping
+            .column(&letters)
+            .filter(|_| !header.texts().any(|(_, other)| is_same_name(other, &letters)));
+        if by_letter.or(by_name).is_some() {
+            header.set(index, Content::new(&name, Details::default()));
+        }
+    }
+}
+
+pub(super) fn has_date(row: &Cells) -> bool {
+    row.cells.iter().any(|(_, content)| has_day(content.moment()))
+}
+
+fn has_day(text: &str) -> bool {
+    crate::dates::Written::parse(text).is_some_and(|written| written.day.is_some())
 }
 
 /// A column name in snake case, such as `annual_budget` for "Annual Budget". A name in brackets is taken literally.
@@ -240,8 +274,5 @@ fn choice(
 fn holds_times(sheet: &Sheet, column: usize) -> bool {
     let cells = || sheet.rows.iter().take(SAMPLE_ROWS).filter_map(|row| row.get(column));
     let is_time = |text: &str| clock::time(text).is_some() || clock::range(text).is_some();
-    let has_day = |text: &str| {
-        crate::dates::Written::parse(text).is_some_and(|written| written.day.is_some())
-    };
     cells().any(|cell| is_time(cell.moment())) && !cells().any(|cell| has_day(cell.moment()))
 }

@@ -100,7 +100,7 @@ impl Cells {
         }
     }
 
-    pub(super) fn texts(&self) -> impl Iterator<Item = (usize, &str)> {
+    pub(crate) fn texts(&self) -> impl Iterator<Item = (usize, &str)> {
         self.cells.iter().map(|(index, content)| (*index, content.text.as_str()))
     }
 

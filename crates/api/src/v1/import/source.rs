@@ -75,8 +75,9 @@ pub(super) async fn page(
         reader.import_source(&context.source, &user, &from).map_err(fasti_core::CommandError::from)
     };
     let page = app.handle.read(read).await?;
-    let mapping =
+    let mut mapping: Mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
+    mapping.skipped_elsewhere = page.skipped_elsewhere;
     Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
 }
 

@@ -3,11 +3,12 @@
 //! ```text
 //! Table::Meta   "import/k"                          -> the secret in generated UIDs
 //! Table::Meta   "import/m" source (12)              -> the remembered mapping, as JSON
+//! Table::Meta   "import/s" group (12) source (12)   -> the columns and sheets that it skips
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -59,7 +60,17 @@ impl ImportIndex {
         self.pages.put_as(Table::Meta, SECRET, &secret);
     }
 
-    pub(crate) fn set_mapping(&mut self, source: Tag, json: &str) {
+    pub(crate) fn set_mapping(&mut self, source: Tag, group: Tag, json: &str) {
+        let mapping: serde_json::Value = serde_json::from_str(json).unwrap_or_default();
+        let mut skipped: Vec<String> = Vec::new();
+        for kind in ["columns", "sheets"] {
+            for (name, choice) in mapping[kind].as_object().into_iter().flatten() {
+                if choice.as_str() == Some("skip") || choice.as_bool() == Some(false) {
+                    skipped.push(format!("{kind}/{name}"));
+                }
+            }
+        }
+        self.pages.put_as(Table::Meta, &key(b's', group, &source.0), &skipped);
         self.pages.put_as(Table::Meta, &key(b'm', source, &[]), &json);
     }
 
@@ -102,6 +113,7 @@ impl ImportIndex {
 pub(crate) fn page(
     disk: &dyn Disk,
     source: Tag,
+    group: Tag,
     from: &str,
 ) -> Result<ImportSourcePage, DiskError> {
     let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
@@ -116,7 +128,29 @@ pub(crate) fn page(
     let mut rows = found.into_iter().collect::<Result<Vec<_>, _>>()?;
     let next = rows.get(PAGE_ROWS).map(|[name, ..]| name.clone());
     rows.truncate(PAGE_ROWS);
-    Ok(ImportSourcePage { mapping: read(disk, Table::Meta, &key(b'm', source, &[]))?, rows, next })
+    Ok(ImportSourcePage {
+        mapping: read(disk, Table::Meta, &key(b'm', source, &[]))?,
+        rows,
+        skipped_elsewhere: skipped_elsewhere(disk, source, group)?,
+        next,
+    })
+}
+
+fn skipped_elsewhere(
+    disk: &dyn Disk,
+    source: Tag,
+    group: Tag,
+) -> Result<BTreeSet<String>, DiskError> {
+    let (prefix, mut names, mut result) = (key(b's', group, &[]), BTreeSet::new(), Ok(()));
+    disk.range(Table::Meta, &prefix, &mut |key, row| {
+        let Some(other) = key.strip_prefix(&prefix[..]) else { return false };
+        if other != source.0.as_slice() {
+            result = decoded::<Vec<String>>(Table::Meta, row).map(|more| names.extend(more));
+        }
+        result.is_ok()
+    })?;
+    result?;
+    Ok(names)
 }
 
 fn key(kind: u8, tag: Tag, rest: &[u8]) -> Vec<u8> {

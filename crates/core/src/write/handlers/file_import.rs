@@ -16,7 +16,7 @@ use self::destination::Destination;
 use self::period::Period;
 use self::placement::Placement;
 use self::policy_cells::Selection;
-use self::source::Source;
+use self::source::{Source, other_office};
 use crate::base::error::{CommandError, Object, invalid};
 use crate::events::attachments;
 use crate::events::meeting::has_participants;
@@ -61,7 +61,8 @@ pub(crate) fn import(
         }
         SourceItem::Mapping(json) => {
             if !request.dry_run {
-                to.tx.imports_mut().set_mapping(source.tag, &json);
+                let group = request.context.source.group(&source.user_name);
+                to.tx.imports_mut().set_mapping(source.tag, group, &json);
             }
             SourceOutcome::Unchanged
         }
@@ -192,6 +193,7 @@ fn import_policy(
         key = format!("{key}\n{day}");
         row = SourceRow { uid: row.uid, amendment, ..source.row(to.tx, &key).unwrap_or_default() };
     }
+    policy_cells::adopt_export(source.context, &cells, &mut row.baseline);
     let mut empty = policy_cells::empty(source.context, &row.baseline);
     let baseline = policy_cells::baseline(&cells, &empty);
     empty.retain(|name| period.can_clear(name));
@@ -217,6 +219,18 @@ fn import_policy(
             let current = current.unwrap_or_default();
             let selection =
                 Selection::apply(earlier, &mut cells, &current, &row.baseline, &empty, overwrites);
+            // Two offices' registers may use the same number for unrelated policies.
+            let is_intended = overwrites || source.context.update_only || !row.baseline.is_empty();
+            if !is_intended
+                && !cells.is_empty()
+                && let Some(office) = other_office(to.tx, &row.uid)
+            {
+                notes.warnings.push(format!(
+                    "skipped: the policy with this ID, {:?}, belongs to {office}; use another ID, edit an exported workbook, or overwrite it",
+                    copy.title()
+                ));
+                return Ok(SourceOutcome::Skipped);
+            }
             notes.kept_edits = selection.keeps_edits();
             notes.warnings.extend(selection.warnings());
             policy_cells::restore_types(&mut cells, &current, event);
@@ -227,7 +241,7 @@ fn import_policy(
         None if row.amendment.is_some() => return Err(invalid("policy_id", NO_ORIGINAL)),
         None if source.context.update_only => return Err(invalid("policy_id", NOT_FROM_EXPORT)),
         None => {
-            cells.retain(|_, cell| !policy_cells::is_unset("", cell));
+            cells.retain(|_, cell| !policy::cells::is_unset("", cell));
             PolicyKind::Start
         }
     };
@@ -256,9 +270,9 @@ fn missing(
     cancel: bool,
     warnings: &mut Vec<String>,
 ) -> Result<SourceOutcome, CommandError> {
-    let row = to.tx.calendars().imports().row(source.tag, key);
-    let event = row.as_ref().and_then(|row| to.view(&row.uid));
-    let Some((row, mut event)) =
+    let row = source.missing_row(to.tx, key);
+    let event = row.as_ref().and_then(|(_, row)| to.view(&row.uid));
+    let Some(((key, row), mut event)) =
         row.zip(event.filter(|event| Status::of(event) != Status::Canceled))
     else {
         return Ok(SourceOutcome::Unchanged);
@@ -304,7 +318,7 @@ fn missing(
         }
     }
     if to.predictions.is_none() {
-        to.tx.imports_mut().set_row(source.tag, key, &SourceRow { is_canceled: true, ..row });
+        to.tx.imports_mut().set_row(source.tag, &key, &SourceRow { is_canceled: true, ..row });
     }
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
     Ok(SourceOutcome::Missing { label, is_canceled: !is_pending, is_pending })

@@ -6,11 +6,9 @@ use serde_json::{Value, json};
 use crate::base::error::{CommandError, Object, invalid};
 use crate::events::event;
 use crate::events::policy_terms::Policy;
-use crate::policy::fields::{AMENDMENTS, END, FROM, ID, OFFICES, START, TITLE};
+use crate::policy::cells::{REMOVED, mark_removals};
+use crate::policy::fields::{AMENDMENTS, END, FROM, ID, START, TITLE};
 use crate::policy::{self, amendments, dating};
-
-/// Stands for an amendment's null, which removes a field, whereas an empty cell leaves the field alone.
-pub(super) const REMOVED: &str = "(removed)";
 
 #[derive(Clone, Copy)]
 pub(super) enum Period {
@@ -104,12 +102,4 @@ pub(super) fn labeled(event: &Object) -> Object {
         labeled.extend(fields.map(|(name, value)| (format!("{name} from {day}"), value)));
     }
     labeled
-}
-
-fn mark_removals(fields: &mut Object) {
-    for (name, value) in fields {
-        if value.is_null() || name == OFFICES.name && *value == json!([]) {
-            *value = json!(REMOVED);
-        }
-    }
 }

@@ -1,7 +1,7 @@
 //! Selects the cells of a policy's row that its author changed, by comparing the file, the policy and the last import.
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
@@ -10,9 +10,8 @@ use crate::base::error::Object;
 use crate::base::person::Tag;
 use crate::events::event;
 use crate::model::ImportContext;
-use crate::policy;
 use crate::policy::amendments;
-use crate::policy::fields::{OFFICES, SUSPENDED};
+use crate::policy::cells::{REMOVED, exported_tag, is_unset, tag};
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -48,7 +47,7 @@ impl Selection {
             if theirs == ours {
                 return false;
             }
-            // An export, or a file that another source imported, has no baseline here.
+            // A status export, or a file that another source imported, has no baseline here.
             let is_stale = || {
                 base == Some(&theirs)
                     || !is_unset(name, cell)
@@ -102,7 +101,7 @@ pub(super) fn restore_types(cells: &mut Object, current: &Object, event: &Object
         let mut values =
             [current].into_iter().chain(&*periods).filter_map(|fields| fields.get(name));
         if let Some((typed, known)) =
-            typed.zip(values.find(|value| !value.is_null() && *value != period::REMOVED))
+            typed.zip(values.find(|value| !value.is_null() && *value != REMOVED))
             && !known.is_string()
             && std::mem::discriminant(&typed) == std::mem::discriminant(known)
         {
@@ -139,6 +138,22 @@ pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<Stri
     ))
 }
 
+/// Starts from the values that the workbook was exported with, unless the source has imported that export before.
+pub(super) fn adopt_export(
+    context: &ImportContext,
+    cells: &Object,
+    baseline: &mut BTreeMap<Tag, Tag>,
+) {
+    let Some(digests) = &context.exported else { return };
+    let (marker, export) = (Tag::of("fasti:export"), Tag::of(digests));
+    if baseline.get(&marker) != Some(&export) {
+        *baseline = BTreeMap::from([(marker, export)]);
+    }
+    for name in cells.keys().chain(&context.empty) {
+        baseline.entry(Tag::of(name)).or_insert_with(|| exported_tag(digests, name));
+    }
+}
+
 /// The fields of the empty cells, and of the links that the row has lost.
 pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> Vec<String> {
     let had_link =
@@ -149,29 +164,6 @@ pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> V
 pub(super) fn baseline(cells: &Object, empty: &[String]) -> BTreeMap<Tag, Tag> {
     let empty = empty.iter().map(|name| (name, &Value::Null));
     empty.chain(cells).map(|(name, cell)| (Tag::of(name), tag(name, cell))).collect()
-}
-
-pub(super) fn is_unset(name: &str, value: &Value) -> bool {
-    value.is_null()
-        || value == ""
-        || *value == json!([])
-        || name == "end_date" && value == policy::NO_END
-}
-
-/// Equal for values that look the same in a cell.
-fn tag(name: &str, value: &Value) -> Tag {
-    match value {
-        _ if is_unset(name, value) => Tag::of(""),
-        Value::String(text) => Tag::of(&text.trim().replace("\r\n", "\n").replace('\r', "\n")),
-        // A cell has names, and the policy has each name with its key.
-        Value::Array(offices) if [OFFICES.name, SUSPENDED.name].contains(&name) => {
-            let names = offices
-                .iter()
-                .map(|office| office.get("name").unwrap_or(office).to_string().to_lowercase());
-            Tag::of(&String::from_iter(BTreeSet::from_iter(names)))
-        }
-        other => Tag::of(&other.to_string()),
-    }
 }
 
 /// The first version's fields and those of the latest ones.

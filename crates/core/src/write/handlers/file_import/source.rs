@@ -7,6 +7,7 @@ use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::person::{Person, PersonRole, Tag, User};
 use crate::model::ImportContext;
+use crate::policy;
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{history, meetings};
 use crate::write::transaction::Transaction;
@@ -55,6 +56,25 @@ impl<'a> Source<'a> {
         tx.calendars().imports().row(self.tag, &fingerprint(&[key]))
     }
 
+    /// A missing row and its stored key. A row that only an export lists is named by its policy's ID and its day.
+    pub(super) fn missing_row(
+        &self,
+        tx: &Transaction<'_>,
+        key: &str,
+    ) -> Option<(String, SourceRow)> {
+        let exported = serde_json::from_str::<(String, Option<String>)>(key).ok();
+        let Some((id, amendment)) = exported.filter(|_| self.context.source.has_policies) else {
+            return Some((key.to_owned(), tx.calendars().imports().row(self.tag, key)?));
+        };
+        let uid = policy::uid(&id);
+        meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid).ok()?;
+        let (key, traits) = match &amendment {
+            Some(day) => (format!("{id}\n{day}"), fingerprint(&[&id])),
+            None => (id, String::new()),
+        };
+        Some((fingerprint(&[&key]), SourceRow { uid, amendment, traits, ..SourceRow::default() }))
+    }
+
     pub(super) fn record(&self, to: &mut Destination<'_, '_>, key: &str, row: SourceRow) {
         if to.predictions.is_none() {
             let row = SourceRow {
@@ -73,15 +93,10 @@ impl<'a> Source<'a> {
 
     /// Names the office or user that an event belongs to, unless that is this source's.
     pub(super) fn other_owner(&self, tx: &Transaction<'_>, uid: &str) -> Option<String> {
-        let (log, calendars) = (tx.log(), tx.calendars());
-        let first = history::edits(log, calendars, uid).first().copied();
-        let creator = first.map(|at| (at, log.graph().author(at)));
-        if let Some((_, office)) =
-            creator.filter(|(at, key)| *key != log.office() && log.origin_of(*at) != log.origin())
-        {
-            return Some(log.name_of(&office));
+        if let Some(office) = other_office(tx, uid) {
+            return Some(office);
         }
-        let people = calendars.people().of(uid);
+        let people = tx.calendars().people().of(uid);
         let is_own = people.author.is_none() && people.owner.is_none()
             || self.user.as_ref().is_some_and(|user| people.belongs_to(user));
         (!is_own).then(|| "another user".into())
@@ -97,4 +112,12 @@ impl<'a> Source<'a> {
             ),
         })
     }
+}
+
+/// Names the office that created an event, unless it is this one.
+pub(super) fn other_office(tx: &Transaction<'_>, uid: &str) -> Option<String> {
+    let log = tx.log();
+    let first = history::edits(log, tx.calendars(), uid).first().copied()?;
+    let office = log.graph().author(first);
+    (office != log.office() && log.origin_of(first) != log.origin()).then(|| log.name_of(&office))
 }
