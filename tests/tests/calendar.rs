@@ -135,7 +135,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     cluster.wait_until_equal().unwrap();
     let shown = says(&core, &["policy", "show", "YSP"]);
     assert!(shown.contains("approved, changed since"), "{shown}");
-    assert!(shown.contains("title: approved Youth sports, now Sports"), "{shown}");
+    assert!(shown.contains("Title: approved Youth sports, now Sports"), "{shown}");
     assert!(shown.contains("pending    edited by Denver at "), "{shown}");
     let update = ["policy", "publish", "policy_update", "--policy", "YSP", "--offices", "Core"];
     let meeting = ["--meeting", "FREQ=WEEKLY", "--meeting-time", "9:00", "--meeting-zone", "UTC"];
