@@ -16,7 +16,7 @@ use crate::publish_subscribe::{code_blocks, isolated};
 /// Runs a command whose arguments contain no spaces.
 #[track_caller]
 fn run(node: &Node, command: &str) -> String {
-    says(node.dir(), &command.split(' ').collect::<Vec<_>>())
+    node.call(&command.split(' ').collect::<Vec<_>>()).unwrap()
 }
 
 #[track_caller]

@@ -113,9 +113,9 @@ fn invalid_requests_get_described_errors() {
     let policy = r#"{"type":"policy_start","payload":{"policy_id":"A","start_date":"2024-04-01"}}"#;
     json(&node, "POST /v1/publish", policy);
     json(&node, "PUT /v1/events/A", r#"{"start":"2024-04-01T09:00:00"}"#);
-    for ambiguous in ["GET /v1/policies/A", "GET /v1/status?policy=A"] {
-        json(&node, ambiguous, "").assert_problem(403, "not-allowed", "a policy and an event");
-    }
+    // An event never shadows a policy.
+    assert_eq!(json(&node, "GET /v1/policies/A", "").json()["uid"], "policy-A");
+    assert_eq!(json(&node, "GET /v1/status?policy=A", "").json()["policy"]["uid"], "policy-A");
 }
 
 fn imports(tour: &mut Tour) {

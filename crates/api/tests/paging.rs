@@ -321,7 +321,7 @@ fn long_lists_are_complete_and_barely_occupy_the_core() {
     // The first commands after a write finish its work.
     get(&node, "/v1/status");
     node.take_most_rows_read();
-    get(&node, "/v1/policies/P001");
+    node.ask(fasti_core::command::Policy { policy: "P001".into() }).unwrap();
     let of_one = node.take_most_rows_read();
 
     for (path, field, count) in [

@@ -149,17 +149,17 @@ fn reports_show_late_retracted_and_missed_sign_offs() {
         ["signed_off", "late", "open", "overdue", "missed"]
             .map(|list| page["policies"][0][list].as_array().unwrap().len())
     };
-    assert_eq!(counts(), [0, 1, 2, 1, 0]);
+    assert_eq!(counts(), [0, 1, 3, 2, 0]);
     let unknown =
         common::json(&node, "POST /v1/policies/A/sign-off", r#"{"requests": ["2091-01-01"]}"#);
     unknown.assert_problem(422, "invalid", "2090-01-01");
     send(&node, "POST /v1/policies/A/sign-off", &json!({ "requests": ["2090-01-01"] }));
     publish(&node, "A", json!({ "title": "Meals" }));
-    assert_eq!(counts(), [1, 1, 1, 1, 0]);
+    assert_eq!(counts(), [1, 1, 2, 2, 0]);
     send(&node, "POST /v1/policies/A/sign-off/retract", &json!({ "note": "Too early" }));
-    assert_eq!(counts(), [0, 1, 2, 1, 0]);
+    assert_eq!(counts(), [0, 1, 3, 2, 0]);
     publish(&node, "A", json!({ "end_date": "2020-12-31" }));
-    assert_eq!(counts(), [1, 1, 0, 0, 1]);
+    assert_eq!(counts(), [1, 1, 0, 0, 2]);
     let wording = format!("signed version {}", signed["version"].as_str().unwrap());
     assert_reported(&node, &["LATE", "MISSED", "RETRACTED", "Too early", &wording]);
     assert_eq!(get(&node, "/v1/report").json()["policies"][0]["compliance"]["standing"], "ended");

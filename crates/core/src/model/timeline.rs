@@ -59,7 +59,7 @@ pub struct PolicySettingsView {
 
 /// The terms of a policy for one office on one day.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "Terms")]
+#[schemars(rename = "PolicyTerms")]
 #[non_exhaustive]
 pub struct TermsView {
     /// The publisher's policy ID, or the event's UID.

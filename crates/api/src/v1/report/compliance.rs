@@ -55,7 +55,7 @@ pub(super) fn duties(office: &OfficeDuties) -> Vec<String> {
             _ => state.to_string(),
         };
         let signed = signed.as_ref().map(|day| format!(" ({day})")).unwrap_or_default();
-        format!("request {request}, due {due}: {state}{signed}")
+        format!("request {request} due {due}: {state}{signed}")
     };
     office.duties.iter().map(describe).collect()
 }
