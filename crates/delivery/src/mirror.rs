@@ -238,7 +238,11 @@ impl Mirror {
         let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
-            Some(_) => before.sent == Some(hashed(&text)) || is_same(&before.text, &text),
+            Some(_) => {
+                before.sent == Some(hashed(&text))
+                    || is_same(&before.text, &text)
+                    || self.echoes_first_import(&before, &text)
+            }
             None => is_cancelled,
         };
         if nothing_to_do {
@@ -251,6 +255,14 @@ impl Mirror {
             return Ok(confirmed(Some(before)));
         }
         self.write(delivery, &text, Some(before)).await
+    }
+
+    /// Whether a text only repeats a newly imported event. Checking that remotely would cost a request per event.
+    fn echoes_first_import(&self, receipt: &Receipt, text: &str) -> bool {
+        let there = Resource::new(String::new(), receipt.text.clone());
+        receipt.sent.is_none()
+            && receipt.trail == Trail::default()
+            && self.remote.differs(text, Some(&there)).is_ok_and(|differs| !differs)
     }
 
     async fn write(

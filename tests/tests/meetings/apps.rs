@@ -133,6 +133,7 @@ fn a_policys_meeting_is_busy_time_and_a_pending_change_is_fetched_again() {
         .api()
         .send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
         .unwrap();
+    network.denver().call(&["policy", "four-eyes", "off"]).unwrap();
     network.denver().call(&["policy", "approve", "P"]).unwrap();
     let outbox = network.ann.0.at(&format!("/dav/principals/{ANN}/outbox/"));
     let answer = outbox.request("POST", "", &[], &case("free-busy")).unwrap();
