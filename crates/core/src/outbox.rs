@@ -231,9 +231,9 @@ impl Outbox {
         let uids: BTreeSet<String> = uids.cloned().collect();
         self.acknowledged(now);
         let finality = Finality::of_new(log, calendars, &uids);
-        // An effective version can change without an entry of its own, which leaves the event as final as it was.
+        // An event can change or be sent again without an entry of its own, which leaves it as final as it was.
         let is_indirect = |uid: &&String| {
-            (parts::is_part(uid) || calendars.needs_receipts(uid))
+            (parts::is_part(uid) || calendars.needs_receipts(uid) || !finality.is_booked(uid))
                 && finality::last(log, calendars, uid).is_some_and(|at| at < first_new)
         };
         let indirect: BTreeSet<String> = uids.iter().filter(is_indirect).cloned().collect();
