@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::base::ids::OfficeId;
+use crate::base::person::SYSTEM_PREFIX;
 use crate::booking::ResourceBookings;
+use crate::events::origin::is_invited_elsewhere;
 use crate::events::place::says_when;
 use crate::events::privacy::is_shared;
 use crate::events::status::Status;
@@ -87,11 +89,20 @@ fn last_moves(
     let books = register.books(uid).map(|book| register.book(book));
     let books: Vec<Index> =
         books.filter(|book| book.author == *office).map(|book| book.at).collect();
-    let booked = tips(graph, books.into_iter().rev());
+    let booked = tips(graph, books.iter().copied().rev());
     let entries = history::entries(calendars, uid).into_iter().rev();
     let mut moves =
         tips(graph, entries.filter(|at| !graph.is_ancestor(*at, &booked) && is_move(graph, *at)));
     moves.retain(|at| log.origin_of(*at) != *office);
+    // A room that another system invited moves with that system's meeting, whichever office imports the move.
+    let is_by_system =
+        |at: &Index| log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
+    if moves.iter().any(is_by_system)
+        && books.iter().any(is_by_system)
+        && calendars.event(log, uid).is_some_and(|copy| is_invited_elsewhere(copy.event.object()))
+    {
+        moves.retain(|at| !is_by_system(at));
+    }
     moves.sort_by_key(|at| graph.node(*at).hash);
     moves
 }
