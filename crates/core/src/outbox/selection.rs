@@ -121,7 +121,11 @@ impl<'a> Selector<'a> {
         let interest = Interest::from(subscription);
         let facts = self.current.facts(interest, self.decided);
         let newest = self.current.kind_for(interest);
-        if self.current.is_absent(interest) {
+        // A system that switched to approved versions may still have others.
+        let is_unapproved = filter.approved
+            && (self.current.is_policy() || parts::is_part(uid))
+            && !self.current.facts(interest, true).approved;
+        if is_unapproved || self.current.is_absent(interest) {
             let confirmed: Confirmed =
                 pages.read_as(Table::Confirmed, &key(subscription.id, uid))?;
             return (confirmed.state != DeliveryState::Cancelled).then_some(newest);

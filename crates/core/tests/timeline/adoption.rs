@@ -1,6 +1,9 @@
 //! Drafts, proposals and required approval.
 
-use fasti_core::command::{Propose, Reject, RetractProposal};
+use fasti_core::command::{
+    Command, EditSubscription, Person, PersonRole, Propose, Reject, RetractProposal,
+};
+use fasti_core::outbox::SubscriptionEdit;
 
 use super::*;
 
@@ -118,4 +121,30 @@ fn an_event_does_not_shadow_a_policy() {
     );
     network.sign_off();
     network.assert_in_force(50);
+}
+
+#[test]
+fn rejecting_a_change_does_not_make_the_approver_an_author() {
+    let mut network = Network::new(json!({"limit": 50}));
+    let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
+    let approve =
+        Approve { policy: "A".into(), supersedes: Vec::new(), condition: Condition::Always };
+    for command in [Command::from(reject), approve.into()] {
+        network.update_at_branch(json!({"limit": 75, "fasti:review": "proposal"})).unwrap();
+        let person = Person { name: "ann".into(), role: PersonRole::Approver };
+        network.world.ask(network.core, Command::By { person, command: command.into() }).unwrap();
+        network.world.settle_for(2);
+    }
+    assert_eq!(network.terms("").1["limit"], 75);
+}
+
+#[test]
+fn a_system_that_switches_to_approved_versions_drops_a_rejected_proposal() {
+    let mut network = Network::new(json!({"fasti:review": "proposal"}));
+    assert_eq!(network.calls("fasti:status"), json!([["policy_start", "proposed"]]));
+    let filter = Some(Filter { approved: true, ..Filter::default() });
+    let edit = SubscriptionEdit { filter, ..SubscriptionEdit::default() };
+    network.world.ask(network.branch, EditSubscription { system: "crm".into(), edit }).unwrap();
+    network.reject();
+    assert_eq!(network.calls("policy_id"), json!([["policy_cancel", "A"]]));
 }

@@ -110,3 +110,12 @@ pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
     let dated = section.compliance.into_iter().flat_map(dated_facts);
     labeled.into_iter().flat_map(phrases).chain(dated).collect()
 }
+
+/// Qualifies a successor that was withdrawn or suspended before it replaced anything.
+pub(super) fn successor_caveat(compliance: Option<&Compliance>) -> &'static str {
+    let applies = compliance.is_none_or(|compliance| {
+        let own = compliance.offices.iter().flat_map(|office| &office.timeline);
+        own.chain(&compliance.timeline).any(|period| period.superseded_by.is_some())
+    });
+    if applies { "" } else { ", but on no day at any office" }
+}

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use fasti_core::command::{Compliance, DatedReport, EvidenceView, VersionReport};
 
-use super::compliance::{duties, facts, notable_offices, own_timeline, sign_offs};
+use super::compliance::{
+    duties, facts, notable_offices, own_timeline, sign_offs, successor_caveat,
+};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
@@ -90,7 +92,8 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         }
     }
     if let Some(by) = &view.superseded_by {
-        let _ = writeln!(out, "<p>Superseded by {}</p>", escaped(by));
+        let _ =
+            writeln!(out, "<p>Superseded by {}{}</p>", escaped(by), successor_caveat(compliance));
     }
     for by in proposals(policy) {
         let _ = writeln!(out, "<p>Proposed by {} at {}</p>", escaped(&signer(by)), dated(by));

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use fasti_core::command::{Compliance, DatedReport, PolicyReport, ReportView};
 
-use super::compliance::{duties, facts, notable_offices, own_timeline, sign_offs};
+use super::compliance::{
+    duties, facts, notable_offices, own_timeline, sign_offs, successor_caveat,
+};
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
@@ -60,7 +62,7 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
             }
         }
         if let Some(by) = &view.superseded_by {
-            wrap(&mut out, "  replaced  ", &format!("by {by}"));
+            wrap(&mut out, "  replaced  ", &format!("by {by}{}", successor_caveat(compliance)));
         }
         for by in proposals(policy) {
             wrap(&mut out, "  proposed  ", &format!("by {} at {}", signer(by), dated(by)));

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::adoption::{Basis, Scope};
 use super::conflicts::Conflict;
 use super::{bookings, history, holds, policies};
 use crate::base::actor::Actor;
@@ -75,8 +76,24 @@ pub(crate) fn check_four_eyes(
         *review = policies::original_approval(log, calendars, uid, policy, *review);
     }
     let keys = log.roster().keys(&log.origin());
+    // Rejecting a change to a published policy writes an edit, but no new content.
+    let adoption = Scope::now(log, calendars).adoption(uid);
+    let restores = |edit: Index| {
+        let mut rejections =
+            policy.said.iter().filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
+        adoption.basis == Basis::Published
+            && adoption
+                .awaiting
+                .iter()
+                .any(|pending| *pending != edit && graph.is_ancestor(*pending, &[edit]))
+            && rejections.any(|(at, _)| {
+                graph.node(*at).parents.contains(&edit)
+                    && graph.node(*at).time == graph.node(edit).time
+            })
+    };
     let is_by_user = |at: &Index| {
         !graph.is_ancestor(*at, &reviews)
+            && !restores(*at)
             && keys.contains(&graph.author(*at))
             && is_author(&log.person_of(*at).unwrap_or_default(), user)
     };

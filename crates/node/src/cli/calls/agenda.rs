@@ -156,7 +156,8 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
         notes.push((if event["progress"] == "completed" { "done" } else { "to do" }, PLAIN));
     }
     match (marks.changed.contains(uid), marks.approved.contains(uid)) {
-        (true, _) => notes.push(("approved, change pending", YELLOW)),
+        (true, false) => notes.push(("change pending", YELLOW)),
+        (true, true) => notes.push(("approved, change pending", YELLOW)),
         (false, true) => notes.push(("approved", GREEN)),
         (false, false) => {}
     }

@@ -195,7 +195,14 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     facts.extend(since_proposal(&policy).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
     if let Some(by) = &policy.superseded_by {
-        facts.push(("superseded by", cell(by)));
+        let applies = terms
+            .as_ref()
+            .is_none_or(|terms| terms.timeline.iter().any(|period| period.superseded_by.is_some()));
+        facts.push(if applies {
+            ("superseded by", cell(by))
+        } else {
+            ("successor", cell(format!("{by}, which replaces it on no day at this office")))
+        });
     }
     facts.push(("policy", cell(&policy.policy)));
     facts.push(("etag", cell(&policy.etag)));
