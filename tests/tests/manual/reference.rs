@@ -10,7 +10,7 @@ const REGENERATE: &str = "FASTI_UPDATE_DOCS=1 .ci/test --test manual reference";
 
 /// The sections of the API reference, each with its resources: a path's first segment after any `/v1`.
 const AREAS: [(&str, &str); 9] = [
-    ("Policies and reports", "publish policies four-eyes report"),
+    ("Policies and reports", "publish policies policy-settings four-eyes report"),
     ("Events and calendars", "events search undo calendars conflicts stream changes import export"),
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
