@@ -100,6 +100,10 @@ impl Audit<'_> {
                 .unwrap_or_default()
                 .to_owned(),
             standing: timeline.standing_among(&members, day),
+            content: match detail {
+                ReportDetail::Full => amendments::on(adopted.content(), day),
+                ReportDetail::Overview => original_terms(adopted.content()),
+            },
             fields: detailed
                 .as_ref()
                 .map(|_| terms::fields(&terms::payload(adopted, day)))
