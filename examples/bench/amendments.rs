@@ -35,7 +35,9 @@ pub(crate) fn measure(fasti: &Fasti, policies: usize) -> anyhow::Result<Value> {
 fn populate(fasti: &Fasti, policies: usize, amendments: i32) -> anyhow::Result<Cluster> {
     let cluster = Cluster::found(fasti, "Core")?;
     let api = cluster.nodes[0].api();
-    let start = jiff::Zoned::now().date() - (AMENDMENTS / 2).years() - 1.month();
+    let start = jiff::tz::TimeZone::UTC.to_datetime(jiff::Timestamp::now()).date()
+        - (AMENDMENTS / 2).years()
+        - 1.month();
     for number in 0..=amendments {
         let day = (start + number.years()).to_string();
         let (kind, fields) = match number {
