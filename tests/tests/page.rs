@@ -281,7 +281,7 @@ fn a_link_into_the_page_is_printed() {
 }
 
 #[test]
-fn the_policies_of_a_range_are_those_that_its_calendar_shows() {
+fn the_policies_of_a_range_include_earlier_ones_without_an_end() {
     let fasti = fasti();
     let cluster = Cluster::found(&fasti, "Core").unwrap();
     let api = cluster.nodes[0].api();
@@ -297,7 +297,7 @@ fn the_policies_of_a_range_are_those_that_its_calendar_shows() {
         policies.map(|it| it["policy"].as_str().unwrap().to_owned()).collect()
     };
     assert_eq!(in_range("from=2030-04-01&to=2030-04-30&zone=America/Denver"), ["APRIL"]);
-    assert_eq!(in_range("from=2030-05-01T00:00:00&to=2030-06-01T00:00:00"), ["MAY"]);
+    assert_eq!(in_range("from=2030-05-01T00:00:00&to=2030-06-01T00:00:00"), ["APRIL", "MAY"]);
     assert_eq!(in_range("from=2030-01-01&to=2030-12-31").len(), 2);
     for wrong in ["from=2030-04-01", "zone=UTC", "from=x&to=y"] {
         let answer = api.ask("GET", &format!("/v1/policies?{wrong}"), &[], "").unwrap();

@@ -192,7 +192,7 @@ fn what_icalendar_has_no_words_for_comes_back() {
         "duration": "P1D", "title": "A; b, c\nd\\e", "fasti:policy": {"id": "A", "type": "policy_start"},
         "locations": {"x": {"@type": "Location", "name": "Hall", "description": "up, then left"},
             "y": {"@type": "Location", "name": "Annex"}},
-        "keywords": {"a,b": true, "c": true},
+        "keywords": {"a,b": true, "c": true}, "freeBusyStatus": "free",
         "localizations": {"de": {"title": "Ä"}},
         "links": {"1": {"@type": "Link", "href": "https://example.com/a", "rel": "enclosure"}},
         "alerts": {"al-1": {"@type": "Alert", "trigger": {"@type": "OffsetTrigger", "offset": "-PT15M"}}},

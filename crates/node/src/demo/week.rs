@@ -51,7 +51,7 @@ const POLICIES: [Policy; 5] = [
         title: "Snow Closure",
         text: "Outdoor courts close when two inches have fallen.",
         days: (-40, 60),
-        sign_off_due: -30,
+        sign_off_due: 14,
         deadline: ("Signs posted", -35),
         missing_sign_offs: Some(0),
     },

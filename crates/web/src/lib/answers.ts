@@ -144,7 +144,7 @@ export interface components {
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
             /** @description Null for an event without a first day. */
-            terms: components["schemas"]["Terms"] | null;
+            terms: components["schemas"]["PolicyTerms"] | null;
             /** @description The version that applies while a change is pending, unless `approved` has it. */
             adopted?: components["schemas"]["Approval"];
             /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
@@ -453,7 +453,7 @@ export interface components {
             standing: components["schemas"]["Standing"];
             /** @description The terms on that day. Empty in an overview. */
             fields: components["schemas"]["PolicyField"][];
-            /** @description The timeline of that office. Empty in an overview. */
+            /** @description The periods, each with the most binding standing among the offices. Empty in an overview. */
             timeline: components["schemas"]["Period"][];
             /** @description The members that it applies to on any day, or that have signed it off, sorted by name. */
             offices: components["schemas"]["OfficeDuties"][];
@@ -1379,8 +1379,10 @@ export interface components {
                         [key: string]: string;
                     };
                 };
+                /** @description What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it. */
+                skipped_elsewhere?: string[];
             } | null;
-            /** @description The keys of the source's rows that the file no longer has. */
+            /** @description The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`. */
             missing?: string[];
         };
         /** @description One event or policy from a file. */
@@ -1414,6 +1416,8 @@ export interface components {
             unlinked?: string[];
             /** @description Whether the row comes from a status export, and so cannot create a policy. */
             update_only?: boolean;
+            /** @description For a row of an exported workbook: the export's ID, and hashes of the values that it had. */
+            exported?: string | null;
         };
         /** @description A message about a place in a file. */
         ImportMessage: {
@@ -1526,6 +1530,8 @@ export interface components {
                         [key: string]: string;
                     };
                 };
+                /** @description What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it. */
+                skipped_elsewhere?: string[];
             };
             /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID. */
             rows: string[][];
@@ -1815,6 +1821,8 @@ export interface components {
             auditor: boolean;
             /** @description Its standing on the report's day. */
             standing: components["schemas"]["Standing"];
+            /** @description Its own periods, without `changes`, if they differ from the policy's. Empty in an overview. */
+            timeline: components["schemas"]["Period"][];
             /** @description One item for each sign-off request. Empty for an auditor. */
             duties: components["schemas"]["Duty"][];
             /** @description All its sign-offs, oldest first, including retracted ones. */
@@ -2121,7 +2129,7 @@ export interface components {
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
             /** @description Null for an event without a first day. */
-            terms: components["schemas"]["Terms"] | null;
+            terms: components["schemas"]["PolicyTerms"] | null;
             /** @description The version that applies while a change is pending, unless `approved` has it. */
             adopted?: components["schemas"]["Approval"];
         };
@@ -2288,6 +2296,27 @@ export interface components {
          * @enum {string}
          */
         PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected";
+        /** @description The terms of a policy for one office on one day. */
+        PolicyTerms: {
+            /** @description The publisher's policy ID, or the event's UID. */
+            policy: string;
+            /** @description The office's name. */
+            office: string;
+            /** @description The day. */
+            on: string;
+            /** @description The time zone in which days begin. */
+            time_zone: string;
+            /** @description Whether the terms bind the office on that day. */
+            standing: components["schemas"]["Standing"];
+            /** @description The policy's fields on that day, or on its first day if that is later. */
+            payload: {
+                [key: string]: unknown;
+            };
+            /** @description The same fields for display, without the ID. */
+            fields: components["schemas"]["PolicyField"][];
+            /** @description Each day on which the terms or this office's standing change, starting with the first day. */
+            timeline: components["schemas"]["Period"][];
+        };
         /** @enum {string} */
         PolicyType: "policy_start" | "policy_update" | "policy_end" | "policy_cancel";
         /**
@@ -2478,7 +2507,7 @@ export interface components {
             /** @description The resource's kind. */
             kind: components["schemas"]["ResourceKind"];
             /** @description The booking limits. Changes apply only to later bookings. */
-            terms: components["schemas"]["Terms2"];
+            terms: components["schemas"]["Terms"];
             /** @description The address that calendar apps invite, such as `room-1@fasti.invalid`. */
             address: string;
             /** @description The office that grants its bookings. */
@@ -2992,29 +3021,8 @@ export interface components {
          * @enum {string}
          */
         SystemStatus: "confirmed" | "pending" | "unknown";
-        /** @description The terms of a policy for one office on one day. */
-        Terms: {
-            /** @description The publisher's policy ID, or the event's UID. */
-            policy: string;
-            /** @description The office's name. */
-            office: string;
-            /** @description The day. */
-            on: string;
-            /** @description The time zone in which days begin. */
-            time_zone: string;
-            /** @description Whether the terms bind the office on that day. */
-            standing: components["schemas"]["Standing"];
-            /** @description The policy's fields on that day, or on its first day if that is later. */
-            payload: {
-                [key: string]: unknown;
-            };
-            /** @description The same fields for display, without the ID. */
-            fields: components["schemas"]["PolicyField"][];
-            /** @description Each day on which the terms or this office's standing change, starting with the first day. */
-            timeline: components["schemas"]["Period"][];
-        };
         /** @description The limits on a resource's bookings. */
-        Terms2: {
+        Terms: {
             /**
              * Format: int64
              * @description The maximum number of simultaneous bookings.
@@ -3359,6 +3367,7 @@ export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicySettings = components['schemas']['PolicySettings'];
 export type PolicyState = components['schemas']['PolicyState'];
+export type PolicyTerms = components['schemas']['PolicyTerms'];
 export type PolicyType = components['schemas']['PolicyType'];
 export type Privacy = components['schemas']['Privacy'];
 export type PrivacyBody = components['schemas']['PrivacyBody'];
@@ -3410,7 +3419,6 @@ export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type Terms = components['schemas']['Terms'];
-export type Terms2 = components['schemas']['Terms2'];
 export type TestResult = components['schemas']['TestResult'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type UnconfirmedList = components['schemas']['UnconfirmedList'];
