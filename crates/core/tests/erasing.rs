@@ -212,7 +212,7 @@ fn approvals_go_with_their_policy_and_none_comes_back_by_that() {
     world.ask(ids[0], approve("NEW", &["OLD"])).unwrap();
     let uids = BTreeSet::from(["policy-NEW".to_owned()]);
     let refused = world.ask(ids[0], Erase { uids, keep: false }).unwrap_err();
-    assert!(refused.to_string().contains("withdraw OLD first"), "{refused}");
+    assert!(refused.to_string().contains("revoke OLD first"), "{refused}");
 
     world.settle();
     erase(&mut world, ids[0], "policy-OLD", true);

@@ -202,7 +202,12 @@ impl<'a> Scope<'a> {
         let is_retracted = |proposal: Index| {
             let mut retractions = matching(policy, |what| matches!(what, What::TakenBack));
             retractions.any(|at| {
-                policy.said[&at].by == policy.said[&proposal].by && self.precedes(proposal, at)
+                policy.said[&at].by == policy.said[&proposal].by
+                    && self.precedes(proposal, at)
+                    && !matching(policy, |what| {
+                        matches!(what, What::Rejected { .. } | What::Withdrawn)
+                    })
+                    .any(|refusal| self.precedes(proposal, refusal) && !self.precedes(at, refusal))
             })
         };
         let is_first = |proposal: Index| {
