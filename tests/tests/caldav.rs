@@ -499,7 +499,7 @@ fn an_attendees_calendar_only_responds() {
     world.wait_there("the organizer's time", "m.ics", |text| text.contains("20360310T"));
     world.wait_until_delivered();
 
-    let mut uninvited = meeting.clone();
+    let mut uninvited = meeting;
     uninvited["participants"]["bob"] = person("cy", "attendee");
     world.core().api().send("PUT", "/v1/events/u", &uninvited).unwrap();
     world.wait_there("another meeting", "u.ics", |text| text.contains("SUMMARY:Budget"));

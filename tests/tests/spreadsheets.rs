@@ -351,3 +351,31 @@ fn a_register_changes_another_offices_policy_only_on_request() {
     let report = revise(&cluster, 1, "policy", list, &["--overwrite"]);
     assert_eq!([&report["changed"], &report["created"]], [1, 1]);
 }
+
+#[test]
+fn an_older_export_cancels_nothing_that_it_never_had_and_an_emptied_title_warns() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    revise(&cluster, 0, "policy", "ID,Start,Title\nT,2031-01-01,Travel", &[]);
+    let older = export(&cluster, 0);
+    let report =
+        revise(&cluster, 0, "policy", "ID,Start,Title\nT,2031-01-01,\nW,2031-01-01,Water", &[]);
+    assert!(report["warnings"].to_string().contains("title keeps its value"), "{report}");
+    import_edited(&cluster, 0, &export(&cluster, 0), str::to_owned);
+    let report = import_edited(&cluster, 0, &older, str::to_owned);
+    assert_eq!(report["canceled"], 0, "{report}");
+}
+
+#[test]
+fn a_deleted_row_of_another_offices_event_is_reported_and_not_canceled() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let list = "UID,Title,Date\nMTG-1,Council,2031-01-15";
+    for office in [0, 1] {
+        revise(&cluster, office, "event", &format!("{list}\n2,Board,2031-01-16"), &[]);
+        cluster.wait_until_equal().unwrap();
+    }
+    let report = revise(&cluster, 1, "event", list, &[]);
+    assert!(
+        report["canceled"] == 0 && report.to_string().contains("because Denver created it"),
+        "{report}"
+    );
+}

@@ -52,6 +52,8 @@ impl Summary {
         let exported = Vec::from_iter(
             self.baseline.rows().filter(|([key, ..], _)| !known.contains(key.as_str())),
         );
+        let listed = BTreeSet::from_iter(self.baseline.rows().map(|([key, ..], _)| key));
+        let mut unlisted = 0;
         let all = rows
             .iter()
             .map(|row| (row, &row[0]))
@@ -65,8 +67,13 @@ impl Summary {
                 _ if self.skipped_keys.contains(key) => moved += 1,
                 // The row's sheet may have been renamed.
                 None if self.has_unknown_skipped_rows => moved += 1,
+                // The export may be older than the source's last import.
+                _ if !listed.is_empty() && !listed.contains(key) => unlisted += 1,
                 _ => missing.push(name.clone()),
             }
+        }
+        if unlisted > 0 {
+            self.messages.push(Message::about_file(format!("{unlisted} of the rows imported earlier were not in this workbook when it was exported, and do not count as gone")));
         }
         if moved > 0 {
             self.messages.push(Message::about_file(format!("{moved} of the rows imported earlier may now be in a skipped sheet, and do not count as gone")));

@@ -37,6 +37,8 @@ pub(crate) struct SourceRow {
     pub(crate) baseline: BTreeMap<Tag, Tag>,
     /// Whether it was canceled because the file no longer had it.
     pub(crate) is_canceled: bool,
+    /// Whether it matched another office's or user's event, which the source does not own.
+    pub(crate) is_foreign: bool,
 }
 
 impl ImportIndex {

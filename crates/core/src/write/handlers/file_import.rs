@@ -18,6 +18,7 @@ use self::placement::Placement;
 use self::policy_cells::Selection;
 use self::source::{Source, other_office};
 use crate::base::error::{CommandError, Object, invalid};
+use crate::base::person::Tag;
 use crate::events::attachments;
 use crate::events::meeting::has_participants;
 use crate::events::origin::INVITE;
@@ -98,8 +99,10 @@ fn import_event(
         }
     }
     let merged = merge::merge(ours.as_ref(), &incoming, overwrite);
-    let other_owner =
-        stored.as_ref().filter(|_| row.is_none()).and_then(|_| source.other_owner(to.tx, &uid));
+    let other_owner = stored
+        .as_ref()
+        .filter(|_| row.is_none_or(|row| row.is_foreign))
+        .and_then(|_| source.other_owner(to.tx, &uid));
     if let Some((owner, stored)) = other_owner.as_ref().zip(stored.as_ref())
         && merged.event.is_some()
         && !(overwrite
@@ -129,15 +132,16 @@ fn import_event(
         true => SourceOutcome::Unchanged,
         false => write_event(to, &uid, event, stored, &mut notes.warnings)?,
     };
-    if other_owner.is_none() {
-        if let Some(owner) = source.context.owner.as_ref().filter(|_| to.predictions.is_none()) {
-            to.tx.set_import_owner(&uid, owner);
-        }
-        if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
-            && policy::published(&incoming.event).is_none()
-        {
-            source.record(to, key, SourceRow { uid, ..SourceRow::default() });
-        }
+    let is_foreign = other_owner.is_some();
+    if let Some(owner) =
+        source.context.owner.as_ref().filter(|_| !is_foreign && to.predictions.is_none())
+    {
+        to.tx.set_import_owner(&uid, owner);
+    }
+    if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
+        && policy::published(&incoming.event).is_none()
+    {
+        source.record(to, key, SourceRow { uid, is_foreign, ..SourceRow::default() });
     }
     Ok(outcome)
 }
@@ -196,7 +200,12 @@ fn import_policy(
     policy_cells::adopt_export(source.context, &cells, &mut row.baseline);
     let mut empty = policy_cells::empty(source.context, &row.baseline);
     let baseline = policy_cells::baseline(&cells, &empty);
-    empty.retain(|name| period.can_clear(name));
+    for name in empty.extract_if(.., |name| !period.can_clear(name)) {
+        let tag = Tag::of(&name);
+        if row.baseline.get(&tag).is_some_and(|before| Some(before) != baseline.get(&tag)) {
+            notes.warnings.push(format!("{name} keeps its value, because it cannot be empty"));
+        }
+    }
     let (mut cleared, mut is_new) = (Vec::new(), false);
     let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
@@ -287,7 +296,8 @@ fn missing(
         }
         label = format!("{label}, amendment from {day}");
     }
-    let other_owner = id.as_ref().and_then(|_| source.other_owner(to.tx, &row.uid));
+    let other_owner =
+        source.other_owner(to.tx, &row.uid).filter(|_| id.is_some() || row.is_foreign);
     match (id, other_owner) {
         _ if !cancel => {
             return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
