@@ -251,7 +251,7 @@ fn readers_see_a_draft_only_after_its_approval() {
                 read(user, path).text.contains("LAYOFFS")
                     || user == reader && path.contains("proposed"),
                 "{path}"
-            )
+            );
         });
         items.iter().for_each(|path| assert_eq!(read(user, path).status, 200, "{path}"));
     };
