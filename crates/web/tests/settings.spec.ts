@@ -187,6 +187,7 @@ test('an operator gives imported private events to a user', async () => {
   await expect(page.getByText('Import complete')).toBeVisible();
   for (const user of [owner, other]) {
     await user.calendar('Day', '2031-06-14');
+    await user.page.getByText('Everyone', { exact: true }).click();
     await expect(user.event(user === owner ? 'Dentist' : 'Busy')).toBeVisible();
     await user.close();
   }

@@ -97,9 +97,7 @@ fn decisions([left, right]: [&Policy; 2]) -> Vec<Policy> {
         if side.decision == Decision::Superseded
             && matches!(other.decision, Decision::Withdrawn | Decision::ProposalRejected)
         {
-            let approved =
-                side.approved.clone().map(|content| Content { canceled: true, ..content });
-            outcomes.push(Policy { approved, disputed: false, ..side.clone() });
+            outcomes.push(Policy { also_withdrawn: true, disputed: false, ..side.clone() });
         }
     }
     outcomes

@@ -19,6 +19,8 @@ pub(super) struct Policy {
     pub(super) approved: Option<Content>,
     pub(super) decision: Decision,
     pub(super) disputed: bool,
+    /// It was withdrawn and superseded concurrently.
+    pub(super) also_withdrawn: bool,
     /// The policies that were approved to replace it.
     pub(super) successors: Vec<PolicyId>,
     /// The offices with an open proposal. There are two only after a partition.
@@ -112,7 +114,7 @@ impl Policy {
     /// The approved content, unless it was withdrawn. Successors limit only its days.
     pub(super) fn adopted(&self) -> Option<&Content> {
         let is_superseded = matches!(self.decision, Decision::Superseded | Decision::Corrected);
-        self.in_force().or(self.approved.as_ref().filter(|_| is_superseded))
+        self.in_force().or(self.approved.as_ref().filter(|_| is_superseded && !self.also_withdrawn))
     }
 
     /// Only the creator's proposal takes a published policy out of force.
@@ -133,7 +135,7 @@ impl Policy {
 
     fn decide(&mut self, decision: Decision) {
         (self.decision, self.disputed, self.since_fork.decided) = (decision, false, true);
-        self.differs_in_bookkeeping = false;
+        (self.differs_in_bookkeeping, self.also_withdrawn) = (false, false);
         self.proposers.clear();
     }
 }

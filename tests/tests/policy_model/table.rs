@@ -72,7 +72,7 @@ pub(super) fn effective(model: &Model, id: PolicyId, office: usize) -> Option<Co
     let mut content = match undisputed_row(policy) {
         Row::Published | Row::UnderReview | Row::Proposed => policy.working.clone(),
         Row::ProposalRejected | Row::Withdrawn => return None,
-        _ => policy.approved.clone()?,
+        _ => policy.adopted()?.clone(),
     };
     if let Some((_, takeover)) = successor(model, policy, office) {
         let eve = takeover - 1.day();
