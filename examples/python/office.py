@@ -3,6 +3,7 @@
 Usage: python office.py DATABASE [PORT]
 
 Fasti posts changes to /sync. Staff change a policy's dates with PATCH /policies/ID.
+The table `policies` includes proposals, as calendars do. The view `schedule` does not.
 
 It listens on localhost only. Verify signatures (docs/receiving.md) and authenticate
 staff before exposing it.
@@ -24,7 +25,9 @@ from werkzeug.serving import make_server
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS policies (id PRIMARY KEY, start_date, end_date);
-CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base);
+CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base, status);
+CREATE VIEW IF NOT EXISTS schedule AS
+    SELECT policies.* FROM policies JOIN deliveries USING (id) WHERE status IS NULL;
 CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY, record);
 """
 SAVE = "REPLACE INTO policies VALUES (:policy_id, :start_date, :end_date)"
@@ -33,6 +36,7 @@ SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
 FROM policies JOIN deliveries USING (id) WHERE id = ?
 """
 RETRY_SECONDS = 1
+UNCHANGED = "Nothing changed. An edit that awaits approval must be discarded in Fasti."
 
 app = Flask(__name__)
 edited = threading.Event()
@@ -60,12 +64,12 @@ def sync() -> dict[str, str]:
         newer = "SELECT 1 FROM deliveries WHERE id = ? AND version >= ?"
         if database.execute(newer, key).fetchone():
             return {"status": "ok"}
-        base = payload["fasti:base"]
-        database.execute("REPLACE INTO deliveries VALUES (?, ?, ?)", (*key, base))
+        row = *key, payload["fasti:base"], payload.get("fasti:status")
+        database.execute("REPLACE INTO deliveries VALUES (?, ?, ?, ?)", row)
         if delivery["type"] == "policy_cancel":
             database.execute("DELETE FROM policies WHERE id = :policy_id", payload)
         else:
-            database.execute(SAVE, {"end_date": None} | payload)
+            database.execute(SAVE, payload | {"end_date": payload.get("end_date") or None})
     return {"status": "ok"}
 
 
@@ -80,6 +84,8 @@ def edit(policy_id: str) -> dict[str, Any]:
         record = before | changes
         if not are_in_order(record["start_date"], record["end_date"] or "9999-12-31"):
             abort(422, "Expected days as YYYY-MM-DD, and no end before the start.")
+        if record == before:
+            return {"before": before, "after": record, "warning": UNCHANGED}
         database.execute(SAVE, record)
         database.execute("INSERT INTO outbox (record) VALUES (?)", [json.dumps(record)])
     edited.set()

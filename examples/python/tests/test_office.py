@@ -107,9 +107,9 @@ class Office:
                 schedule[policy_id] = first.isoformat(), last.isoformat()
         return schedule
 
-    def rows(self) -> Schedule:
+    def rows(self, table: str = "policies") -> Schedule:
         with closing(sqlite3.connect(self.database)) as database:
-            rows = database.execute("SELECT id, start_date, end_date FROM policies")
+            rows = database.execute(f"SELECT id, start_date, end_date FROM {table}")
             return {policy_id: (first, last) for policy_id, first, last in rows}
 
     def calls(self, policy_id: str) -> list[dict[str, Any]]:
@@ -180,8 +180,10 @@ class OfficeTest(unittest.TestCase):
         self.publish("A", -60, 300)
         boston.propose("A")
         self.expect("A", (-60, 300), status="proposed")
+        self.assertEqual(self.offices[2].rows("schedule"), {})
         core.approve("A")
         self.expect("A", (-60, 300))
+        self.assertEqual(self.offices[2].rows("schedule"), self.offices[2].rows())
 
         # An unchanged publication makes no call.
         calls = [office.calls("A") for office in self.offices]
