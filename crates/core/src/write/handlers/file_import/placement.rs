@@ -35,7 +35,11 @@ impl Placement<'_> {
         let is_unrelated = |uid: &str| {
             Some(merge::is_unrelated(to.working_copy(uid)?.object(), self.incoming, false))
         };
-        let recorded = self.source.row(to.tx, self.text("uid")).map(|row| row.uid);
+        let recorded = self
+            .source
+            .row(to.tx, self.text("uid"))
+            .filter(|row| !row.is_foreign)
+            .map(|row| row.uid);
         // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
         let is_list =
             !self.source.context.source.name.is_empty() && self.incoming.modified.is_none();
