@@ -404,6 +404,7 @@ impl Core {
         );
         let decided = calendars.approvals_mut().take_decided();
         let is_paused = self.recovery.is_catching_up();
+        self.notes.alarms.extend(outbox.track_catch_up(log, calendars, is_paused));
         let changes = outbox::StepChanges { appended: &appended, decided: &decided, redisplayed };
         let attempts = outbox.advance(log, calendars, gossip, now, changes, is_paused);
         if !is_paused {

@@ -27,6 +27,7 @@ mod publications;
 pub(crate) mod reach;
 mod refresh_tokens;
 mod repeats;
+mod restored;
 mod rows;
 mod selection;
 mod status;

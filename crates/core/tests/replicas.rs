@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod confirmations;
+mod restores;
 mod write_backs;
 
 use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};

@@ -204,7 +204,9 @@ impl Outbox {
                     let owed = revived(&slot.owed, now);
                     self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
                     line.put(&uid, owed, now.monotonic);
-                } else if history::edits(log, calendars, &uid).is_empty() {
+                } else if history::edits(log, calendars, &uid).is_empty()
+                    && !history::was_erased(log, calendars, &uid)
+                {
                     return Err(CommandError::UnknownEvent(uid));
                 } else {
                     let uids = BTreeSet::from([uid.clone()]);
@@ -218,7 +220,8 @@ impl Outbox {
                     };
                     let current = Current::of(log, calendars, &uid, state);
                     let filter = &self.lines[&id].subscription.filter;
-                    if filter.approved && !current.facts(filter, true).approved {
+                    let facts = current.facts(filter, true);
+                    if filter.approved && !facts.approved && !facts.gone {
                         return Ok(0);
                     }
                     self.owe(id, &current, i64::MIN, now);

@@ -7,6 +7,7 @@
 //!               "progress/" subscription (8) "r" uid  -> the last revision queued (policies, and the plain format)
 //!               "progress/" subscription (8) "s"      -> the time since which its present filter has applied
 //!               "progress/" subscription (8) "t"      -> the time since which its receipts are complete (mail)
+//!               "progress/" subscription (8) "u"      -> the range of entries that the node fetched after a restore
 //! ```
 //!
 //! A cursor is a local entry index: transitions before it need no delivery.
@@ -79,6 +80,15 @@ impl Progress {
 
     pub(super) fn set_filtered_since(self, pages: &mut Pages, wall: i64) {
         pages.put_as(Table::Meta, &self.key("s", ""), &wall);
+    }
+
+    /// The end is [`Index::MAX`] until the node has caught up.
+    pub(super) fn catch_up(self, pages: &Pages) -> Option<(Index, Index)> {
+        pages.read_as(Table::Meta, &self.key("u", ""))
+    }
+
+    pub(super) fn set_catch_up(self, pages: &mut Pages, range: (Index, Index)) {
+        pages.put_as(Table::Meta, &self.key("u", ""), &range);
     }
 
     pub(super) fn delete(self, pages: &mut Pages) {

@@ -1,8 +1,10 @@
 //! Publications, as far as they concern deliveries: write-backs, the deliveries that correct their senders, and loops.
 
 use super::bases::Token;
+use super::keys::key;
 use super::loops::WINDOW;
 use super::{Current, DeliveryState, Outbox, Owed, Row, SubscriptionId};
+use crate::base::disk::Table;
 use crate::base::error::{CommandError, Object, Written};
 use crate::base::time::{MILLISECOND, Now};
 use crate::policy::write_back::Base;
@@ -79,7 +81,10 @@ impl Outbox {
         let (uid, first_new) = (request.uid(), tx.log().graph().len());
         meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
         // A refused record differs from the policy too.
-        let mut differs = tx.event(&uid).is_ok();
+        // After a restore, so may the record of an erased policy, whose cancellation the system never got.
+        let mut differs = tx.event(&uid).is_ok()
+            || history::was_erased(tx.log(), tx.calendars(), &uid)
+                && self.pages.read(Table::Confirmed, &key(token.subscription, &uid)).is_none();
         let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
             let (written, held) = write_back::write_back(tx, request, salt, bases.each_ref())?;

@@ -6,6 +6,7 @@ use super::delivery::{Current, Interest};
 use super::holding::{Ruling, Standing};
 use super::keys::key;
 use super::progress::Progress;
+use super::restored;
 use super::transitions::{self, Transition};
 use crate::base::disk::{Pages, Table};
 use crate::base::mutation::{Mutation, is};
@@ -126,9 +127,12 @@ impl<'a> Selector<'a> {
             && (self.current.is_policy() || parts::is_part(uid))
             && !self.current.facts(interest, true).approved;
         if is_unapproved || self.current.is_absent(interest) {
-            let confirmed: Confirmed =
-                pages.read_as(Table::Confirmed, &key(subscription.id, uid))?;
-            return (confirmed.state != DeliveryState::Cancelled).then_some(newest);
+            let has_it =
+                match pages.read_as::<Confirmed>(Table::Confirmed, &key(subscription.id, uid)) {
+                    Some(confirmed) => confirmed.state != DeliveryState::Cancelled,
+                    None => restored::may_hold(pages, subscription, self.current),
+                };
+            return has_it.then_some(newest);
         }
         // The UID of a deleted confidential event goes only to systems that may have the event.
         if facts.gone && self.current.calendars.people().of(uid).is_secret == Some(true) {
@@ -138,7 +142,9 @@ impl<'a> Selector<'a> {
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
-            Progress(subscription.id).revision(pages, uid)?;
+            if !restored::may_hold(pages, subscription, self.current) {
+                Progress(subscription.id).revision(pages, uid)?;
+            }
             return Some(policy::candidate_id(uid).map_or(newest, |_| PolicyKind::Cancel.as_str()));
         }
         // Plain callbacks dispatch on the type, so an update must not replace an undelivered start.

@@ -1,0 +1,92 @@
+//! The policies that a system may hold after this node was restored. The node has no record of deliveries after its backup.
+
+use std::collections::BTreeSet;
+
+use super::Outbox;
+use super::delivery::Current;
+use super::progress::Progress;
+use crate::base::disk::Pages;
+use crate::model::systems::Subscription;
+use crate::policy::fields::{OFFICES, Term};
+use crate::policy::{self, PolicyKind};
+use crate::replication::log::graph::Index;
+use crate::replication::replica::Replica;
+use crate::replication::statement::Statement;
+use crate::state::CalendarState;
+use crate::state::calendars::documents::edit_of;
+use crate::state::rules::effective;
+
+impl Outbox {
+    /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
+    pub(crate) fn track_catch_up(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        is_catching_up: bool,
+    ) -> Option<String> {
+        let mut first_fetched = Index::MAX;
+        // `changed` stays set from the start until the node has caught up.
+        for id in self.lines.keys().filter(|_| self.changed) {
+            let range = match (Progress(*id).catch_up(&self.pages), is_catching_up) {
+                (None, true) => (self.entries, Index::MAX),
+                (Some((first, Index::MAX)), false) => {
+                    first_fetched = first_fetched.min(first);
+                    (first, log.graph().len())
+                }
+                _ => continue,
+            };
+            Progress(*id).set_catch_up(&mut self.pages, range);
+        }
+        let count = count_erased_since(log, calendars, first_fetched);
+        (count > 0).then(|| format!(
+            "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
+             cancel each with `fasti system replay NAME --event UID`"
+        ))
+    }
+}
+
+/// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.
+pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
+    let Some((_, end)) = Progress(subscription.id).catch_up(pages) else { return false };
+    let (Current { log, calendars, .. }, filter) = (current, &subscription.filter);
+    let (uid, documents) = (effective::source(calendars, &current.uid), calendars.documents());
+    let takes_it = match uid == current.uid {
+        true => PolicyKind::ALL.iter().any(|kind| filter.accepts(kind.as_str())),
+        false => filter.accepts("event_update"),
+    };
+    let facts = current.facts(subscription, true);
+    if !takes_it
+        || subscription.target.is_mail()
+        || filter.room.is_some()
+        || filter.approved && !facts.approved && !facts.gone
+        || policy::candidate_id(&uid).is_none()
+        || calendars.projection().is_draft(&uid)
+    {
+        return false;
+    }
+    let entries = documents.past(&documents.about(&uid));
+    // A policy that always excluded this office was never delivered.
+    let changes_audience = |at: &Index| {
+        edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields).any(|(path, _)| {
+            Term::at(&path).is_some_and(|term| term.name == OFFICES.name)
+                && (*at != entries[0] || path != OFFICES.path())
+        })
+    };
+    entries.first().is_some_and(|first| *first < end)
+        && (facts.gone || entries.iter().any(changes_audience))
+}
+
+/// Counts the events whose entries all lie at or after `first`, and have lost their content.
+fn count_erased_since(log: &Replica, calendars: &CalendarState, first: Index) -> usize {
+    let mut subjects = BTreeSet::new();
+    for at in log.erasures().all().range(first..).filter(|at| log.is_accepted(**at)) {
+        if let Some(Statement::Erase(erase)) = log.statement(*at) {
+            subjects.extend(erase.events);
+        }
+    }
+    let is_lost = |at: Index| at >= first && log.graph().body(at).is_none();
+    subjects
+        .iter()
+        .filter(|about| calendars.documents().past(about).into_iter().all(is_lost))
+        .count()
+}

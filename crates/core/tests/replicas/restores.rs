@@ -1,0 +1,59 @@
+//! Systems whose node is restored from a backup that predates a policy.
+
+use fasti_core::command::{Command, Erase, Replay, Replayed};
+use fasti_core::outbox::{Delivery, Filter};
+use fasti_core::policy::PolicyEvent;
+use serde_json::json;
+
+use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, publish, start, update};
+
+/// Delivers policy A after a backup. The branch misses the delivery of `changes`, and is restored.
+fn restored<const N: usize>(filter: Filter, changes: [Command; N]) -> (Network, Delivery) {
+    let mut network = Network::with(WEBHOOK, EFFECTIVE, filter);
+    let backup = network.world.offices[&network.branch].disk.restored();
+    let delivery = network.run([start(), approve()]).remove(0);
+    network.run(changes);
+    network.world.settle();
+    network.world.restore(network.branch, backup);
+    network.world.settle();
+    (network, delivery)
+}
+
+#[test]
+fn a_policy_that_dropped_the_office_is_canceled_but_drafts_and_others_policies_are_not() {
+    for filter in [Filter::default(), approved()] {
+        let changes = [
+            update(json!({"fasti:offices": ["Core"]})),
+            approve(),
+            publish("policy_start", json!({"policy_id": "B", "fasti:offices": ["Core"]})),
+            publish("policy_start", json!({"policy_id": "C", "fasti:review": "draft"})),
+        ];
+        let (mut network, _) = restored(filter, changes);
+        let calls = Vec::from_iter(network.run([]).into_iter().map(|call| [call.uid, call.kind]));
+        assert_eq!(calls, [["policy-A", "policy_cancel"]]);
+        assert_eq!(network.run([update(json!({"budget": 1})), approve()]), []);
+    }
+}
+
+#[test]
+fn an_erased_policy_is_reported_and_a_replay_or_write_back_cancels_it() {
+    for writes_back in [false, true] {
+        let erase = Erase { uids: ["policy-A".into()].into(), keep: false };
+        let (mut network, delivery) = restored(Filter::default(), [erase.into()]);
+        let alarms = network.world.offices[&network.branch].alarms.concat();
+        assert!(alarms.contains("created and erased after the backup: 1."), "{alarms}");
+        let record =
+            json!({"type": "policy_update", "payload": delivery.payload, "base": delivery.base});
+        let write_back = PolicyEvent::from_json(record).unwrap();
+        if writes_back {
+            network.world.ask(network.branch, write_back.clone()).unwrap_err();
+        } else {
+            let replay = Replay { system: "crm".into(), what: Replayed::Event("policy-A".into()) };
+            network.world.ask(network.branch, replay).unwrap();
+        }
+        let calls = network.calls([]);
+        assert_eq!([&calls[0][0], &calls[0][1]["policy_id"]], ["policy_cancel", "A"]);
+        network.world.ask(network.branch, write_back).unwrap_err();
+        assert_eq!(network.run([]), []);
+    }
+}
