@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::fingerprint::Salt;
 use self::fingerprint::{Digest, Fingerprint};
-use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Term};
+use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Scope, Term};
 use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, parse_day, published};
 use crate::base::error::{CommandError, Object, invalid};
 use crate::events::policy_terms::Policy;
@@ -133,6 +133,27 @@ impl Base {
             is_repeat: self != delivered,
             after,
         }))
+    }
+
+    /// A warning for the fields of a dated write-back that were not written, although the policy has other values on that day.
+    /// A stale record looks the same as one that means to return to its base.
+    pub(crate) fn unamended(
+        &self,
+        salt: Salt,
+        delivered: &Self,
+        request: &PolicyEvent,
+        working_copy: &Object,
+    ) -> Option<String> {
+        let record = delivered.record(salt, request).ok()?;
+        let from = parse_day(record.get(FROM.name)?.as_str()?)?;
+        let mut terms = Fingerprint::of(salt, &published(&amendments::on(working_copy, from))?);
+        terms.apply(salt, &self.fields.changes(salt, &record));
+        let mut ignored = terms.changes(salt, &record);
+        ignored.retain(|name, _| Term::named(name).is_none_or(|term| term.scope == Scope::Dated));
+        let names = Vec::from_iter(ignored.keys().map(|name| format!("{name:?}"))).join(", ");
+        (!ignored.is_empty()).then(|| format!(
+            "not amended from {from}, because the system's record already had these values: {names}. To set them from that day, publish them without a base"
+        ))
     }
 
     /// The policy's fields in a request. A CloudEvent's data has most of them twice, and the system may have edited either.

@@ -236,3 +236,26 @@ fn an_unknown_or_erased_base_changes_nothing() {
     network.write_back(&fresh, json!({"budget": 1}));
     assert_eq!(network.stored()["budget"], 1);
 }
+
+#[test]
+fn a_dated_write_back_names_the_values_that_it_did_not_amend() {
+    let (mut network, base) = delivered(json!({"limit": 50, "cap": 1}));
+    let raise = |day: &str| json!({"limit": 60, "fasti:from": day});
+    for _ in 0..2 {
+        assert_eq!(network.write_back(&base, raise("2090-02-01")).warnings, [""; 0]);
+    }
+    let warning = network.write_back(&base, raise("2090-01-01")).warnings.concat();
+    assert!(
+        warning.contains("not amended from 2090-01-01") && warning.contains("limit"),
+        "{warning}"
+    );
+
+    let base = network.run([]).into_iter().find(|call| call.uid == "policy-A").unwrap();
+    let warning =
+        network.write_back(&base, json!({"cap": 2, "fasti:from": "2090-06-01"})).warnings.concat();
+    assert!(warning.contains("limit") && !warning.contains("cap"), "{warning}");
+    assert_eq!(
+        network.stored()["amendments"],
+        json!({"2090-02-01": {"limit": 60}, "2090-06-01": {"cap": 2}})
+    );
+}
