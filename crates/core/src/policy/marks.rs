@@ -8,6 +8,8 @@ use std::collections::BTreeSet;
 use jiff::civil::Date;
 
 use super::amendments::{ORIGINAL, locate, path_in};
+use super::fields::DEADLINES;
+use super::text;
 use crate::events::event::{self, AMENDMENTS, FieldEdits, Flat, Leaf};
 
 /// An edit that writes this field awaits approval.
@@ -26,6 +28,13 @@ pub(crate) fn is_mark(path: &str) -> bool {
 /// Whether concurrent values of a field need no decision, because Fasti chose them.
 pub(crate) fn is_bookkeeping(path: &str) -> bool {
     path == REVIEW_PATH || locate(path).is_some_and(|(_, name)| name == super::fields::REQUEST.name)
+}
+
+/// Whether clearing a term removes this field. An amendment stores null instead, and the days belong to the schedule.
+pub(crate) fn is_clearable(path: &str) -> bool {
+    let is_original = locate(path).is_some_and(|(period, _)| period == ORIGINAL);
+    DEADLINES.rest_of(path).is_some()
+        || is_original && path != text::COPY_PATH && !is_bookkeeping(path)
 }
 
 /// The stored fields without marks and removed amendments.

@@ -7,7 +7,7 @@ use fasti_core::policy::{PolicyEvent, published_amendments, published_fields};
 use serde_json::{Value, json};
 
 use super::{Network, WEBHOOK, approve, publish, supersede, update, withdraw};
-use crate::common::records::stores;
+use crate::common::records::{heal, isolate, stores};
 
 const TWO_WAY: &str = r#"{"format":"plain","effective":true,"two_way":true}"#;
 
@@ -258,4 +258,21 @@ fn a_dated_write_back_names_the_values_that_it_did_not_amend() {
         network.stored()["amendments"],
         json!({"2090-02-01": {"limit": 60}, "2090-06-01": {"cap": 2}})
     );
+}
+
+#[test]
+fn a_term_that_is_cleared_and_set_concurrently_is_a_conflict() {
+    for name in ["review_day", "description", "fasti:implement_by"] {
+        for keep in [json!("2090-02-02"), Value::Null] {
+            let (mut network, base) = delivered(json!({ name: "2090-01-01" }));
+            isolate(&mut network.world, network.branch);
+            network.write([update(json!({ name: "2090-02-02" }))]);
+            network.write_back(&base, json!({ name: null }));
+            heal(&mut network.world);
+            assert_eq!(network.disputed(), json!([["2090-02-02", null]]), "{name}");
+            assert_eq!(network.world.conflicts(network.branch).len(), 1);
+            network.keep(keep.clone());
+            assert_eq!(network.stored()[name], keep);
+        }
+    }
 }

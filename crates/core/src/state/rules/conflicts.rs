@@ -196,10 +196,13 @@ fn overwrite_marks(
     let mut own = known.to_vec();
     own.retain(|mark| matches!(mark, Mark::Overwritten(_)));
     let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
-    // A concurrent edit can bring back a removed amendment, and the conflicts within it.
-    let may_restore =
-        changed.is_concurrent && (changed.is_rebuilt || changed.paths.iter().any(is_amended));
-    if own.is_empty() && !changed.overwrites && !may_restore {
+    // A concurrent edit can bring back a removed amendment with the conflicts within it, or collide with a cleared term.
+    let is_relevant = |path: &String| {
+        is_amended(path) || path == time_fields::FIRST_DAY || policy::marks::is_clearable(path)
+    };
+    let may_collide =
+        changed.is_concurrent && (changed.is_rebuilt || changed.paths.iter().any(is_relevant));
+    if own.is_empty() && !changed.overwrites && !may_collide {
         return Vec::new();
     }
     let visible = policy::marks::visible(calendars.shared_fields(log.graph(), uid));

@@ -40,7 +40,13 @@ pub(super) fn field(
         let mut others = documents.edits(graph, uid).overwritten().remove(path).unwrap_or_default();
         others.retain(|write| !writes.contains(write));
         writes.extend(others);
-        problem = format!("a system changed {path} in a record that lacked another change to it");
+        let is_replaced = |old: Index| {
+            writes.iter().any(|(new, _)| *new != old && graph.is_ancestor(old, &[*new]))
+        };
+        if writes.iter().any(|(at, _)| is_replaced(*at)) {
+            problem =
+                format!("a system changed {path} in a record that lacked another change to it");
+        }
     }
     for (at, leaf) in writes {
         let value = leaf.map_or(Value::Null, |leaf| leaf.to_json());

@@ -8,6 +8,8 @@ use super::reconcile::{Merged, Rules, Source, Texts};
 use crate::events::document::{Edit, Written, author, written_by};
 use crate::events::event::{FieldEdits, Flat, Leaf};
 use crate::events::overwrite;
+use crate::events::time_fields::FIRST_DAY;
+use crate::policy::marks::is_clearable;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::EventEdit;
 
@@ -70,8 +72,8 @@ impl Edits<'_> {
         live.into_iter().map(|(path, writes)| (path, group(writes))).collect()
     }
 
-    /// The fields in which a write-back replaced another value unseen, with the values and removals that await a decision.
-    /// Those are ordered by counter, so each precedes its ancestors.
+    /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
+    /// with the values and removals that await a decision. Those are ordered by counter, so each precedes its ancestors.
     pub(crate) fn overwritten(&self) -> BTreeMap<String, Vec<(Index, Option<Leaf>)>> {
         let graph = self.rules.graph;
         let mut open: BTreeMap<String, Vec<(Index, Option<Leaf>)>> = BTreeMap::new();
@@ -86,13 +88,22 @@ impl Edits<'_> {
                 writes.push((at, leaf));
             }
         }
-        open.retain(|_, writes| {
+        let is_policy = open.contains_key(FIRST_DAY);
+        open.retain(|path, writes| {
             writes.sort_by_cached_key(|(at, _)| {
                 Reverse((graph.node(*at).counter, graph.node(*at).hash))
             });
             writes.truncate(WRITES_MAX);
             writes.iter().any(|(new, value)| {
-                writes.iter().any(|(old, other)| other != value && graph.is_ancestor(*old, &[*new]))
+                let clears = || {
+                    value.is_none()
+                        && is_policy
+                        && is_clearable(path)
+                        && self.rules.rank(*new).is_some()
+                };
+                writes.iter().any(|(old, other)| {
+                    other != value && (graph.is_ancestor(*old, &[*new]) || clears())
+                })
             })
         });
         open
@@ -104,7 +115,7 @@ impl Edits<'_> {
     pub(super) fn merge(&self) -> Option<Merged> {
         let (rules, graph) = (self.rules, self.rules.graph);
         let mut live: BTreeMap<String, Vec<(Index, Written)>> = BTreeMap::new();
-        let (mut merged, mut previous) = (Merged::default(), None);
+        let (mut merged, mut previous, mut clears) = (Merged::default(), None, false);
         for &at in &self.entries {
             let Some(edit) = (self.read)(at) else { continue };
             let node = graph.node(at);
@@ -114,6 +125,7 @@ impl Edits<'_> {
             let mut written = written_by(&Edit { by, counter, fields: &edit.fields });
             for (path, _) in edit.fields {
                 let new = written.remove(&path);
+                clears |= new.is_none() && is_clearable(&path);
                 let values = live.entry(path).or_default();
                 values.retain(|(old, _)| !is_known(*old));
                 values.extend(new.map(|new| (at, new)));
@@ -132,7 +144,7 @@ impl Edits<'_> {
         let differs =
             |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
         merged.disputed = merged.contested.iter().filter(differs).cloned().collect();
-        if live.keys().any(|path| overwrite::is_mark(path)) {
+        if clears && merged.may_clash || live.keys().any(|path| overwrite::is_mark(path)) {
             merged.disputed.extend(self.overwritten().into_keys());
         }
         previous.map(|_| merged)
