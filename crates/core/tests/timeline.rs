@@ -380,7 +380,8 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     assert_eq!(network.duties(), [DutyState::Late]);
     network.update(json!({"fasti:implement_by": "2023-11-20"}));
     assert_eq!(network.duties(), [DutyState::Signed]);
-    network.update(json!({"limit": 75, "fasti:implement_by": "2023-11-25"}));
+    let written = network.update(json!({"limit": 75, "fasti:implement_by": "2023-11-25"}));
+    assert!(written.warnings.concat().contains("must sign off again"));
     network.update(
         json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),
     );

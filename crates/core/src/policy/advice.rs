@@ -72,6 +72,15 @@ pub(crate) fn on_edit(
             DUE.name
         ));
     }
+    let earlier = Request::all(before);
+    for new in Request::all(after) {
+        if earlier.iter().any(|old| old.period == new.period && old.id != new.id) {
+            warnings.insert(format!(
+                "this renews the sign-off request {:?}, so offices that answered it must sign off again; a due date that is published alone keeps their sign-offs",
+                new.name()
+            ));
+        }
+    }
     let is_about_meetings = |path: &String| {
         Term::at(path).is_some_and(|term| [MEETING.name, MOVES.name].contains(&term.name))
     };
