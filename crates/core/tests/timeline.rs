@@ -5,7 +5,8 @@ mod adoption;
 
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
-    Patch, ReadScope, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version, Written,
+    Patch, ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
+    Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::policy::{DutyState, PolicyEvent, Standing};
@@ -438,4 +439,31 @@ fn the_30_days_of_a_new_office_start_when_a_narrowed_audience_adds_it() {
     network.go_to("2024-03-01T12:00:00Z");
     network.update(json!({"fasti:offices": ["Core", "Waco"]}));
     assert_eq!(network.duties(), [DutyState::Open]);
+}
+
+#[test]
+fn a_rejection_does_not_make_the_approver_the_author_of_the_restored_terms() {
+    let mut network = Network::new(json!({}));
+    let (core, branch) = (network.core, network.branch);
+    network.update_at_branch(json!({"fasti:from": "2024-02-28", "doses": 2})).unwrap();
+    approve(&mut network.world, core, "A");
+    for doses in [8, 9] {
+        network.world.settle_for(2);
+        network.update_at_branch(json!({"fasti:from": "2024-02-28", "doses": doses})).unwrap();
+        let reject =
+            Reject { policy: "A".into(), reason: "Typo".into(), condition: Condition::Always };
+        network.world.ask(core, reject).unwrap();
+    }
+    network.update_at_branch(json!({"survey": "complaints"})).unwrap();
+    approve(&mut network.world, core, "A");
+    let plan = plan(&mut network.world, core, ReadScope::One("A".into()));
+    let report = plan.report(&disk(&network.world, core), AsOf::Now, None).unwrap();
+    let fields = report.policies[0]
+        .written
+        .iter()
+        .flat_map(|edit| edit.fields.iter().map(|path| (path.as_str(), edit.by.office)));
+    assert_eq!(
+        Vec::from_iter(fields.filter(|(path, _)| path.contains("amendments"))),
+        [("fasti:policy/amendments/2024-02-28/doses", branch)]
+    );
 }

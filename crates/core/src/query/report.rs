@@ -2,6 +2,7 @@
 //! it, as of now, of a moment, or of what some office held. All of it follows from entries, and from offices' own
 //! signed words of what they hold, so that whoever has the same can find the same.
 
+mod authors;
 mod compliance;
 mod confirmed;
 mod dates;
@@ -27,7 +28,7 @@ use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Report
 use crate::model::evidence::{Evidence, Question};
 use crate::model::{
     AsOf, DatedReport, ErasedView, EventView, PolicyReport, PolicyState, PolicyView, ReportDetail,
-    ReportView, SignatureView, WrittenView,
+    ReportView, SignatureView,
 };
 use crate::policy::{self, Standing};
 use crate::query::report::dates::{Bounds, Writers};
@@ -282,7 +283,9 @@ fn describe(
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
         let under = approval.map_or(cut.heads.clone(), |at| log.graph().node(at).parents.to_vec());
-        let mut written = if is_full { written(log, calendars, uid, &under) } else { Vec::new() };
+        let is_stored_form = legacy.is_some() || question.has_rules_of_0_2();
+        let mut written =
+            if is_full { authors::written(scope, uid, &under, is_stored_form) } else { Vec::new() };
         let content = approved.map_or(&policy.content, |version| &version.content);
         let entry =
             is_full.then(|| approval.or_else(|| last_edit(log, calendars, cut, uid))).flatten();
@@ -406,27 +409,4 @@ fn last_edit(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> 
     let graph = log.graph();
     let edits = history::edits(log, calendars, uid).into_iter().filter(|at| cut.has(graph, *at));
     edits.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))
-}
-
-/// Who wrote what of the event as it stood below an entry: the fields by the entry that wrote each.
-fn written(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    under: &[Index],
-) -> Vec<WrittenView> {
-    let fields = history::values_at(log, calendars, uid, |at| log.graph().is_ancestor(at, under))
-        .unwrap_or_default();
-    let mut found: BTreeMap<Index, Vec<String>> = BTreeMap::new();
-    for (path, written) in fields {
-        if let Some(at) = log.graph().index_by_prefix(&written.by) {
-            found.entry(at).or_default().push(path);
-        }
-    }
-    let view =
-        |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
-    let mut written: Vec<WrittenView> = found.into_iter().map(view).collect();
-    // Nodes hold entries in the order in which they came.
-    written.sort_by_key(|it| (it.by.time, it.by.entry));
-    written
 }

@@ -83,7 +83,7 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
     tx.append(Approval::Retract(Withdraw { uid })).map(drop)
 }
 
-/// Withdraws the policy itself, whoever has proposed a change.
+/// Withdraws the policy, even if it has an open proposal.
 pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "withdraw policies")?;
     let uid = find_public(tx, id, &Condition::Always)?.uid;

@@ -1,0 +1,72 @@
+//! The edits that wrote the fields of a reported version.
+
+use std::collections::BTreeMap;
+
+use crate::events::event::Leaf;
+use crate::model::WrittenView;
+use crate::policy::marks;
+use crate::replication::log::graph::Index;
+use crate::state::approvals::What;
+use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::history;
+
+/// The fields at `heads`, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them `as_stored`.
+pub(super) fn written(
+    scope: Scope<'_>,
+    uid: &str,
+    heads: &[Index],
+    as_stored: bool,
+) -> Vec<WrittenView> {
+    let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
+    let mut fields = history::values_at(log, calendars, uid, |at| graph.is_ancestor(at, heads))
+        .unwrap_or_default();
+    let mut reverts = Vec::new();
+    if !as_stored {
+        let visible = marks::visible(
+            fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect(),
+        );
+        fields.retain(|path, _| visible.contains_key(path) && !marks::is_bookkeeping(path));
+        reverts = rejection_reverts(scope, uid);
+    }
+    // A rejection restores a value that an earlier edit wrote.
+    let original = |revert: Index, field: (String, Option<Leaf>)| {
+        let wrote_it = |at: &Index| {
+            !reverts.contains(at)
+                && graph.is_ancestor(*at, &[revert])
+                && edit_of(graph, *at).is_some_and(|edit| edit.fields.contains(&field))
+        };
+        let writers = history::edits(log, calendars, uid).into_iter().filter(wrote_it);
+        writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
+    };
+    let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
+    for (path, value) in fields {
+        let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
+        if reverts.contains(&at) {
+            at = original(at, (path.clone(), Some(value.leaf))).unwrap_or(at);
+        }
+        by_edit.entry(at).or_default().push(path);
+    }
+    let view =
+        |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
+    let mut written: Vec<WrittenView> = by_edit.into_iter().map(view).collect();
+    // The order of arrival differs between nodes.
+    written.sort_by_key(|edit| (edit.by.time, edit.by.entry));
+    written
+}
+
+/// The edits that were written in one transaction with a rejection.
+fn rejection_reverts(scope: Scope<'_>, uid: &str) -> Vec<Index> {
+    let (Scope { log, calendars, includes }, graph) = (scope, scope.log.graph());
+    let stamp = |at: Index| (graph.author(at), graph.node(at).time);
+    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
+    let rejections = statements
+        .filter(|(at, said)| matches!(said.what, What::Rejected { .. }) && includes(**at));
+    let revert = |rejection: Index| {
+        let mut edits = history::edits(log, calendars, uid).into_iter();
+        edits.rfind(|edit| {
+            stamp(*edit) == stamp(rejection) && graph.is_ancestor(*edit, &[rejection])
+        })
+    };
+    rejections.filter_map(|(at, _)| revert(*at)).collect()
+}
