@@ -14,7 +14,7 @@ mod past;
 mod planned;
 pub mod proof;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use self::compliance::Audit;
 pub(crate) use self::excerpt::receipt_proof;

@@ -40,7 +40,7 @@ fn an_erased_policy_is_reported_and_a_replay_or_write_back_cancels_it() {
     for writes_back in [false, true] {
         let erase = Erase { uids: ["policy-A".into()].into(), keep: false };
         let (mut network, delivery) = restored(Filter::default(), [erase.into()]);
-        let alarms = network.world.offices[&network.branch].alarms.concat();
+        let alarms = network.world.alarms(network.branch).concat();
         assert!(alarms.contains("created and erased after the backup: 1."), "{alarms}");
         let record =
             json!({"type": "policy_update", "payload": delivery.payload, "base": delivery.base});
