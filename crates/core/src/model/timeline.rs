@@ -145,6 +145,10 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ApprovalView")]
     pub adopted: Option<ApprovalView>,
+    /// `content` with the amendments that apply today. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "super::schemas::EventText")]
+    pub content_today: Option<Object>,
 }
 
 /// A sign-off, and the requests that it answers.

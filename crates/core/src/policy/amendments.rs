@@ -127,7 +127,7 @@ pub(crate) fn null() -> Leaf {
 }
 
 /// The amendments that apply on a day.
-pub(super) fn begun(event: &Object, day: Date) -> BTreeMap<Date, &Object> {
+pub(crate) fn begun(event: &Object, day: Date) -> BTreeMap<Date, &Object> {
     let mut all = all(event);
     if !all.is_empty() {
         let day =

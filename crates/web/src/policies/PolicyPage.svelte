@@ -16,7 +16,7 @@
   import { typed } from '../lib/typed.svelte';
   import type { Edit, JsonObject, Member, Policy, Status } from '../lib/types';
   import { signer } from '../views/said';
-  import { adoptedOf, todaysContent } from './amendments';
+  import { adoptedOf, todaysContent, withFields } from './amendments';
   import { appliesTo } from './audience';
   import Differences from './Differences.svelte';
   import Download from './Download.svelte';
@@ -224,7 +224,7 @@
       </section>
       {#if directory.hasLevel2 && !isEditing}<SignOff policy={now} />{/if}
       {#if status.value?.policy}
-        {@const adopted = todaysContent({ ...now, content: (approved ?? now).content, changed: false })}
+        {@const adopted = withFields(now.content, { 'fasti:offices': now.terms?.payload['fasti:offices'] ?? null })}
         {@const offices = status.value.policy.offices.filter((it) => appliesTo(adopted, it.office))}
         {@const systems = offices.flatMap((it) => it.systems)}
         {@const lacks = [...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}

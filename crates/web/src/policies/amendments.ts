@@ -26,12 +26,4 @@ const KNOWN_TERM = /^fasti:(offices|meeting|implement_by|suspended|request)$/;
 export const adoptedOf = (policy: Pick<Policy, 'approved' | 'adopted'>) => policy.approved[0] ?? policy.adopted;
 
 /** The working copy with today's terms. */
-export function todaysContent({ content, changed, terms }: Policy): CalendarEvent {
-  if (!terms) return content;
-  const begun = amendmentsOf(content).filter(([day]) => day <= terms.on || day <= (content['fasti:policy']?.start ?? ''));
-  // The node reports only adopted terms, so a pending change is previewed here.
-  if (changed) return begun.reduce((preview, [, fields]) => withFields(preview, fields), content);
-  const names = begun.flatMap(([, fields]) => Object.keys(fields));
-  const cleared = withFields(content, Object.fromEntries(names.map((name) => [name, null])));
-  return withFields(cleared, Object.fromEntries(names.map((name) => [name, terms.payload[name]])));
-}
+export const todaysContent = (policy: Policy): CalendarEvent => policy.content_today ?? policy.content;

@@ -40,7 +40,9 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
                 by: Vec::new(),
             },
         );
-    DatedPolicy { policy, terms, adopted }
+    let is_amended = !amendments::begun(&policy.content, today).is_empty();
+    let content_today = is_amended.then(|| amendments::on(&policy.content, today));
+    DatedPolicy { policy, terms, adopted, content_today }
 }
 
 /// `office` is the office's first key.
