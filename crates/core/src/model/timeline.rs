@@ -147,7 +147,7 @@ pub struct DatedPolicy {
     pub adopted: Option<ApprovalView>,
     /// `content` with the amendments that apply today. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "super::schemas::EventText")]
+    #[schemars(with = "super::EventText")]
     pub content_today: Option<Object>,
 }
 
