@@ -233,6 +233,9 @@ impl Dispatcher<'_> {
             Command::Event(query) => {
                 query.reply(|query| views::event(log, calendars, actor, &query.uid))
             }
+            Command::PlanPolicyCalendar(query) => {
+                query.reply(|query| Ok(ReadPlan::of_calendar(cx, &query.ids).into()))
+            }
             Command::PlanRead(query) => {
                 query.reply(|query| Ok(ReadPlan::new(cx, query.scope).into()))
             }

@@ -21,7 +21,8 @@ pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
 pub use crate::model::read_plan::{
-    PLANNED_POLICIES_MAX, PlanRead, PolicyRange, ReadPlan, ReadScope,
+    PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyRange, ReadPlan,
+    ReadScope,
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
@@ -109,6 +110,8 @@ commands! {
     ErasureSlice(Vec<ErasureView>) for ErasureSlice;
     /// The plan.
     ReadPlan(Box<ReadPlan>) for PlanRead;
+    /// The plan.
+    PolicyCalendarPlan(Box<PolicyCalendarPlan>) for PlanPolicyCalendar;
     /// Sorted by ID.
     SelectedConflicts(Vec<ConflictRef>) for SelectConflicts;
     /// One slice.

@@ -15,6 +15,11 @@ requests! {
         /// The events to read.
         scope: ReadScope,
     } for Anyone, query = true;
+    /// Prepare to read policies as this office's calendars show them.
+    PlanPolicyCalendar {
+        /// Policy IDs. Ask for at most [`PLANNED_POLICIES_MAX`] at a time.
+        ids: Vec<String>,
+    } for Anyone, query = true;
 }
 
 /// The maximum number of policies in one plan, which bounds a reader's memory.
@@ -58,4 +63,18 @@ pub struct ReadPlan {
     pub(crate) erasures: Vec<Index>,
     /// The events in scope that have proposals or decisions. For a range, up to one more than its limit.
     pub(crate) uids: Vec<String>,
+}
+
+/// The response to [`PlanPolicyCalendar`]. Execute it on a snapshot that was taken afterward.
+#[derive(Clone, Debug)]
+pub struct PolicyCalendarPlan {
+    /// The network's current day.
+    pub today: String,
+    /// The time zone in which days begin.
+    pub time_zone: String,
+    /// The number of erasures in the log.
+    pub erasures: u64,
+    /// Whether entries await merging. Until they are merged, a snapshot can still show erased events.
+    pub is_merging: bool,
+    pub(crate) plan: ReadPlan,
 }

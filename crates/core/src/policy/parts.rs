@@ -25,7 +25,7 @@ pub(crate) const MOVES_MAX: usize = 500;
 pub(crate) const DEADLINES_MAX: usize = 32;
 
 /// The member of a part that names its policy.
-const PART_OF: &str = "fasti:partOf";
+pub(crate) const PART_OF: &str = "fasti:partOf";
 const MEETING_SUFFIX: &str = "-meeting";
 
 /// Whether a UID is reserved for a policy's meeting or deadline.

@@ -1,9 +1,15 @@
 //! Makes a [`ReadPlan`] from the engine's state.
 
+use std::collections::BTreeSet;
+
 use super::viewer::Context;
-use crate::model::read_plan::{PLANNED_POLICIES_MAX, PolicyRange, ReadPlan, ReadScope};
+use super::views::terms;
+use crate::model::read_plan::{
+    PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope,
+};
 use crate::policy;
 use crate::state::approvals::Policy;
+use crate::state::rules::adoption::Scope;
 
 impl PolicyRange {
     pub(crate) fn is_filtered(&self) -> bool {
@@ -18,8 +24,7 @@ impl PolicyRange {
 
 impl ReadPlan {
     pub(crate) fn new(cx: Context<'_>, mut scope: ReadScope) -> Self {
-        let Context { log, calendars, actor, now: time } = cx;
-        let approvals = calendars.approvals();
+        let approvals = cx.calendars.approvals();
         let uids: Vec<String> = match &mut scope {
             ReadScope::One(id) => vec![policy::uid(id), id.clone()],
             ReadScope::Range(range) => {
@@ -29,6 +34,32 @@ impl ReadPlan {
                 matching.map(|(uid, _)| uid.clone()).take(range.limit + 1).collect()
             }
         };
+        Self::of_events(cx, scope, uids)
+    }
+
+    pub(crate) fn of_calendar(cx: Context<'_>, ids: &[String]) -> PolicyCalendarPlan {
+        let Context { log, calendars, now, .. } = cx;
+        let mut uids: BTreeSet<String> = ids.iter().map(|id| policy::uid(id)).collect();
+        // A policy's timeline depends on its successors.
+        let predecessors = calendars.approvals().all_predecessors(&uids);
+        uids.extend(predecessors);
+        let settings = terms::settings(Scope::now(log, calendars), now);
+        PolicyCalendarPlan {
+            today: settings.today,
+            time_zone: settings.time_zone,
+            erasures: log.erasures().all().len() as u64,
+            is_merging: calendars.merge_queue().is_pending(),
+            plan: Self::of_events(
+                cx,
+                ReadScope::Range(PolicyRange::default()),
+                Vec::from_iter(uids),
+            ),
+        }
+    }
+
+    fn of_events(cx: Context<'_>, scope: ReadScope, uids: Vec<String>) -> Self {
+        let Context { log, calendars, actor, now: time } = cx;
+        let approvals = calendars.approvals();
         let statements = (log.membership().statements().iter().map(|(at, _)| *at))
             .chain(log.levels().activations())
             .chain(approvals.four_eyes_settings())

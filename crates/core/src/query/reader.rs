@@ -2,6 +2,7 @@
 //! one state of the disk, if that is what the reader was given.
 
 mod collections;
+mod policies;
 mod preview;
 mod ranges;
 mod records;

@@ -3,6 +3,7 @@
 //! signed words of what they hold, so that whoever has the same can find the same.
 
 mod authors;
+mod calendar;
 mod compliance;
 mod confirmed;
 mod dates;

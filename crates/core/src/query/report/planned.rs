@@ -31,7 +31,7 @@ use crate::state::rules::timelines::Adopted;
 use crate::state::rules::{history, names, policies};
 
 /// The state that a plan needs, as of one snapshot.
-struct Opened {
+pub(super) struct Opened {
     log: Replica,
     calendars: CalendarState,
 }
@@ -235,7 +235,7 @@ impl ReadPlan {
     }
 
     /// With a clock, entries have the verdicts that they had before any removal outside it.
-    fn open(
+    pub(super) fn open(
         &self,
         disk: &Arc<dyn Disk>,
         with_erasures: bool,
@@ -316,7 +316,7 @@ impl Opened {
         Ok(())
     }
 
-    fn finish<T>(
+    pub(super) fn finish<T>(
         mut self,
         read: impl FnOnce(&Replica, &CalendarState) -> Result<T, CommandError>,
     ) -> Result<T, CommandError> {

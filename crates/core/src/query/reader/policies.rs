@@ -1,0 +1,36 @@
+//! Finds policies by their UIDs, without reading them. The results can include drafts and other events with such UIDs.
+
+use std::collections::BTreeSet;
+
+use super::Reader;
+use crate::base::disk::{DiskError, Table, key_text, scan};
+use crate::policy::{self, parts};
+
+impl Reader<'_> {
+    /// The IDs of all events that may be policies, whoever the viewer is.
+    pub fn policy_ids(&self) -> Result<BTreeSet<String>, DiskError> {
+        let mut ids = BTreeSet::new();
+        scan(self.disk, Table::Views, policy::uid("").as_bytes(), &[], |id, _| {
+            ids.insert(key_text(id));
+            Ok(true)
+        })?;
+        Ok(ids)
+    }
+
+    /// Like [`Self::policy_ids`], for those that changed or whose meetings changed after a change number.
+    pub fn policy_ids_changed(&self, after: u64) -> Result<BTreeSet<String>, DiskError> {
+        let (mut ids, mut meetings) = (BTreeSet::new(), BTreeSet::new());
+        self.each_change(after, |_, _, uids| {
+            ids.extend(uids.iter().filter_map(|uid| policy::candidate_id(uid)).map(str::to_owned));
+            meetings.extend(uids.into_iter().filter(|uid| parts::is_meeting(uid)));
+            true
+        })?;
+        for uid in meetings {
+            let Some(meeting) = self.event(&uid)? else { continue };
+            ids.extend(
+                parts::parent(&meeting.event).and_then(policy::candidate_id).map(str::to_owned),
+            );
+        }
+        Ok(ids)
+    }
+}

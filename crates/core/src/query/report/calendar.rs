@@ -1,0 +1,60 @@
+//! Reads the adopted policies in this office's calendars, for a copy that follows the change feed.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use crate::base::disk::Disk;
+use crate::base::error::CommandError;
+use crate::model::read_plan::PolicyCalendarPlan;
+use crate::policy::{self, parts};
+use crate::query::reader::Reader;
+use crate::query::views::terms;
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::timelines::Adopted;
+
+/// Members of a meeting that repeat its policy's, or that change with every edit of the policy.
+const OMITTED: [&str; 5] = ["@type", "created", "updated", "description", parts::PART_OF];
+
+impl PolicyCalendarPlan {
+    /// The requested policies and their predecessors, by ID. `None` stands for a policy that is not adopted or not shown here.
+    ///
+    /// # Errors
+    /// If the disk cannot be read.
+    pub fn read(&self, disk: &Arc<dyn Disk>) -> Result<Vec<(String, Option<Value>)>, CommandError> {
+        self.plan.open(disk, false, None)?.finish(|log, calendars| {
+            let (scope, reader) = (Scope::now(log, calendars), Reader::office(&**disk));
+            let ids = self.plan.uids.iter().filter_map(|uid| policy::candidate_id(uid));
+            ids.map(|id| Ok((id.to_owned(), entry(scope, reader, id)?))).collect()
+        })
+    }
+}
+
+fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>, CommandError> {
+    let (Scope { log, calendars, .. }, uid) = (scope, policy::uid(id));
+    let is_shown = !calendars.private().contains(&uid)
+        && reader.item_told(&uid)?.is_some_and(|item| policy::id_in(&uid, &item.event).is_some());
+    let Some(copy) = calendars.event(log, &uid).filter(|_| is_shown) else { return Ok(None) };
+    let (office, today) = (log.origin(), calendars.today());
+    let adopted = Adopted::of(scope, &uid, copy.event.object(), today);
+    if matches!(adopted.adoption.basis, Basis::Proposal | Basis::Draft) {
+        return Ok(None);
+    }
+    let mut meetings = Vec::new();
+    for part in calendars.projection().parts_of(&uid).iter().filter(|uid| parts::is_meeting(uid)) {
+        let Some(mut item) = reader.item_told(part)? else { continue };
+        item.event.retain(|name, _| !OMITTED.contains(&name.as_str()));
+        meetings.push(item.event);
+    }
+    let deadlines = parts::deadlines(adopted.content()).into_iter().map(|(name, day)| {
+        let applies = adopted.timeline.nearest_standing(&office, day).binds();
+        json!({ "name": name, "day": day.to_string(), "applies": applies })
+    });
+    Ok(Some(json!({
+        "standing": adopted.timeline.standing(&office, today),
+        "terms": terms::payload(&adopted, today),
+        "timeline": terms::timeline(&adopted, &[office]),
+        "meetings": meetings,
+        "deadlines": Vec::from_iter(deadlines),
+    })))
+}
