@@ -228,7 +228,7 @@ fn an_edit_of_what_has_changed_meanwhile_is_refused() {
     );
     refused(dir, &["event", "show", "nothing"], 1, "fasti event list");
     refused(dir, &["event", "cancel", "nothing"], 1, "fasti event list");
-    refused(dir, &["policy", "publish", "policy_end", "--policy", "A"], 1, "end_date");
+    refused(dir, &["policy", "publish", "policy_end", "--policy", "A"], 1, "--end: missing");
     refused(dir, &["policy", "publish", "policy_update", "--policy", "none"], 1, "not found");
     assert_eq!(core.event("policy-A").unwrap().unwrap()["title"], "second");
 }

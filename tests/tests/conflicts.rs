@@ -83,7 +83,14 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     let conflict = only(&dirs, "approval");
     assert_eq!(agreed(told()["changed"][0].clone()), conflict);
     let list = says(denver, &["conflicts"]);
-    assert!(list.contains("title: \"B\"  Denver") && list.contains("approved, version"), "{list}");
+    assert!(
+        list.lines().any(|line| line.starts_with("pending") && line.contains("Denver")),
+        "{list}"
+    );
+    assert!(
+        list.contains("Title: approved A, now B") && list.contains("approved, version"),
+        "{list}"
+    );
     assert!(list.contains("restore  discard the change"), "{list}");
     decide(&dirs, 1, &conflict, "restore");
     assert_eq!(told(), json!({ "open": [], "changed": [] }));

@@ -72,6 +72,35 @@ fn the_overtime_example_gives_the_documented_thresholds() {
 }
 
 #[test]
+fn output_names_options_and_terms_instead_of_stored_fields() {
+    let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
+    let node = &cluster.nodes[0];
+    let start = "policy publish policy_start --policy A";
+    let meeting =
+        "--start 2024-04-01 --meeting FREQ=WEEKLY --meeting-time 09:00 --meeting-room Hall";
+    for (options, error) in [
+        ("--title Meals", "--start: missing"),
+        ("--start 2024-04-01 --offices Utah", "--offices: no member office"),
+        (meeting, "--meeting-room: resource"),
+        (r#"--data {"start_date":"soon"}"#, "start_date"),
+        ("--json", "payload/start_date"),
+    ] {
+        refuses(node.dir(), &start.split(' ').chain(options.split(' ')).collect::<Vec<_>>(), error);
+    }
+    run(node, &format!("{start} --start 2024-04-01"));
+    assert_prints(node, "policy list", "published");
+    assert_prints(node, "policy show A --json", "\"state\": \"draft\"");
+
+    run(node, "policy four-eyes off");
+    run(node, "policy approve A");
+    run(node, "resource add Hall");
+    run(node, &format!("{start} {meeting} --offices Ohio"));
+    let list = run(node, "conflicts");
+    assert!(list.contains("in Hall") && list.contains("now Ohio"), "{list}");
+    assert!(list.lines().all(|line| line.len() <= 120 && !line.contains("fasti:")), "{list}");
+}
+
+#[test]
 fn commands_take_a_policy_from_draft_to_revocation() {
     let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
     let node = &cluster.nodes[0];
@@ -85,6 +114,7 @@ fn commands_take_a_policy_from_draft_to_revocation() {
         "policy publish policy_start --policy A --start 2020-01-01 --title Meels --implement-by 2020-02-01 --draft",
     );
     assert_prints(node, "policy terms A", "draft at Ohio");
+    assert!(!run(node, "policy list").contains("published"));
     run(node, "policy propose A");
     update("--title Meals");
     run(node, "event edit policy-A locations/1/name=Canteen");

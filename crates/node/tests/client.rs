@@ -102,7 +102,7 @@ fn a_policy_is_published_and_shown() {
         assert!(card.lines().any(|found| found == line), "{line} in\n{card}");
     }
 
-    denver.refuses(&["policy", "publish", "policy_end", "--policy", "X"], 1, "end_date");
+    denver.refuses(&["policy", "publish", "policy_end", "--policy", "X"], 1, "--end: missing");
     denver.refuses(&["policy", "publish", "policy_update", "--policy", "X"], 1, "not found");
     denver.refuses(&["policy", "publish", "policy_begin", "--policy", "X"], 2, "policy_start");
 }

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ChoiceView, ConflictKind, ConflictValue, ConflictView, StatusView};
+use fasti_core::command::{
+    ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, StatusView,
+};
 use serde_json::{Value, json};
 
 use crate::args::ConflictsCall;
@@ -51,9 +53,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         };
         let _ = writeln!(out, "{BOLD}{}{BOLD:#}{about}", clean(&conflict.title));
         let _ = writeln!(out, "{}", clean(&conflict.problem));
-        let values = conflict.values.iter().enumerate();
-        let rows = values.map(|(place, value)| row(place == 0, value)).collect();
-        out.push_str(&table(["VALUE", "OFFICE", "WRITTEN", ""], rows));
+        out.push_str(&pending_change(client, conflict).unwrap_or_else(|| values(conflict)));
         let _ =
             writeln!(out, "resolve: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
         // Of a field any value can be kept, and those above say enough.
@@ -70,6 +70,33 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         out.pop();
     }
     Ok(out + &more)
+}
+
+/// Describes a pending change as `fasti policy show` does. Returns `None` for other conflicts, and if the
+/// policy can no longer be read or has been decided.
+fn pending_change(client: &Client, conflict: &ConflictView) -> Option<String> {
+    if conflict.kind != ConflictKind::Approval {
+        return None;
+    }
+    let answer = client.get(&format!("/v1/policies/{}", path_segment(&conflict.uid))).ok()?;
+    let DatedPolicy { policy, adopted, .. } = read(&answer).ok()?;
+    let changes = super::policy::pending_changes(&policy, adopted.as_ref());
+    // Another policy's ID can equal this event's UID.
+    if policy.uid != conflict.uid || changes.is_empty() {
+        return None;
+    }
+    let changes = table(["CHANGE"], changes.iter().map(|change| [cell(change)]).collect());
+    let versions = conflict.values.iter().map(|value| {
+        let [_, office, written, version] = row(false, value);
+        [version, office, written]
+    });
+    Some(changes + &table(["VERSION", "OFFICE", "WRITTEN"], versions.collect()))
+}
+
+fn values(conflict: &ConflictView) -> String {
+    let values = conflict.values.iter().enumerate();
+    let rows = values.map(|(place, value)| row(place == 0, value)).collect();
+    table(["VALUE", "OFFICE", "WRITTEN", ""], rows)
 }
 
 fn row(shows: bool, value: &ConflictValue) -> [Cell; 4] {

@@ -2,18 +2,41 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    DatedPolicy, PolicySettingsView, PolicyState, PolicyView, SignatureView, TermsView,
+    ApprovalView, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView, SignatureView,
+    TermsView,
 };
 use fasti_core::policy::{Standing, differences};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use crate::args::{ApprovalArgs, PolicyCall, PublishArgs, Switch, TermsQueryArgs};
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{
     Cell, GREEN, RED, YELLOW, card, cell, pretty, signer, styled, table, time, warning, word,
     written,
 };
+
+/// The option of `fasti policy publish` that sets each payload field. The first match applies.
+const OPTIONS: &[(&str, &str)] = &[
+    ("policy_id", "--policy"),
+    ("start_date", "--start"),
+    ("end_date", "--end"),
+    ("title", "--title"),
+    ("fasti:offices", "--offices"),
+    ("fasti:implement_by", "--implement-by"),
+    ("fasti:deadlines", "--deadline"),
+    ("fasti:meeting/time", "--meeting-time"),
+    ("fasti:meeting/timeZone", "--meeting-zone"),
+    ("fasti:meeting/duration", "--meeting-length"),
+    ("fasti:meeting/title", "--meeting-title"),
+    ("fasti:meeting/room", "--meeting-room"),
+    ("fasti:meeting/except", "--meeting-except"),
+    ("fasti:meeting", "--meeting"),
+    ("fasti:moved_meetings", "--move-meeting"),
+    ("fasti:from", "--from"),
+    ("fasti:suspended", "--suspend or --resume"),
+    ("fasti:review", "--draft or --propose"),
+];
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
     let say = |what: &str, policy: &str, if_match: Option<&str>, body: Value| {
@@ -61,7 +84,8 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
 }
 
 fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<String> {
-    let mut payload = args.data.unwrap_or_default();
+    let data = args.data.unwrap_or_default();
+    let mut payload = data.clone();
     payload.extend(args.terms.fields());
     payload.extend(args.timeline.fields());
     payload.insert("policy_id".into(), json!(args.policy));
@@ -77,8 +101,28 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
         }
     }
     let event = json!({ "type": args.kind.as_str(), "payload": payload });
-    let (answer, _) = client.ask("POST", "/v1/publish", args.if_match.as_deref(), Some(&event))?;
+    let (answer, _) = client
+        .ask("POST", "/v1/publish", args.if_match.as_deref(), Some(&event))
+        .map_err(|error| {
+            let refused = error.downcast_ref::<Refused>().filter(|_| !json);
+            let message = refused.and_then(|refused| with_option(&refused.to_string(), &data));
+            message.map_or(error, anyhow::Error::msg)
+        })?;
     written(&answer, json)
+}
+
+/// Replaces the field at the start of an error message with its option, unless `--data` set the field.
+fn with_option(message: &str, data: &Object) -> Option<String> {
+    let (path, problem) = message.strip_prefix('"')?.split_once("\": ")?;
+    let path = path.strip_prefix("payload/").unwrap_or(path);
+    let is_in = |field: &str| {
+        path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    if data.keys().any(|field| is_in(field)) {
+        return None;
+    }
+    let (_, option) = OPTIONS.iter().find(|(field, _)| is_in(field))?;
+    Some(format!("{option}: {problem}"))
 }
 
 fn approve(
@@ -156,7 +200,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         let standing = terms.as_ref().map(|terms| terms.standing.to_string()).unwrap_or_default();
         [
             cell(&policy.policy),
-            state(policy),
+            state(policy, terms.as_ref()),
             cell(title(policy, terms.as_ref())),
             cell(by),
             cell(when),
@@ -173,7 +217,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     crate::cli::print::warnings(answer);
     let DatedPolicy { policy, terms, adopted, .. } = read(answer)?;
-    let mut facts = vec![("state", state(&policy))];
+    let mut facts = vec![("state", state(&policy, terms.as_ref()))];
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
     }
@@ -187,12 +231,8 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     for rejection in &policy.rejected {
         facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
     }
-    if let Some(base) = policy.approved.first().or(adopted.as_ref()).filter(|_| policy.changed) {
-        let verb = if policy.approved.is_empty() { "adopted" } else { "approved" };
-        for (field, old, new) in differences(&base.content, &policy.content) {
-            facts.push(("changed", cell(format!("{field}: {verb} {old}, now {new}"))));
-        }
-    }
+    let changes = pending_changes(&policy, adopted.as_ref());
+    facts.extend(changes.into_iter().map(|change| ("changed", cell(change))));
     facts.extend(since_proposal(&policy).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
     if let Some(by) = &policy.superseded_by {
         let applies = terms
@@ -209,8 +249,21 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     Ok(card(title(&policy, terms.as_ref()), facts))
 }
 
-fn state(policy: &PolicyView) -> Cell {
-    let state = word(policy.state);
+/// One line for each term that a pending change alters.
+pub(super) fn pending_changes(policy: &PolicyView, adopted: Option<&ApprovalView>) -> Vec<String> {
+    let Some(base) = policy.approved.first().or(adopted).filter(|_| policy.changed) else {
+        return Vec::new();
+    };
+    let verb = if policy.approved.is_empty() { "adopted" } else { "approved" };
+    let changes = differences(&base.content, &policy.content).into_iter();
+    changes.map(|(field, old, new)| format!("{field}: {verb} {old}, now {new}")).collect()
+}
+
+fn state(policy: &PolicyView, terms: Option<&TermsView>) -> Cell {
+    // In the API, the state `draft` means only that the policy was never proposed.
+    let is_published = policy.state == PolicyState::Draft
+        && terms.is_some_and(|terms| terms.standing != Standing::Draft);
+    let state = if is_published { "published".to_owned() } else { word(policy.state) };
     if policy.disputed {
         return styled(format!("{state}, disputed"), RED);
     }
