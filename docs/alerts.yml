@@ -22,13 +22,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.system }} has not confirmed a change for {{ $value | humanizeDuration }}"
-          description: "Run `fasti system deliveries` to see the error."
+          description: "Run `fasti subscription deliveries` to see the error."
       - alert: FastiDeliveriesGivenUp
         expr: fasti_deliveries_dead > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} deliveries to {{ $labels.system }} were dead-lettered"
-          description: "Fix the external system, then run `fasti system replay {{ $labels.system }}`."
+          description: "Fix the external system, then run `fasti subscription replay {{ $labels.system }}`."
       - alert: FastiSystemOff
         expr: fasti_system_active == 0
         for: 30m
@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Some or all changes in {{ $labels.system }} cannot be imported"
-          description: "Run `fasti system show {{ $labels.system }}` to see the error."
+          description: "Run `fasti subscription show {{ $labels.system }}` to see the error."
       - alert: FastiMemberAway
         expr: fasti_member_connected == 0
         for: 1h
