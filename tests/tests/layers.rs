@@ -129,11 +129,11 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "http readers services yielding",
+            "document http readers services yielding",
             "doctor",
             "handle",
             "client",
-            "listing overdue",
+            "document_keeper listing overdue",
             "access",
             "state",
             "guard",

@@ -11,3 +11,4 @@ pub(crate) mod places;
 pub(crate) mod refusals;
 pub(crate) mod sessions;
 pub(crate) mod sign_on;
+pub(crate) mod sockets;

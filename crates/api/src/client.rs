@@ -178,7 +178,7 @@ async fn detached<T: Send + 'static>(
     })?
 }
 
-fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandError> {
+pub(crate) fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandError> {
     let unavailable =
         |error| CommandError::Unavailable(format!("cannot read the database: {error}"));
     Ok(Arc::new(YieldingDisk::new(storage.snapshot().map_err(unavailable)?)))

@@ -13,6 +13,7 @@ use fasti_core::step::Appended;
 use fasti_core::{Command, CommandError, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc, oneshot};
 
+use crate::document::{self, PolicyDocument};
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 
@@ -53,6 +54,7 @@ pub struct Handle {
     search_index: Arc<Mutex<SearchIndex>>,
     records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
+    document: Option<PolicyDocument>,
 }
 
 impl Handle {
@@ -70,6 +72,7 @@ impl Handle {
             search_index: Arc::default(),
             records_index: Arc::default(),
             services,
+            document: None,
         };
         (handle, CoreEnd { requests, appended })
     }
@@ -82,6 +85,37 @@ impl Handle {
             long_reads: Pool::long(Some(threads)),
             ..self
         }
+    }
+
+    /// Serves this Automerge document.
+    #[must_use]
+    pub fn with_document(self, document: PolicyDocument) -> Self {
+        Self { document: Some(document), ..self }
+    }
+
+    /// The policy calendar as an Automerge document.
+    ///
+    /// # Errors
+    /// [`CommandError::Unavailable`] if the node keeps none.
+    pub fn document(&self) -> Result<&PolicyDocument, CommandError> {
+        self.document
+            .as_ref()
+            .ok_or_else(|| document::unavailable("it is disabled (--no-automerge)"))
+    }
+
+    /// Sends a request as the office, from a thread outside the runtime.
+    pub(crate) fn ask_blocking<R: fasti_core::command::Request>(
+        &self,
+        request: R,
+    ) -> Result<R::Answer, CommandError> {
+        let (reply, answer) = oneshot::channel();
+        // A refused request drops its reply channel.
+        let _ = self.requests.blocking_send(Request { command: request.into(), reply });
+        R::from_reply(
+            answer
+                .blocking_recv()
+                .map_err(|_| CommandError::Unavailable("it is shutting down".into()))?,
+        )
     }
 
     /// Waits for the index that all searches share.

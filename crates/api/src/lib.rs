@@ -15,6 +15,7 @@
 //! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
 //! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
+//! | `document`, `document_keeper` | the policy calendar as an Automerge document |
 //! | [`services`] | the traits that the node implements, one per job |
 //! | `compat` | the combined trait of release 0.1 |
 
@@ -23,6 +24,8 @@ mod caldav;
 mod client;
 mod compat;
 pub mod doctor;
+mod document;
+mod document_keeper;
 mod guard;
 mod handle;
 mod http;
@@ -45,6 +48,8 @@ pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use client::Client;
 pub use compat::{Checked, Node, Tested};
+pub use document::{DocumentStore, PolicyDocument, SavedDocument};
+pub use document_keeper::DocumentKeeper;
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
 pub use readers::ReaderThreads;

@@ -18,7 +18,7 @@ use crate::http::operation::{Doc, Input as _, Operation, Output, Success, descri
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, people};
+use crate::v1::{attempts, automerge, people};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, passwords,
@@ -127,6 +127,11 @@ fn routes() -> Vec<Route> {
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};
         READER   get    "/v1/report"                       report::{report, REPORT};
         READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};
+
+        READER   get    "/v1/automerge"                    automerge::{read, READ};
+        READER   post   "/v1/automerge/urls"               automerge::{add_url, ADD_URL};
+        READER   delete "/v1/automerge/urls/{id}"          automerge::{remove_url, REMOVE_URL};
+        ANYONE   get    "/automerge"                       automerge::{connect, CONNECT};
 
         READER   get    "/v1/resources"                    bookings::{resources, RESOURCES};
         EDITOR   post   "/v1/resources"                    bookings::{add, ADD};
@@ -428,7 +433,8 @@ mod tests {
                 // Links are for who has no name, and app passwords are made by who signed on.
                 let is_turned_away =
                     lacks || path == "/v1/session/link" || path.starts_with("/v1/passwords");
-                let adds_feed = (&*method, path) == ("POST", "/v1/me/feed");
+                let adds_feed =
+                    method == "POST" && ["/v1/me/feed", "/v1/automerge/urls"].contains(&path);
                 let is_of_note = is_turned_away || needed >= APPROVER || adds_feed;
                 assert_eq!(records.len(), usize::from(is_of_note), "{method} {path}: {records:?}");
                 for record in records {

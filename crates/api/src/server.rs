@@ -12,7 +12,6 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, UnixListener};
@@ -81,7 +80,6 @@ pub async fn serve(
     let tls = guard.tls.map(TlsAcceptor::from);
     let places = Places::new(CONNECTIONS_MAX);
     let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
-    let graceful = GracefulShutdown::new();
     let mut connections = JoinSet::new();
     let mut shutdown = std::pin::pin!(shutdown);
     loop {
@@ -97,7 +95,7 @@ pub async fn serve(
                     tokio::time::sleep(ACCEPT_RETRY).await;
                     continue;
                 };
-                let conversing = converse(stream, HERE, None, router.clone(), graceful.watcher());
+                let conversing = converse(stream, HERE, None, router.clone(), ending.clone());
                 connections.spawn(async move {
                     let _slot = slot;
                     conversing.await;
@@ -118,13 +116,13 @@ pub async fn serve(
         let place = Arc::new(places.take(peer.0.into(), Instant::now()));
         // An event must not wait for the acknowledgement of the one before.
         let _ = stream.set_nodelay(true);
-        let (router, tls, watcher) = (router.clone(), tls.clone(), graceful.watcher());
+        let (router, tls) = (router.clone(), tls.clone());
         let mut ending = ending.clone();
         let over = Arc::clone(&place);
         let conversing = async move {
             let place = Some(place);
             let Some(tls) = tls else {
-                return converse(stream, peer, place, router, watcher).await;
+                return converse(stream, peer, place, router, ending).await;
             };
             let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream));
             let shaken = tokio::select! {
@@ -132,7 +130,7 @@ pub async fn serve(
                 _ = ending.wait_for(|ending| *ending) => return,
             };
             match shaken {
-                Ok(Ok(stream)) => converse(stream, peer, place, router, watcher).await,
+                Ok(Ok(stream)) => converse(stream, peer, place, router, ending).await,
                 Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
                 Err(_) => tracing::debug!("TLS handshake timed out"),
             }
@@ -148,7 +146,8 @@ pub async fn serve(
     }
     drop(listener);
     stop.send_replace(true);
-    if tokio::time::timeout(STOP_TIMEOUT, graceful.shutdown()).await.is_err() {
+    let finished = async { while connections.join_next().await.is_some() {} };
+    if tokio::time::timeout(STOP_TIMEOUT, finished).await.is_err() {
         tracing::warn!("aborted HTTP requests that did not finish in time");
     }
     Ok(())
@@ -160,7 +159,7 @@ async fn converse(
     peer: Peer,
     place: Option<Arc<Place>>,
     router: axum::Router,
-    watcher: Watcher,
+    mut ending: watch::Receiver<bool>,
 ) {
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: hyper::Request<Incoming>| {
@@ -175,8 +174,18 @@ async fn converse(
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_TIMEOUT)
         .max_buf_size(BUFFER_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
-    if let Err(error) = watcher.watch(connection).await {
+        .serve_connection(TokioIo::new(stream), service)
+        .with_upgrades();
+    let mut connection = std::pin::pin!(connection);
+    let stopping = async { drop(ending.wait_for(|ending| *ending).await) };
+    let result = tokio::select! {
+        result = connection.as_mut() => result,
+        () = stopping => {
+            connection.as_mut().graceful_shutdown();
+            connection.await
+        }
+    };
+    if let Err(error) = result {
         tracing::debug!(%error, "an HTTP connection failed");
     }
 }

@@ -21,6 +21,7 @@ use crate::access::people::People;
 use crate::access::refusals::Refusals;
 use crate::access::sessions::Sessions;
 use crate::access::sign_on::SignOn;
+use crate::access::sockets::Sockets;
 use crate::http::operation::Input;
 use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
@@ -101,6 +102,7 @@ pub(crate) struct Shared {
     pub(crate) attempts: Arc<Attempts>,
     pub(crate) hasher: Arc<Hasher>,
     pub(crate) feeds: Feeds,
+    pub(crate) sockets: Sockets,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) large: Arc<Large>,
@@ -131,6 +133,7 @@ impl ServerState {
             attempts: Arc::default(),
             hasher: Arc::new(Hasher::new()),
             feeds: Feeds::load(&handle)?,
+            sockets: Sockets::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),
             large: Arc::default(),

@@ -129,6 +129,9 @@ impl TestNode {
         let state = Arc::new(State::found());
         let (handle, mut core) = Handle::new(Arc::clone(&state) as Arc<dyn Node>);
         locked(&state.engine).followers = Some(core.appended);
+        let (keeper, document) = crate::DocumentKeeper::new(&handle, None);
+        std::thread::spawn(|| keeper.run());
+        let handle = handle.with_document(document);
         let answering = Arc::clone(&state);
         std::thread::spawn(move || {
             while let Some(Request { command, reply }) = core.requests.blocking_recv() {

@@ -197,6 +197,7 @@ pub enum Call {
     /// until the feed is removed.
     ///
     ///   fasti feed add policies             (prints the URL once)
+    ///   fasti feed automerge                (a live feed of policies for Automerge clients)
     ///   fasti feed list
     #[command(verbatim_doc_comment)]
     Feed {
@@ -537,6 +538,8 @@ pub enum FeedCall {
         /// The feed ID from `fasti feed list`
         id: String,
     },
+    /// Create a secret URL for Automerge clients, and print the addresses of the policy calendar's document
+    Automerge,
 }
 
 /// `fasti undo`

@@ -12,6 +12,7 @@
 mod certificate;
 mod chunks;
 pub(crate) mod config;
+mod document;
 mod effects;
 mod engine;
 pub(crate) mod error;

@@ -8,12 +8,16 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
+use tokio::sync::watch;
 
 use crate::Handle;
 use crate::http::problem::Problem;
 
 /// Far above what an office needs; all of them are written at once.
 pub(crate) const FEEDS_MAX: usize = 1000;
+
+/// Stands in for the calendar in a URL for Automerge clients. Calendar IDs have no slash.
+pub(crate) const AUTOMERGE: &str = "/automerge";
 
 /// A feed, apart from its secret.
 #[derive(Clone, Serialize, Deserialize)]
@@ -23,15 +27,26 @@ pub(crate) struct Feed {
     pub(crate) hash: String,
     /// Milliseconds since 1970.
     pub(crate) added: i64,
-    /// For a personal feed: the user whose own events it has, from all calendars.
+    /// For a personal feed: the user whose own events it has, from all calendars. For an Automerge URL: its creator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) user: Option<String>,
+}
+
+impl Feed {
+    pub(crate) fn is_automerge(&self) -> bool {
+        self.calendar == AUTOMERGE
+    }
+
+    pub(crate) fn is_personal_feed_of(&self, user: &str) -> bool {
+        self.user.as_deref() == Some(user) && !self.is_automerge()
+    }
 }
 
 /// All feeds, by their ids.
 #[derive(Clone, Default)]
 pub(crate) struct Feeds {
     feeds: Arc<Mutex<BTreeMap<String, Feed>>>,
+    changed: watch::Sender<()>,
 }
 
 impl Feeds {
@@ -41,7 +56,11 @@ impl Feeds {
             Some(bytes) => serde_json::from_slice(&bytes)?,
             None => BTreeMap::new(),
         };
-        Ok(Self { feeds: Arc::new(Mutex::new(feeds)) })
+        Ok(Self { feeds: Arc::new(Mutex::new(feeds)), changed: watch::Sender::default() })
+    }
+
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
     }
 
     pub(crate) fn list(&self) -> BTreeMap<String, Feed> {
@@ -63,6 +82,7 @@ impl Feeds {
             Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
         })?;
         *feeds = changed;
+        self.changed.send_replace(());
         Ok(done)
     }
 

@@ -191,6 +191,7 @@ headers! {
     Location = "Location", "The URL of the new resource, or the redirect target.";
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
     Warning = "Fasti-Warning", "Explains a name that matched nothing.";
+    DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
     SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
 }
 

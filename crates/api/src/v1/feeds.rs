@@ -41,11 +41,11 @@ pub(crate) struct AddFeedBody {
 #[schemars(rename = "Feed")]
 pub(crate) struct FeedSummary {
     id: String,
-    /// The calendar's ID.
+    /// The calendar's ID, or `/automerge` for a URL for Automerge clients.
     calendar: String,
     /// The creation time (Unix milliseconds).
     added: i64,
-    /// For a personal feed: the user whose events it has.
+    /// For a personal feed: the user whose events it has. For an Automerge URL: its creator.
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<String>,
 }
@@ -107,17 +107,30 @@ pub(super) async fn create(
     calendar: String,
     user: Option<String>,
 ) -> Result<AddedFeed, Problem> {
+    let (id, secret) = store(app, calendar.clone(), user).await?;
+    let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
+    Ok(AddedFeed { id, calendar, path })
+}
+
+/// Returns the new feed's ID and secret.
+pub(super) async fn store(
+    app: &AppState,
+    calendar: String,
+    user: Option<String>,
+) -> Result<(String, String), Problem> {
     let mut random = [0; 24];
     getrandom::fill(&mut random).map_err(|_| Problem::unexpected())?;
     let secret = BASE64URL_NOPAD.encode(&random);
     let id = hex::encode(&Sha256::digest(format!("id {secret}"))[..4]);
     let added = jiff::Timestamp::now().as_millisecond();
-    let feed = Feed { calendar: calendar.clone(), hash: hash(&secret), added, user };
+    let feed = Feed { calendar, hash: hash(&secret), added, user };
     let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
     let kept = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
             if feed.user.is_some() {
-                feeds.retain(|_, old| old.user != feed.user);
+                feeds.retain(|_, old| {
+                    old.user != feed.user || old.is_automerge() != feed.is_automerge()
+                });
             } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
                 return Err(Problem::unprocessable(format!(
                     "a node can have at most {FEEDS_MAX} feeds; remove one first"
@@ -128,8 +141,15 @@ pub(super) async fn create(
         })
     });
     kept.await.map_err(|_| Problem::unexpected())??;
-    let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
-    Ok(AddedFeed { id, calendar, path })
+    Ok((id, secret))
+}
+
+/// The feed that a secret opens. A user's feed ends with the user, even if another user later gets the same name.
+pub(super) fn find(app: &AppState, calendar: &str, secret: &str) -> Option<Feed> {
+    app.feeds.find(calendar, secret).filter(|feed| {
+        let added = |user: &String| app.people.added(user);
+        feed.user.as_ref().is_none_or(|user| added(user).is_some_and(|time| time <= feed.added))
+    })
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeFeed", "Remove a feed")
@@ -158,7 +178,7 @@ pub(crate) async fn remove(
 pub(crate) struct FeedQuery {
     /// The feed's secret.
     #[schemars(required)]
-    token: Option<String>,
+    pub(super) token: Option<String>,
 }
 
 responses! {
@@ -184,12 +204,7 @@ pub(crate) async fn read(
 ) -> Result<(ETag, FeedResponse), Problem> {
     let calendar = file.strip_suffix(".ics").unwrap_or(&file).to_owned();
     let secret = query.token.unwrap_or_default();
-    // A personal feed ends with its user, even if another user later gets the same name.
-    let has_user = |feed: &Feed| {
-        let added = |user: &String| app.people.added(user);
-        feed.user.as_ref().is_none_or(|user| added(user).is_some_and(|time| time <= feed.added))
-    };
-    let Some(feed) = app.feeds.find(&calendar, &secret).filter(has_user) else {
+    let Some(feed) = find(&app, &calendar, &secret).filter(|feed| !feed.is_automerge()) else {
         // Guesses wait as those of tokens do; and nobody learns which calendars there are.
         return Err(auth::wrong(&app, source, || {
             let detail = "feed not found; create one with fasti feed add CALENDAR";

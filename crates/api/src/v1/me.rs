@@ -50,7 +50,7 @@ pub(crate) async fn read(
         address: address::of_person(&name, &office),
         sync_only_mine: app.people.syncs_only_mine(&name),
         has_chosen_password: app.people.chosen_password(&name).is_some(),
-        has_feed: app.feeds.list().values().any(|feed| feed.user.as_ref() == Some(&name)),
+        has_feed: app.feeds.list().values().any(|feed| feed.is_personal_feed_of(&name)),
         name,
     }))
 }
@@ -86,10 +86,10 @@ pub(crate) async fn remove_feed(
     app: AppState,
     Extension(caller): Extension<Caller>,
 ) -> Result<NoContent, Problem> {
-    let name = Some(user(&caller.name)?.to_owned());
+    let name = user(&caller.name)?.to_owned();
     let removed = tokio::task::spawn_blocking(move || {
         app.feeds.change(&app.handle, |feeds| {
-            feeds.retain(|_, feed| feed.user != name);
+            feeds.retain(|_, feed| !feed.is_personal_feed_of(&name));
             Ok(NoContent)
         })
     });

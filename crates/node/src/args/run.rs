@@ -65,6 +65,9 @@ pub struct RunArgs {
     /// Disable multicast DNS discovery of offices on the local network
     #[arg(long, env = "FASTI_NO_MDNS", value_parser = BoolishValueParser::new())]
     pub no_mdns: bool,
+    /// Do not keep the policy calendar as an Automerge document, and delete the stored one
+    #[arg(long, env = "FASTI_NO_AUTOMERGE", value_parser = BoolishValueParser::new())]
+    pub no_automerge: bool,
     /// Refuse deliveries to loopback and private network addresses
     #[arg(long, env = "FASTI_PUBLIC_TARGETS_ONLY", value_parser = BoolishValueParser::new())]
     pub public_targets_only: bool,

@@ -39,6 +39,7 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
         proxy,
         mdns: !args.no_mdns,
         http: Some(http),
+        automerge: !args.no_automerge,
         backups,
         public_targets_only: args.public_targets_only,
         audit_syslog: args.audit_syslog,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use fasti_api::SavedDocument;
 use fasti_api::services::Network as _;
 use fasti_core::command::{EventView, Request, Written};
 use fasti_core::policy::PolicyEvent;
@@ -72,6 +73,14 @@ impl Node {
     pub async fn event(&self, uid: &str) -> Result<Option<EventView>, CommandError> {
         let uid = uid.to_owned();
         self.0.handle.read(move |reader: Reader<'_>| Ok(reader.event(&uid)?)).await
+    }
+
+    /// The policy calendar as an Automerge document, with every change that was durable before the call.
+    ///
+    /// # Errors
+    /// If [`Config::automerge`] is off, the document cannot be stored, or the node has stopped.
+    pub async fn automerge(&self) -> Result<SavedDocument, CommandError> {
+        self.0.handle.document()?.save().await
     }
 
     /// Sends any request in [`command`](super::command) to the node, with the operator's permissions.

@@ -38,6 +38,8 @@ pub struct Config {
     pub mdns: bool,
     /// The HTTP API, web UI and CalDAV server. The `fasti` command needs it to reach the node.
     pub http: Option<HttpConfig>,
+    /// Whether to keep the policy calendar as an Automerge document. If not, a stored one is deleted.
+    pub automerge: bool,
     /// Scheduled backups.
     pub backups: Option<BackupConfig>,
     /// Whether to refuse delivery targets on this machine and in private networks.
@@ -61,6 +63,7 @@ impl Config {
             proxy: Proxy::default(),
             mdns: true,
             http: None,
+            automerge: true,
             backups: None,
             public_targets_only: false,
             audit_syslog: None,

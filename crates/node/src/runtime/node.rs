@@ -1,9 +1,10 @@
 //! A node's life cycle: starts its parts on a thread of their own, and stops them in order.
 
 use std::sync::Arc;
+use std::thread::JoinHandle;
 use std::time::Duration;
 
-use fasti_api::{Client, Handle, ReaderThreads};
+use fasti_api::{Client, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads};
 use fasti_core::entry::Signer;
 use fasti_core::query::Viewer;
 use fasti_core::{Disk, NetworkId};
@@ -15,6 +16,7 @@ use tracing::Span;
 
 use super::chunks::ChunkServer;
 use super::config::Config;
+use super::document::DocumentFile;
 use super::effects::EffectRunner;
 use super::engine::{Engine, Io};
 use super::error::{RunError, StartError};
@@ -132,6 +134,7 @@ struct Parts {
     /// Closed when the engine's thread ends, and true if it did not panic.
     engine_finished: watch::Receiver<bool>,
     renewal: Option<Renewal>,
+    document_thread: Option<JoinHandle<()>>,
 }
 
 impl Parts {
@@ -159,6 +162,8 @@ impl Parts {
             NodeServices::new(&store, &network, deliverer.clone(), audit, config.allow_faults)?;
         let services = Arc::new(services);
         let (handle, core_end) = Handle::with_services(services.for_api());
+        let (handle, document_thread) =
+            spawn_document(config, handle).map_err(StartError::System)?;
         let handle = Client::new(&handle.with_reader_threads(readers), Viewer::Office);
         let runtime = tokio::runtime::Handle::current();
         let effects = EffectRunner {
@@ -187,7 +192,16 @@ impl Parts {
             }),
         };
         let engine_finished = spawn_engine(Engine::new(io, core))?;
-        Ok(Self { store, network, deliverer, services, handle, engine_finished, renewal: None })
+        Ok(Self {
+            store,
+            network,
+            deliverer,
+            services,
+            handle,
+            engine_finished,
+            renewal: None,
+            document_thread,
+        })
     }
 
     /// Waits for the network's addresses, publishes them, and starts the background tasks.
@@ -263,6 +277,16 @@ impl Parts {
         let finished = self.engine_finished.wait_for(|finished| *finished).await.is_ok();
         // Closes the connections to external systems while their runtime still exists.
         self.deliverer.subscriptions(&[]);
+        if let Some((thread, document)) =
+            self.document_thread.zip(self.handle.document().ok().cloned())
+        {
+            // The open store keeps another node away from the document's file.
+            let stop = move || {
+                document.stop();
+                thread.join()
+            };
+            let _ = tokio::task::spawn_blocking(stop).await;
+        }
         self.store.close();
         if let Some(renewal) = self.renewal {
             // A compaction that outlived the node could remove the next node's temporary file.
@@ -281,6 +305,26 @@ fn spawn_engine(engine: Engine) -> Result<watch::Receiver<bool>, StartError> {
     };
     std::thread::Builder::new().name("engine".into()).spawn(run).map_err(StartError::System)?;
     Ok(receiver)
+}
+
+/// Starts the Automerge document's thread, and adds the document to the handle.
+fn spawn_document(
+    config: &Config,
+    handle: Handle,
+) -> std::io::Result<(Handle, Option<JoinHandle<()>>)> {
+    let mut file = DocumentFile::new(&config.dir);
+    if !config.automerge {
+        // It would miss later erasures.
+        file.destroy()?;
+        return Ok((handle, None));
+    }
+    let (keeper, document) = DocumentKeeper::new(&handle, Some(Box::new(file)));
+    let span = Span::current();
+    let thread = std::thread::Builder::new().name("automerge".into()).spawn(move || {
+        lower_thread_priority();
+        span.in_scope(|| keeper.run());
+    })?;
+    Ok((handle.with_document(document), Some(thread)))
 }
 
 /// Blocking readers can occupy every core, so the engine and the network take priority over them.

@@ -15,6 +15,7 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
             answer["url"] = json!(url);
             Ok(if json { pretty(&answer) } else { fact("address", &url, false) })
         }
+        FeedCall::Automerge => automerge(client, json),
         FeedCall::List => list(client, json),
         FeedCall::Remove { id } => {
             let path = format!("/v1/feeds/{}", path_segment(&id));
@@ -23,6 +24,20 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
             Ok(if json { pretty(&answer) } else { text })
         }
     }
+}
+
+fn automerge(client: &Client, json: bool) -> anyhow::Result<String> {
+    let (mut answer, _) = client.ask("POST", "/v1/automerge/urls", None, None)?;
+    let address = client.address();
+    answer["websocket"] =
+        json!(format!("{}{}", address.replacen("http", "ws", 1), plain(&answer["path"])));
+    answer["download"] = json!(format!("{address}/v1/automerge"));
+    let line = |name: &str| format!("{name:<10} {}\n", clean(&plain(&answer[name])));
+    Ok(if json {
+        pretty(&answer)
+    } else {
+        ["websocket", "document", "download", "id"].map(line).concat()
+    })
 }
 
 fn list(client: &Client, json: bool) -> anyhow::Result<String> {

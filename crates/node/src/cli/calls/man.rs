@@ -88,6 +88,10 @@ const OF_THE_PROGRAM: [(&str, &[(&str, &str)]); 5] = [
                 "office.key",
                 "In the data directory: the office's private key. Anyone who has it can act as the office.",
             ),
+            (
+                "automerge.redb",
+                "In the data directory: the Automerge document, which the node can rebuild.",
+            ),
             ("fasti.redb", "In the data directory: the database, with the log and the calendar."),
             (
                 "fasti.journal",

@@ -1,0 +1,107 @@
+//! The policy calendar as one Automerge document. It is derived from the log, and can always be rebuilt.
+//!
+//! One thread owns the document (see `document_keeper`). A [`PolicyDocument`] sends jobs to that thread.
+
+pub(crate) mod content;
+mod diff;
+
+use std::io;
+use std::sync::{Arc, mpsc};
+
+use axum::body::Bytes;
+use fasti_core::CommandError;
+use tokio::sync::{oneshot, watch};
+
+use self::content::Content;
+
+/// Durable storage for the document. All methods block, and each write is atomic.
+pub trait DocumentStore: Send + 'static {
+    /// The last checkpoint and the concatenated chunks, or `None` if nothing is stored.
+    ///
+    /// # Errors
+    /// If the storage is damaged or cannot be read.
+    fn load(&mut self) -> io::Result<Option<(Vec<u8>, Vec<u8>)>>;
+
+    /// Stores a checkpoint and the chunk with this index. Chunk 0 replaces all chunks.
+    ///
+    /// # Errors
+    /// If the storage cannot be written.
+    fn write(&mut self, checkpoint: &[u8], index: u32, chunk: &[u8]) -> io::Result<()>;
+
+    /// Removes everything, including free space that may hold earlier content.
+    ///
+    /// # Errors
+    /// If the storage cannot be removed.
+    fn destroy(&mut self) -> io::Result<()>;
+}
+
+/// The policy calendar at one moment.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SavedDocument {
+    /// The document's `automerge:` URL. Do not merge copies with different URLs.
+    pub url: String,
+    /// The document in Automerge's binary format.
+    pub bytes: Bytes,
+}
+
+/// Access to a node's document. Cheap to clone.
+#[derive(Clone)]
+pub struct PolicyDocument {
+    pub(crate) jobs: mpsc::SyncSender<Job>,
+    /// The current document's ID, sent again after each change. Each receiver counts as a connected client.
+    pub(crate) updates: Arc<watch::Sender<Option<String>>>,
+}
+
+type Work = Box<dyn FnOnce(Result<&mut Content, CommandError>) + Send>;
+
+pub(crate) enum Job {
+    /// Runs after the document has caught up with the change feed.
+    Current(Work),
+    /// Runs on the document as it is.
+    Immediate(Work),
+    Stop,
+}
+
+impl PolicyDocument {
+    /// The document, with every change that was durable before the call.
+    ///
+    /// # Errors
+    /// [`CommandError::Unavailable`] if it cannot be updated, or the node has stopped.
+    pub async fn save(&self) -> Result<SavedDocument, CommandError> {
+        let save = |content: &mut Content| SavedDocument {
+            url: url(&content.checkpoint.id),
+            bytes: content.save(),
+        };
+        self.run(Job::Current, save).await
+    }
+
+    /// Ends the document's thread after the queued jobs. May block.
+    pub fn stop(&self) {
+        let _ = self.jobs.send(Job::Stop);
+    }
+
+    pub(crate) async fn id(&self) -> Result<String, CommandError> {
+        self.run(Job::Current, |content| content.checkpoint.id.clone()).await
+    }
+
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        kind: fn(Work) -> Job,
+        work: impl FnOnce(&mut Content) -> T + Send + 'static,
+    ) -> Result<T, CommandError> {
+        let (reply, result) = oneshot::channel();
+        // A refused job drops its reply channel.
+        let _ =
+            self.jobs.try_send(kind(Box::new(move |content| drop(reply.send(content.map(work))))));
+        result.await.map_err(|_| unavailable("the node is busy or shutting down"))?
+    }
+}
+
+pub(crate) fn url(id: &str) -> String {
+    format!("automerge:{id}")
+}
+
+pub(crate) fn unavailable(reason: impl std::fmt::Display) -> CommandError {
+    CommandError::Unavailable(format!("cannot provide the Automerge document: {reason}"))
+}

@@ -1,0 +1,130 @@
+//! The policy calendar as an Automerge document: its bytes, its WebSocket, and the secret URLs that open the WebSocket.
+
+mod messages;
+mod session;
+mod upgrade;
+
+use axum::http::{HeaderValue, StatusCode};
+use axum::{Extension, Json};
+use fasti_core::command::PersonRole;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use self::upgrade::{Switching, Upgrade};
+use super::feeds::{self, FeedQuery};
+use super::login::ClientAddress;
+use crate::access::feeds::{AUTOMERGE, Feed};
+use crate::document;
+use crate::guard::audit::{self, Did};
+use crate::guard::auth::{self, Caller};
+use crate::http::extract::{Id, Query};
+use crate::http::operation::Doc;
+use crate::http::problem::Problem;
+use crate::http::response::{Binary, Created, DocumentUrl, NoContent};
+use crate::state::AppState;
+
+pub(crate) const READ: Doc = Doc::new("readAutomerge", "Download the policy calendar as an Automerge document")
+    .details("It has the adopted policies that this office's calendars show, and reflects every earlier write.");
+
+pub(crate) async fn read(app: AppState) -> Result<(DocumentUrl, Binary), Problem> {
+    let saved = app.node.document()?.save().await?;
+    let url = HeaderValue::try_from(saved.url).map_err(|_| Problem::unexpected())?;
+    Ok((DocumentUrl(url), Binary(saved.bytes.into())))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AutomergeUrl {
+    /// The ID by which to revoke it.
+    id: String,
+    /// The WebSocket's path and query, including the secret: `/automerge?token=...`.
+    path: String,
+    /// The current document's `automerge:` URL.
+    document: String,
+}
+
+pub(crate) const ADD_URL: Doc = Doc::new("addAutomergeUrl", "Create a secret URL for Automerge clients")
+    .details("The URL is shown only in this response. A user's URL replaces their previous one, and ends with the user.")
+    .errors(&[422]);
+
+pub(crate) async fn add_url(
+    app: AppState,
+    Extension(caller): Extension<Caller>,
+) -> Result<(Extension<Did>, Created<Json<AutomergeUrl>>), Problem> {
+    let document = document::url(&app.node.document()?.id().await?);
+    let user = Some(caller.name.clone()).filter(|name| !name.is_empty());
+    let (id, secret) = feeds::store(&app, AUTOMERGE.into(), user).await?;
+    let done = audit::did(format!("added Automerge URL {id}"));
+    Ok((
+        done,
+        Created(Json(AutomergeUrl { id, path: format!("/automerge?token={secret}"), document })),
+    ))
+}
+
+pub(crate) const REMOVE_URL: Doc =
+    Doc::new("removeAutomergeUrl", "Revoke a secret URL for Automerge clients")
+        .details("Its open connections end. Only an operator can revoke another user's URL.")
+        .errors(&[404]);
+
+pub(crate) async fn remove_url(
+    app: AppState,
+    Extension(caller): Extension<Caller>,
+    Id(id): Id,
+) -> Result<(Extension<Did>, NoContent), Problem> {
+    let done = audit::did(format!("removed Automerge URL {id}"));
+    let may_remove = move |feed: &Feed| {
+        feed.is_automerge()
+            && (caller.role == PersonRole::Operator || feed.user.as_ref() == Some(&caller.name))
+    };
+    let removed = tokio::task::spawn_blocking(move || {
+        app.feeds
+            .change(&app.node, |feeds| feeds.remove(&id).filter(may_remove).ok_or_else(unknown_url))
+    });
+    removed.await.map_err(|_| Problem::unexpected())??;
+    Ok((done, NoContent))
+}
+
+pub(crate) const CONNECT: Doc = Doc::new("followAutomerge", "Follow the Automerge document over a WebSocket")
+    .details(
+        "Serves version 1 of the automerge-repo protocol, read-only. The token is the only credential. The node's peer ID \
+         is the current document's URL.",
+    )
+    .errors(&[404, 429, 503]);
+
+pub(crate) async fn connect(
+    app: AppState,
+    ClientAddress(source): ClientAddress,
+    Query(query): Query<FeedQuery>,
+    upgrade: Result<Upgrade, Problem>,
+) -> Result<Switching, Problem> {
+    let secret = query.token.unwrap_or_default();
+    let feed = feeds::find(&app, AUTOMERGE, &secret)
+        .ok_or_else(|| auth::wrong(&app, source, unknown_url))?;
+    let (Upgrade { response, connection }, document) = (upgrade?, app.node.document()?.clone());
+    let slot = app.sockets.admit(&feed.hash)?;
+    tokio::spawn(async move {
+        let _slot = slot;
+        if let Ok(connection) = connection.await {
+            session::serve(connection, &document, access_ended(&app, &secret)).await;
+        }
+    });
+    Ok(response)
+}
+
+/// Completes with the reason when the URL is revoked, its user is removed, or the server stops.
+async fn access_ended(app: &AppState, secret: &str) -> &'static str {
+    let (mut urls, mut users, mut stopping) =
+        (app.feeds.changes(), app.people.removals(), app.stopping.clone());
+    while feeds::find(app, AUTOMERGE, secret).is_some() {
+        tokio::select! {
+            _ = urls.changed() => {}
+            _ = users.changed() => {}
+            _ = stopping.wait_for(|stopping| *stopping) => return "the node is shutting down",
+        }
+    }
+    "the URL was revoked"
+}
+
+fn unknown_url() -> Problem {
+    let detail = "Automerge URL not found; create one with fasti feed automerge";
+    Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
+}

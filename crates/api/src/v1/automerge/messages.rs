@@ -1,0 +1,67 @@
+//! The messages of automerge-repo's WebSocket protocol. Each is a CBOR map.
+
+use automerge::sync;
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+
+pub(super) const VERSION: &str = "1";
+
+/// Automerge uses 7.
+const BLOOM_PROBES_MAX: u8 = 32;
+
+/// A client's message of any type.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Incoming {
+    #[serde(rename = "type")]
+    pub(super) kind: String,
+    pub(super) sender_id: String,
+    pub(super) document_id: String,
+    pub(super) supported_protocol_versions: Option<Vec<String>>,
+    data: ByteBuf,
+}
+
+impl Incoming {
+    /// The enclosed sync message, if it is valid.
+    pub(super) fn sync_message(&self) -> Option<sync::Message> {
+        let message = sync::Message::decode(&self.data).ok()?;
+        (message.have.len() <= 1 && message.have.iter().all(is_usable)).then_some(message)
+    }
+}
+
+/// Automerge trusts a Bloom filter's parameters: it divides by the number of bits, and allocates memory for each probe.
+fn is_usable(have: &sync::Have) -> bool {
+    // Three LEB128 numbers come first: entries, bits per entry, and probes.
+    let bytes = have.bloom.to_bytes();
+    let end_of_entries = bytes.iter().position(|byte| *byte < 0x80);
+    end_of_entries.is_none_or(|end| matches!(bytes[end + 1..], [1..0x80, 1..=BLOOM_PROBES_MAX, ..]))
+}
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "kebab-case", rename_all_fields = "camelCase")]
+pub(super) enum Outgoing<'a> {
+    Peer {
+        sender_id: &'a str,
+        target_id: &'a str,
+        selected_protocol_version: &'a str,
+        peer_metadata: Metadata,
+    },
+    Sync {
+        sender_id: &'a str,
+        target_id: &'a str,
+        document_id: &'a str,
+        data: ByteBuf,
+    },
+    DocUnavailable {
+        sender_id: &'a str,
+        target_id: &'a str,
+        document_id: &'a str,
+    },
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Metadata {
+    /// Tells the client not to store its sync state.
+    pub(super) is_ephemeral: bool,
+}

@@ -1,0 +1,206 @@
+//! One client's connection. It serves one document, whose URL is the node's peer ID, and ends when that is replaced.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use async_tungstenite::WebSocketStream;
+use async_tungstenite::tokio::TokioAdapter;
+use async_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use async_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+use async_tungstenite::tungstenite::{Bytes, Error, Message};
+use automerge::sync::{self, SyncDoc as _};
+use futures::StreamExt as _;
+use hyper::upgrade::Upgraded;
+use hyper_util::rt::TokioIo;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::messages::{Incoming, Metadata, Outgoing, VERSION};
+use crate::document::content::Content;
+use crate::document::{self, Job, PolicyDocument};
+
+/// The largest message from a client. It needs about one byte for each change that it has.
+const MESSAGE_BYTES_MAX: usize = 256 << 10;
+/// The least time between two messages from a client. Faster ones wait in the socket.
+const MESSAGE_INTERVAL: Duration = Duration::from_millis(20);
+/// Proxies commonly close a connection after a minute of silence.
+const PING_INTERVAL: Duration = Duration::from_secs(20);
+/// How long a client may take to join, to answer a ping or to accept a message.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(120);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Why a connection ends.
+struct End(CloseCode, &'static str);
+
+const CLOSED: End = End(CloseCode::Normal, "");
+const TIMED_OUT: End = End(CloseCode::Policy, "the client did not respond in time");
+const MALFORMED: End =
+    End(CloseCode::Protocol, "expected a message of the automerge-repo protocol, version 1");
+const TOO_LARGE: End = End(CloseCode::Size, "the message is too large");
+const REPLACED: End = End(CloseCode::Restart, "the document was replaced; connect again");
+const UNAVAILABLE: End =
+    End(CloseCode::Again, "the document is unavailable; GET /v1/automerge has the reason");
+
+pub(super) async fn serve(
+    connection: Upgraded,
+    document: &PolicyDocument,
+    ended: impl Future<Output = &'static str>,
+) {
+    let config = WebSocketConfig::default()
+        .read_buffer_size(4096)
+        .max_message_size(Some(MESSAGE_BYTES_MAX))
+        .max_frame_size(Some(MESSAGE_BYTES_MAX));
+    let io = TokioAdapter::new(TokioIo::new(connection));
+    let stream = WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await;
+    let mut socket = Socket { stream, next_read: Instant::now() };
+    let End(code, reason) = tokio::select! {
+        biased;
+        reason = ended => End(CloseCode::Away, reason),
+        Err(end) = follow(&mut socket, document) => end,
+    };
+    tracing::debug!(reason, "an Automerge connection ended");
+    let close = async {
+        let _ = socket.stream.close(Some(CloseFrame { code, reason: reason.into() })).await;
+        // Closing with unread data would reset the connection, and lose the reason.
+        while socket.receive().await.is_ok() {}
+    };
+    let _ = timeout(CLOSE_TIMEOUT, close).await;
+}
+
+async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infallible, End> {
+    let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.map_err(|_| TIMED_OUT)??;
+    let versions = join.supported_protocol_versions;
+    if join.kind != "join"
+        || versions.is_some_and(|all| !all.iter().any(|version| version == VERSION))
+    {
+        return Err(MALFORMED);
+    }
+    let mut updates = document.updates.subscribe();
+    let id = document.id().await.map_err(|_| UNAVAILABLE)?;
+    let url = document::url(&id);
+    let (sender_id, target_id) = (url.as_str(), join.sender_id.as_str());
+    let peer_metadata = Metadata { is_ephemeral: true };
+    socket
+        .send(Outgoing::Peer {
+            sender_id,
+            target_id,
+            selected_protocol_version: VERSION,
+            peer_metadata,
+        })
+        .await?;
+
+    // `None` until the client asks for the document.
+    let mut state = None;
+    let mut next_ping = Instant::now() + PING_INTERVAL;
+    socket.next_read = Instant::now();
+    loop {
+        let incoming = tokio::select! {
+            incoming = socket.receive() => Some(incoming?),
+            _ = updates.changed() => None,
+            () = sleep_until(next_ping) => {
+                socket.ping().await?;
+                next_ping = Instant::now() + PING_INTERVAL;
+                continue;
+            }
+        };
+        if *updates.borrow().as_ref().ok_or(UNAVAILABLE)? != id {
+            return Err(REPLACED);
+        }
+        let message = match incoming {
+            None if state.is_some() => None,
+            Some(incoming)
+                if incoming.document_id == id && matches!(&*incoming.kind, "request" | "sync") =>
+            {
+                Some(incoming.sync_message().ok_or(MALFORMED)?)
+            }
+            Some(Incoming { kind, document_id, .. }) if kind == "request" => {
+                socket
+                    .send(Outgoing::DocUnavailable {
+                        sender_id,
+                        target_id,
+                        document_id: &document_id,
+                    })
+                    .await?;
+                continue;
+            }
+            // Clients also offer their own documents, and send messages for other clients.
+            _ => continue,
+        };
+        let (before, expected) =
+            (state.take().unwrap_or_else(sync::State::new_read_only), id.clone());
+        let exchanged = document
+            .run(Job::Immediate, move |content| exchange(content, &expected, before, message));
+        let (after, response) = exchanged.await.map_err(|_| UNAVAILABLE)??;
+        state = Some(after);
+        if let Some(data) = response {
+            socket
+                .send(Outgoing::Sync { sender_id, target_id, document_id: &id, data: data.into() })
+                .await?;
+        }
+    }
+}
+
+/// One step of the sync protocol. A read-only state never loads the client's changes.
+fn exchange(
+    content: &mut Content,
+    id: &str,
+    mut state: sync::State,
+    message: Option<sync::Message>,
+) -> Result<(sync::State, Option<Vec<u8>>), End> {
+    if content.checkpoint.id != id {
+        return Err(REPLACED);
+    }
+    if let Some(mut message) = message {
+        // Automerge would send a change once for each time that it is named.
+        message.need.sort_unstable();
+        message.need.dedup();
+        content.document.receive_sync_message(&mut state, message).map_err(|_| MALFORMED)?;
+    }
+    let response = content.document.generate_sync_message(&mut state).map(sync::Message::encode);
+    Ok((state, response))
+}
+
+struct Socket {
+    stream: WebSocketStream<TokioAdapter<TokioIo<Upgraded>>>,
+    /// Shortly after the client's last message.
+    next_read: Instant,
+}
+
+impl Socket {
+    /// Cancel safe.
+    async fn receive(&mut self) -> Result<Incoming, End> {
+        loop {
+            sleep_until(self.next_read).await;
+            let message = self.stream.next().await;
+            self.next_read = Instant::now() + MESSAGE_INTERVAL;
+            return match message {
+                Some(Ok(Message::Binary(bytes))) => {
+                    cbor4ii::serde::from_slice(&bytes).map_err(|_| MALFORMED)
+                }
+                Some(Ok(Message::Text(_))) => Err(MALFORMED),
+                Some(Ok(_)) => continue,
+                Some(Err(Error::Capacity(_))) => Err(TOO_LARGE),
+                Some(Err(_)) | None => Err(CLOSED),
+            };
+        }
+    }
+
+    async fn send(&mut self, message: Outgoing<'_>) -> Result<(), End> {
+        let bytes = cbor4ii::serde::to_vec(Vec::new(), &message).map_err(|_| UNAVAILABLE)?;
+        drop(message);
+        self.write(Message::binary(bytes)).await
+    }
+
+    async fn ping(&mut self) -> Result<(), End> {
+        if self.next_read.elapsed() > CLIENT_TIMEOUT {
+            return Err(TIMED_OUT);
+        }
+        self.write(Message::Ping(Bytes::new())).await
+    }
+
+    async fn write(&mut self, message: Message) -> Result<(), End> {
+        timeout(CLIENT_TIMEOUT, self.stream.send(message))
+            .await
+            .map_err(|_| TIMED_OUT)?
+            .map_err(|_| CLOSED)
+    }
+}

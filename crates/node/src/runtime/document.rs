@@ -1,0 +1,121 @@
+//! The Automerge document's database. It is a file of its own, so that it never delays a write and is in no backup.
+//!
+//! ```text
+//! "checkpoint"          the document's ID and its position in the change feed
+//! "file"                the identity of the file in which the document was written
+//! "chunk" | index u32   the saved document, and then the later changes
+//! ```
+
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+use std::{fs, io};
+
+use fasti_api::DocumentStore;
+use redb::{Database, ReadableDatabase as _, TableDefinition};
+
+const FILE_NAME: &str = "automerge.redb";
+const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("document");
+const CHECKPOINT: &[u8] = b"checkpoint";
+const FILE: &[u8] = b"file";
+/// The file is read only once.
+const CACHE_BYTES: usize = 256 << 10;
+
+/// A checkpoint and the chunks.
+type Stored = (Vec<u8>, Vec<u8>);
+
+pub(super) struct DocumentFile {
+    path: PathBuf,
+    /// `None` before the first use and after an error.
+    database: Option<Database>,
+}
+
+impl DocumentFile {
+    pub(super) fn new(dir: &Path) -> Self {
+        Self { path: dir.join(FILE_NAME), database: None }
+    }
+
+    fn take_database(&mut self) -> Result<Database, redb::Error> {
+        if let Some(database) = self.database.take() {
+            return Ok(database);
+        }
+        let file = fs::File::options()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(0o600)
+            .open(&self.path)?;
+        let mut builder = Database::builder();
+        Ok(builder
+            .set_cache_size(CACHE_BYTES)
+            .set_check_integrity_on_open(true)
+            .create_file(file)?)
+    }
+
+    /// Differs in a copy. A copy must not continue the document, because clients may have later changes.
+    fn identity(&self) -> io::Result<String> {
+        let metadata = self.path.metadata()?;
+        let created = metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        Ok(format!("{}:{}", metadata.ino(), created.unwrap_or_default().as_nanos()))
+    }
+
+    fn read_rows(&mut self) -> Result<Option<Stored>, redb::Error> {
+        let (database, identity) = (self.take_database()?, self.identity()?);
+        let rows = database.begin_read()?.open_table(ROWS)?;
+        let is_original = rows.get(FILE)?.is_some_and(|file| file.value() == identity.as_bytes());
+        let Some(checkpoint) = rows.get(CHECKPOINT)?.filter(|_| is_original) else {
+            return Ok(None);
+        };
+        let (mut chunks, mut index) = (Vec::new(), 0);
+        while let Some(chunk) = rows.get(&chunk_key(index)[..])? {
+            chunks.extend_from_slice(chunk.value());
+            index += 1;
+        }
+        self.database = Some(database);
+        Ok(Some((checkpoint.value().to_vec(), chunks)))
+    }
+
+    fn write_rows(
+        &mut self,
+        checkpoint: &[u8],
+        index: u32,
+        chunk: &[u8],
+    ) -> Result<(), redb::Error> {
+        let database = self.take_database()?;
+        let transaction = database.begin_write()?;
+        if index == 0 {
+            transaction.delete_table(ROWS)?;
+        }
+        let mut rows = transaction.open_table(ROWS)?;
+        rows.insert(FILE, self.identity()?.as_bytes())?;
+        rows.insert(CHECKPOINT, checkpoint)?;
+        rows.insert(&chunk_key(index)[..], chunk)?;
+        drop(rows);
+        transaction.commit()?;
+        self.database = Some(database);
+        Ok(())
+    }
+}
+
+impl DocumentStore for DocumentFile {
+    fn load(&mut self) -> io::Result<Option<Stored>> {
+        if self.path.exists() { self.read_rows().map_err(io::Error::other) } else { Ok(None) }
+    }
+
+    fn write(&mut self, checkpoint: &[u8], index: u32, chunk: &[u8]) -> io::Result<()> {
+        self.write_rows(checkpoint, index, chunk).map_err(io::Error::other)
+    }
+
+    fn destroy(&mut self) -> io::Result<()> {
+        self.database = None;
+        match fs::remove_file(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            result => result,
+        }
+    }
+}
+
+fn chunk_key(index: u32) -> Vec<u8> {
+    [&b"chunk"[..], &index.to_be_bytes()].concat()
+}
