@@ -14,6 +14,7 @@ mod browsers;
 mod caldav;
 mod decades;
 mod deliver;
+mod document;
 mod floor;
 mod growth;
 mod in_process;
@@ -57,7 +58,7 @@ struct Args {
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
     edits: u64,
-    /// Policies in the overview of amendments
+    /// Policies in the overview of amendments, and in the Automerge document
     #[arg(long, value_name = "N", default_value = "5000")]
     policies: usize,
     /// The binary that runs the nodes [default: the one built into this benchmark]
@@ -112,6 +113,8 @@ enum What {
     Policies,
     /// The overview of 5,000 policies with 10 amendments each, beside 5,000 without
     Amendments,
+    /// Memory and propagation with 5,000 policies, with and without the Automerge document
+    Automerge,
     /// Startup and memory with 50,000 and 500,000 bookings
     Startup,
     /// One core by itself: applying and opening
@@ -230,6 +233,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Amendments) {
         note("amendments", amendments::measure(fasti, args.policies).context("amendments")?);
+    }
+    if wants(What::Automerge) {
+        note("automerge", document::measure(fasti, args.policies as u64).context("automerge")?);
     }
     if wants(What::Startup) {
         note("startup", growth::startup(fasti).context("startup")?);

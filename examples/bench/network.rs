@@ -26,17 +26,15 @@ pub(crate) fn percentiles(times: &mut [Duration]) -> Value {
     json!({ "p50": at(50), "p99": at(99) })
 }
 
-fn cluster(fasti: &Fasti, receivers: usize) -> anyhow::Result<Cluster> {
+pub(crate) fn cluster(fasti: &Fasti, receivers: usize) -> anyhow::Result<Cluster> {
     let names: Vec<String> = (0..=receivers).map(|at| format!("Office {at}")).collect();
     let cluster = Cluster::of(fasti, &names.iter().map(String::as_str).collect::<Vec<_>>())?;
     cluster.wait_until_equal()?;
     Ok(cluster)
 }
 
-/// One publication at a time; each counts until the last of the other nodes has told a follower
-/// that it is durable there.
-pub(crate) fn propagate(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
-    let cluster = cluster(fasti, receivers)?;
+/// The times at which changes to events become durable on each node but the first.
+pub(crate) fn arrivals(cluster: &Cluster) -> anyhow::Result<mpsc::Receiver<Instant>> {
     let (arrived, arrivals) = mpsc::channel();
     for node in &cluster.nodes[1..] {
         let mut stream = node.api().follow("?entries_only=true")?;
@@ -49,6 +47,14 @@ pub(crate) fn propagate(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value
             }
         });
     }
+    Ok(arrivals)
+}
+
+/// One publication at a time; each counts until the last of the other nodes has told a follower
+/// that it is durable there.
+pub(crate) fn propagate(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
+    let cluster = cluster(fasti, receivers)?;
+    let arrivals = arrivals(&cluster)?;
     let core = cluster.nodes[0].api();
     let before = used(&cluster.nodes);
     let mut answers = Vec::new();
