@@ -1,6 +1,8 @@
 //! Automerge exports, as the JavaScript library reads them.
 #![allow(clippy::unwrap_used)]
 
+mod live;
+
 use std::path::Path;
 use std::process::Command;
 

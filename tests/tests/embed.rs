@@ -302,3 +302,23 @@ async fn a_node_installs_no_signal_handler_or_log_subscriber() {
     assert!(!tracing::dispatcher::has_been_set());
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn the_automerge_document_has_every_write_and_keeps_its_url() {
+    let (dir, node) = found("Denver").await;
+    let empty = node.automerge().await.unwrap();
+    node.publish(policy("A")).await.unwrap();
+    node.shutdown().await.unwrap();
+    assert!(node.automerge().await.is_err());
+
+    let node = start(dir.path()).await;
+    node.publish(policy("B")).await.unwrap();
+    let saved = node.automerge().await.unwrap();
+    assert_eq!(saved.url, empty.url);
+    let document =
+        json!(automerge::AutoSerde::from(&automerge::Automerge::load(&saved.bytes).unwrap()));
+    for id in ["A", "B"] {
+        assert_eq!(document["policies"][id]["terms"]["title"], format!("Policy {id}"));
+    }
+    node.shutdown().await.unwrap();
+}

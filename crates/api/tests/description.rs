@@ -14,7 +14,8 @@ use fasti_core::statement::Succeed;
 use serde_json::{Value, json};
 
 /// Those that can't be answered here, and where they are.
-const ELSEWHERE: [(&str, &str); 5] = [
+const ELSEWHERE: [(&str, &str); 6] = [
+    ("followAutomerge", "it is a WebSocket: tests/automerge_sync.rs"),
     ("validatePublisher", "it needs a header: tests/cloud_events.rs"),
     ("signOn", "it leads elsewhere: tests/sign_on.rs"),
     ("signedOn", "it comes from there"),
@@ -93,7 +94,7 @@ fn references_resolve_and_every_response_has_a_body_or_needs_none() {
     for operation in paths.flat_map(|path| path.as_object().unwrap().values()) {
         for (status, response) in operation["responses"].as_object().unwrap() {
             let has_body = response["content"].is_object() || response["$ref"].is_string();
-            let is_empty = ["204", "303", "304"].contains(&status.as_str());
+            let is_empty = ["101", "204", "303", "304"].contains(&status.as_str());
             assert_ne!(has_body, is_empty, "{} {status}", operation["operationId"]);
         }
     }
@@ -303,7 +304,10 @@ fn callers(tour: &mut Tour) {
 
     tour.ask("PUT /v1/privacy", json!({ "visibility": "office" }));
     let feed = tour.ask("POST /v1/feeds", json!({ "calendar": "default" })).json();
+    tour.get("/v1/automerge");
+    let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");
+    tour.ask(&format!("DELETE /v1/automerge/urls/{}", url["id"].as_str().unwrap()), Value::Null);
     tour.get(feed["path"].as_str().unwrap());
     tour.ask(&format!("DELETE /v1/feeds/{}", feed["id"].as_str().unwrap()), Value::Null);
 

@@ -4,6 +4,7 @@
 mod common;
 
 mod api;
+mod automerge_sync;
 mod chosen_passwords;
 mod cloud_events;
 mod dav;

@@ -14,7 +14,7 @@ const AREAS: [(&str, &str); 9] = [
     ("Events and calendars", "events search undo calendars conflicts stream changes import export"),
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
-    ("Feeds", "feeds"),
+    ("Feeds", "feeds automerge"),
     ("Users and sessions", "users people me privacy passwords session sign-on"),
     ("Offices", "members invite successor level"),
     ("Retention and erasure", "retention erasures records"),

@@ -64,8 +64,10 @@ pub(crate) fn ask(node: &TestNode, request: &str, headers: &[(&str, &str)], body
     }
     let mut response = agent().run(request.body(body.to_owned()).unwrap()).unwrap();
     let text = match response.body_mut().read_to_vec().unwrap() {
-        // A workbook is not text.
-        bytes if bytes.starts_with(b"PK") => String::from_utf8_lossy(&bytes).into_owned(),
+        // Workbooks and Automerge documents are not text.
+        bytes if bytes.starts_with(b"PK") || response.headers().contains_key("fasti-document") => {
+            String::from_utf8_lossy(&bytes).into_owned()
+        }
         bytes => String::from_utf8(bytes).unwrap(),
     };
     let got = Got { status: response.status().as_u16(), headers: response.headers().clone(), text };
