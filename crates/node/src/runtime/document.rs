@@ -12,6 +12,7 @@ use std::time::UNIX_EPOCH;
 use std::{fs, io};
 
 use fasti_api::DocumentStore;
+use redb::backends::FileBackend;
 use redb::{Database, ReadableDatabase as _, TableDefinition};
 
 const FILE_NAME: &str = "automerge.redb";
@@ -50,7 +51,7 @@ impl DocumentFile {
         Ok(builder
             .set_cache_size(CACHE_BYTES)
             .set_check_integrity_on_open(true)
-            .create_file(file)?)
+            .create_with_backend(FileBackend::new(file)?)?)
     }
 
     /// Differs in a copy. A copy must not continue the document, because clients may have later changes.
