@@ -9,7 +9,7 @@ use fasti_core::command::{
     ConflictCursor, CountConflicts, PlanRead, PolicyRange, PolicyView, ReadPlan, ReadScope,
     Request, StatusView, StatusWithoutConflicts,
 };
-use fasti_core::query::{Batch, List, Page, Reader, Snapshot, Viewer};
+use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
 use fasti_core::{CommandError, Disk, Reply};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -64,6 +64,15 @@ impl Client {
             });
         }
         answers
+    }
+
+    /// A page of a list that the engine keeps in memory.
+    pub(crate) async fn list<T: Keyed>(
+        &self,
+        request: impl Request<Answer = Vec<T>>,
+        range: PageRange,
+    ) -> Result<Page<T>, CommandError> {
+        Ok(range.select(self.ask(request).await?, T::key))
     }
 
     /// Collects a page in short commands, so that writes can run in between. Requests for the same list take turns.

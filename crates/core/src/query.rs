@@ -12,5 +12,5 @@ pub(crate) mod views;
 pub use self::reader::{Reader, Snapshot};
 pub use self::viewer::Viewer;
 pub use crate::model::lists::{
-    Batch, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page,
+    Batch, Keyed, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page, PageRange,
 };

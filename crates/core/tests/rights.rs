@@ -244,7 +244,7 @@ fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
         (command.right(), command.writes(), command.is_query()),
         (Right::Office, true, false)
     );
-    assert!(Command::from(ListErasures::new(None, None)).is_query());
+    assert!(Command::from(ListErasures::new(Default::default())).is_query());
     assert!(world.ask(office, by(PersonRole::Reader)).is_err());
 
     let reply = world.ask(office, command);

@@ -3,7 +3,7 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use data_encoding::BASE64URL_NOPAD;
-use fasti_core::query::Page;
+use fasti_core::query::PageRange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -55,29 +55,24 @@ impl Paging {
         self.after.as_deref().map(|after| after.parse().map_err(|_| bad_cursor(after))).transpose()
     }
 
-    /// Cuts a page from a complete list. Pages follow the order of the unique keys, so removing an item skips no other.
+    /// Cuts a page from a list that the server assembles.
     pub(crate) fn page<T>(
         &self,
-        mut items: Vec<T>,
+        items: Vec<T>,
         key: impl Fn(&T) -> String,
     ) -> Result<(Vec<T>, Next), Problem> {
-        let limit = self.limit(LIMIT_MAX)?;
-        if limit.is_none() && self.is_first() {
-            return Ok((items, Next::default()));
-        }
-        if let Some(last) = self.key()? {
-            items.retain(|item| key(item) > last);
-        }
-        items.sort_by_cached_key(&key);
-        let page = Page::cut(items, limit.unwrap_or(usize::MAX), key);
+        let page = self.range()?.select(items, key);
         Ok((page.items, Next::after_key(page.next)))
     }
 
-    /// The cursor of a list that is paged with [`Next::after_key`].
-    pub(crate) fn key(&self) -> Result<Option<String>, Problem> {
-        let Some(after) = &self.after else { return Ok(None) };
-        let key = BASE64URL_NOPAD.decode(after.as_bytes()).map_err(|_| bad_cursor(after))?;
-        Ok(Some(String::from_utf8_lossy(&key).into_owned()))
+    /// The requested part of a list that is paged with [`Next::after_key`].
+    pub(crate) fn range(&self) -> Result<PageRange, Problem> {
+        let decode = |after: &str| match BASE64URL_NOPAD.decode(after.as_bytes()) {
+            Ok(key) => Ok(String::from_utf8_lossy(&key).into_owned()),
+            Err(_) => Err(bad_cursor(after)),
+        };
+        let limit = self.limit(LIMIT_MAX)?;
+        Ok(PageRange { after: self.after.as_deref().map(decode).transpose()?, limit })
     }
 }
 

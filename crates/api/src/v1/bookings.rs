@@ -206,9 +206,8 @@ pub(crate) async fn resources(
         _ => return Err(Problem::malformed("from and to must be used together")),
     };
     let mut resources = Vec::new();
-    let key = |view: &ResourceView| format!("{}\0{}", view.description.name, view.id);
-    let (page, next) = paging.page(app.handle.ask(Resources).await?, key)?;
-    for resource in page {
+    let page = app.handle.list(Resources, paging.range()?).await?;
+    for resource in page.items {
         let free = match range {
             None => None,
             Some((from, to)) => {
@@ -218,7 +217,7 @@ pub(crate) async fn resources(
         };
         resources.push(Resource { resource, free });
     }
-    Ok(Json(ResourceList { resources, next }))
+    Ok(Json(ResourceList { resources, next: Next::after_key(page.next) }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("addResource", "Add a resource").errors(&[404]);

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
-use crate::http::paging::{LIMIT_MAX, Next, Paging};
+use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
@@ -54,7 +54,7 @@ responses! {
 pub(crate) const LIST: Doc = Doc::new("listErasures", "List erasures and their progress");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<ErasureList>, Problem> {
-    let page = app.handle.page(ListErasures::new(paging.key()?, paging.limit(LIMIT_MAX)?)).await?;
+    let page = app.handle.page(ListErasures::new(paging.range()?)).await?;
     let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };
     Ok(Json(ErasureList { erasures: page.items, people, next: Next::after_key(page.next) }))
 }

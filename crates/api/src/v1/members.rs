@@ -37,9 +37,8 @@ pub(crate) struct MemberList {
 pub(crate) const LIST: Doc = Doc::new("listMembers", "List member offices");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<MemberList>, Problem> {
-    let all = app.handle.ask(Members).await?;
-    let (members, next) = paging.page(all, |member| hex::encode(member.office.0))?;
-    Ok(Json(MemberList { members, next }))
+    let page = app.handle.list(Members, paging.range()?).await?;
+    Ok(Json(MemberList { members: page.items, next: Next::after_key(page.next) }))
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -56,9 +55,8 @@ pub(crate) async fn former(
     app: AppState,
     paging: Paging,
 ) -> Result<Json<FormerMemberList>, Problem> {
-    let all = app.handle.ask(FormerMembers).await?;
-    let (members, next) = paging.page(all, |member| hex::encode(member.office.0))?;
-    Ok(Json(FormerMemberList { members, next }))
+    let page = app.handle.list(FormerMembers, paging.range()?).await?;
+    Ok(Json(FormerMemberList { members: page.items, next: Next::after_key(page.next) }))
 }
 
 #[derive(Deserialize, JsonSchema)]

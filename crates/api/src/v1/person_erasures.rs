@@ -8,7 +8,7 @@ use fasti_core::command::{
     ClaimKey, ErasePerson, ErasurePlan, ErasureView, Once, PERSON_EVENTS_AT_ONCE,
     PersonErasureView, RequestPersonErasure, StatusWithoutConflicts,
 };
-use fasti_core::query::ListErasures;
+use fasti_core::query::{ListErasures, PageRange};
 use fasti_core::reader::PersonMatches;
 use fasti_core::retention::cleanup::PERSON_ERASURE;
 use schemars::JsonSchema;
@@ -111,7 +111,7 @@ pub(crate) async fn add(
     if let Some(key) = key {
         app.handle.ask(ClaimKey { key }).await?;
     }
-    let earlier = app.handle.page(ListErasures::new(None, None)).await?.items;
+    let earlier = app.handle.page(ListErasures::new(PageRange::default())).await?.items;
     let earlier: BTreeSet<_> = earlier.iter().map(|erasure| erasure.by.entry).collect();
     let uids: Vec<String> = uids.into_iter().collect();
     for uids in uids.chunks(PERSON_EVENTS_AT_ONCE) {
@@ -151,7 +151,8 @@ pub(crate) async fn add(
     if replayed {
         action = "retried a completed erasure of a person".into();
     } else {
-        let mut erasures = app.handle.page(ListErasures::new(None, None)).await?.items.into_iter();
+        let mut erasures =
+            app.handle.page(ListErasures::new(PageRange::default())).await?.items.into_iter();
         outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
     }
     Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))

@@ -187,10 +187,9 @@ pub(crate) struct HeldChanges {
 pub(crate) const LIST: Doc = Doc::new("listSubscriptions", "List this node's subscriptions");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<SubscriptionList>, Problem> {
-    let all = app.handle.ask(Subscriptions).await?;
-    let (page, next) = paging.page(all, |view| view.name.clone())?;
-    let subscriptions = page.into_iter().map(|view| shown(&app, view)).collect();
-    Ok(Json(SubscriptionList { subscriptions, next }))
+    let page = app.handle.list(Subscriptions, paging.range()?).await?;
+    let subscriptions = page.items.into_iter().map(|view| shown(&app, view)).collect();
+    Ok(Json(SubscriptionList { subscriptions, next: Next::after_key(page.next) }))
 }
 
 pub(super) async fn find(app: &AppState, system: String) -> Result<SubscriptionView, Problem> {

@@ -10,7 +10,9 @@ use crate::model::command::{
     POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _,
     ScanBookings, StatusView, Version, WrittenView,
 };
-use crate::model::lists::{Batch, List, ListBookings, ListConflicts, ListErasures, Page};
+use crate::model::lists::{
+    Batch, List, ListBookings, ListConflicts, ListErasures, Page, PageRange,
+};
 use crate::query::reader::Snapshot;
 use crate::query::viewer::Context;
 use crate::query::views::{self, bookings, conflicts, erasures};
@@ -78,8 +80,10 @@ impl Context<'_> {
                     .collect())
             }),
             Command::Erasures(query) => query.reply(|_| {
-                finish(ListErasures::new(None, None), |list| Ok(erasures::list(self, gossip, list)))
-                    .map(|page| page.items)
+                finish(ListErasures::new(PageRange::default()), |list| {
+                    Ok(erasures::list(self, gossip, list))
+                })
+                .map(|page| page.items)
             }),
             Command::ErasureSlice(query) => query.reply(|query| {
                 let entries = self.log.erasures().all().iter().skip(query.skip).take(query.limit);

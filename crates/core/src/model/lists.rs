@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
-    Position, SelectedConflict,
+    FormerMemberView, MemberView, Position, ResourceView, SelectedConflict, SubscriptionView,
 };
 use crate::base::ids::ResourceId;
 use crate::replication::log::graph::Index;
@@ -38,6 +38,58 @@ impl<T, Cursor> Page<T, Cursor> {
         let has_more = items.len() > limit;
         items.truncate(limit);
         Self { next: items.last().filter(|_| has_more).map(cursor), items }
+    }
+}
+
+/// Selects a page of a list that is ordered by unique keys. The default is the whole list.
+#[derive(Clone, Debug, Default)]
+pub struct PageRange {
+    /// The previous page's cursor.
+    pub after: Option<String>,
+    /// The most items. It is raised to 1.
+    pub limit: Option<usize>,
+}
+
+impl PageRange {
+    /// Cuts the page by key, so that removing an item skips no other. A whole list keeps its own order.
+    pub fn select<T>(&self, mut items: Vec<T>, key: impl Fn(&T) -> String) -> Page<T> {
+        if let Some(after) = &self.after {
+            items.retain(|item| key(item) > *after);
+        }
+        if self.after.is_some() || self.limit.is_some() {
+            items.sort_by_cached_key(&key);
+        }
+        Page::cut(items, self.limit.unwrap_or(usize::MAX).max(1), key)
+    }
+}
+
+/// An item of a list that the engine keeps in memory.
+pub trait Keyed {
+    /// Its unique position in the list.
+    fn key(&self) -> String;
+}
+
+impl Keyed for MemberView {
+    fn key(&self) -> String {
+        hex::encode(self.office.0)
+    }
+}
+
+impl Keyed for FormerMemberView {
+    fn key(&self) -> String {
+        hex::encode(self.office.0)
+    }
+}
+
+impl Keyed for ResourceView {
+    fn key(&self) -> String {
+        format!("{}\0{}", self.description.name, self.id)
+    }
+}
+
+impl Keyed for SubscriptionView {
+    fn key(&self) -> String {
+        self.name.clone()
     }
 }
 
@@ -107,8 +159,7 @@ impl List for ListBookings {
 /// A page of erasures, oldest first.
 #[derive(Clone, Debug)]
 pub struct ListErasures {
-    pub(crate) after: String,
-    pub(crate) limit: usize,
+    pub(crate) range: PageRange,
     /// `None` once all erasures are scanned.
     pub(crate) from: Option<Index>,
     /// The cursors and entries of the erasures that are still to be described.
@@ -116,10 +167,9 @@ pub struct ListErasures {
 }
 
 impl ListErasures {
-    /// `after` is the previous page's cursor. Without a limit, the page has all later erasures.
-    pub fn new(after: Option<String>, limit: Option<usize>) -> Self {
-        let (after, limit) = (after.unwrap_or_default(), limit.unwrap_or(usize::MAX).max(1));
-        Self { after, limit, from: Some(0), selected: Page { items: Vec::new(), next: None } }
+    /// Starts the scan.
+    pub fn new(range: PageRange) -> Self {
+        Self { range, from: Some(0), selected: Page { items: Vec::new(), next: None } }
     }
 }
 

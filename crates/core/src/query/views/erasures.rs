@@ -45,11 +45,10 @@ pub(crate) fn list(
             let node = cx.log.graph().node(at);
             (Arc::<str>::from(format!("{:016x}{}", node.time.abs_diff(i64::MIN), node.hash)), at)
         });
-        selected.extend(keyed.filter(|(key, _)| **key > *list.after));
-        selected.sort();
+        selected.extend(keyed);
         list.from = rest.next();
         if list.from.is_none() {
-            list.selected = Page::cut(list.selected.items, list.limit, |(key, _)| key.to_string());
+            list.selected = list.range.select(list.selected.items, |(key, _)| key.to_string());
         }
     } else {
         let batch = selected.drain(selected.len().saturating_sub(ITEMS_PER_STEP)..);
