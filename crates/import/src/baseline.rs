@@ -49,6 +49,13 @@ impl Baseline {
         self.0.get(&(key.0, None))?.split(' ').next().map(str::to_owned)
     }
 
+    /// Whether the export had a column for this text field.
+    pub(crate) fn has_field(&self, name: &str) -> bool {
+        let digest = cell_digests(&Object::from_iter([(name.to_owned(), Value::Null)]));
+        let label = digest.split_inclusive('=').next().unwrap_or_default();
+        self.0.values().any(|digests| name == "description" || digests.contains(label))
+    }
+
     /// Each row in the form of a source's earlier rows, and the name by which the node finds it.
     pub(crate) fn rows(&self) -> impl Iterator<Item = ([String; 3], String)> {
         self.0.keys().map(|(id, day)| {

@@ -42,7 +42,7 @@ pub use error::Error;
 pub use file::read;
 pub use groups::{read_file, read_groups};
 pub use item::{Item, Subject};
-pub use mapping::Mapping;
+pub use mapping::{Mapping, OtherSource};
 pub use options::Options;
 pub use reading::{ColumnReading, SheetReading, typed_name};
 pub use report::{Message, Report};

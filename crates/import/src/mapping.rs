@@ -1,6 +1,6 @@
 //! The user's choices about a spreadsheet, which its source remembers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,20 +32,37 @@ pub struct Mapping {
     /// The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub last_read: BTreeMap<String, BTreeMap<String, String>>,
-    /// What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub skipped_elsewhere: BTreeSet<String>,
+    /// The owner's other sources that skip columns or sheets. The node sets it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_sources: Vec<OtherSource>,
+}
+
+/// The choices of a source that may be the same list under another name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(inline)]
+pub struct OtherSource {
+    /// Its skipped columns.
+    pub(crate) columns: BTreeMap<String, String>,
+    /// Whether it reads each sheet.
+    pub(crate) sheets: BTreeMap<String, bool>,
+    /// The columns that its last import read.
+    pub(crate) last_read: BTreeMap<String, BTreeMap<String, String>>,
+}
+
+impl OtherSource {
+    /// Reads a stored [`Mapping`]. `None` if it skips nothing.
+    pub fn parse(json: &str) -> Option<Self> {
+        let mut source: Self = serde_json::from_str(json).ok()?;
+        source.columns.retain(|_, meaning| meaning == SKIP);
+        (!source.columns.is_empty() || !source.sheets.is_empty()).then_some(source)
+    }
 }
 
 impl Mapping {
     pub(crate) fn column(&self, name: &str) -> Option<&str> {
         let found = self.columns.iter().find(|(chosen, _)| is_same_name(chosen, name));
         found.map(|(_, meaning)| meaning.as_str())
-    }
-
-    pub(crate) fn is_skipped_elsewhere(&self, kind: &str, name: &str) -> bool {
-        let path = format!("{kind}/{name}");
-        self.skipped_elsewhere.iter().any(|skipped| is_same_name(skipped, &path))
     }
 
     pub(crate) fn reads_sheet(&self, name: &str) -> bool {

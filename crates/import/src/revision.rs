@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
 
-use crate::mapping::{Mapping, SKIP, TEXT, is_same_name, plain};
+use crate::baseline::Baseline;
+use crate::mapping::{Mapping, OtherSource, SKIP, TEXT, is_same_name, plain};
 use crate::options::Options;
 use crate::reading::typed_name;
 use crate::table::Table;
-use crate::table::columns::{Column, NEVER_HIDDEN};
+use crate::table::columns::{Column, NEVER_HIDDEN, field_name};
 use crate::table::sheet::{Sheet, letters};
 
 /// The meanings under which a renamed column of notes could be published.
@@ -36,8 +37,8 @@ impl<'a> Revision<'a> {
     /// Whether a sheet is new to a source that skips sheets, or is new and skipped by another, and so needs the user's choice.
     pub(crate) fn withholds(&self, sheet: &str) -> bool {
         let Options { mapping, remembered, .. } = self.options;
-        let is_inherited =
-            self.sheets.len() > 1 && remembered.is_skipped_elsewhere("sheets", sheet);
+        let is_inherited = self.sheets.len() > 1
+            && remembered.other_sources.iter().any(|other| self.may_skip(other, sheet));
         !(sheet.is_empty()
             || remembered.sheets.is_empty() && !is_inherited
             || remembered.selects_sheets()
@@ -45,21 +46,38 @@ impl<'a> Revision<'a> {
             || remembered.last_read.contains_key(&key(sheet)))
     }
 
-    /// Skips the new text columns of a source that skips columns, and those that another source skips.
-    pub(crate) fn withhold_columns(&mut self, table: &mut Table) -> Vec<Finding> {
+    /// Skips the new text columns of a source that skips columns, and those that another source skips or may have skipped
+    /// under another name.
+    pub(crate) fn withhold_columns(
+        &mut self,
+        table: &mut Table,
+        baseline: &Baseline,
+    ) -> Vec<Finding> {
         let (remembered, mut findings) = (&self.options.remembered, Vec::new());
         let skips = skips_columns(remembered);
-        let cause = if skips {
-            "it is new and this source skips columns"
-        } else {
-            "another source skips it"
-        };
+        let labels = labels(table);
+        let present = BTreeSet::from_iter(labels.iter().map(|label| key(label)));
+        let others = &remembered.other_sources;
+        let skipped = others.iter().flat_map(|other| other.columns.keys());
+        let skipped = BTreeSet::from_iter(skipped.map(|name| key(name)));
+        let similar =
+            Vec::from_iter(others.iter().filter_map(|other| safe_columns(other, &present)));
         let known = remembered.last_read.values().flat_map(BTreeMap::keys);
         let known = BTreeSet::from_iter(known.map(|label| key(label)));
-        for (position, label) in labels(table).iter().enumerate() {
+        for (position, label) in labels.iter().enumerate() {
             let column = &table.columns.list[position];
+            let cause = if skips {
+                "it is new and this source skips columns"
+            } else if skipped.contains(&key(&column.name)) {
+                "another source skips it"
+            } else if similar.iter().any(|safe| !safe.contains(&key(label)))
+                && !baseline.has_field(&field_name(&column.name))
+            {
+                "a similar source skips a column that may have been renamed to it"
+            } else {
+                continue;
+            };
             if FREE_TEXT.contains(&column.meaning)
-                && (skips || remembered.is_skipped_elsewhere("columns", &column.name))
                 && !known.contains(&key(label))
                 && !self.is_chosen(column)
             {
@@ -118,7 +136,7 @@ impl<'a> Revision<'a> {
 
     pub(crate) fn save(self, mapping: &mut Mapping) {
         mapping.last_read = self.read;
-        mapping.skipped_elsewhere.clear();
+        mapping.other_sources.clear();
         // Forgetting a skipped column's old name must not release it under its new one.
         if !skips_columns(mapping) {
             mapping
@@ -127,10 +145,30 @@ impl<'a> Revision<'a> {
         }
     }
 
+    /// Whether a source skips this sheet, or reads another sheet of this file and never chose this one.
+    fn may_skip(&self, other: &OtherSource, sheet: &str) -> bool {
+        other.sheets.iter().any(|(name, is_read)| !is_read && is_same_name(name, sheet))
+            || !other.sheets.is_empty()
+                && !other.last_read.contains_key(&key(sheet))
+                && other.last_read.keys().any(|read| self.sheets.contains(read))
+    }
+
     fn is_chosen(&self, column: &Column) -> bool {
         let chosen = &self.options.mapping;
         chosen.column(&column.name).or(chosen.column(&letters(column.index))).is_some()
     }
+}
+
+/// The columns that a source reads, if a table has at least half of those of one sheet, and lacks a skipped one.
+fn safe_columns(other: &OtherSource, present: &BTreeSet<String>) -> Option<BTreeSet<String>> {
+    let is_present = |name: &String| present.contains(&key(name));
+    let is_similar = other
+        .last_read
+        .values()
+        .any(|columns| columns.keys().filter(|name| is_present(name)).count() * 2 >= columns.len());
+    let read = other.last_read.values().flat_map(BTreeMap::keys);
+    (is_similar && !other.columns.keys().all(is_present))
+        .then(|| read.map(|name| key(name)).collect())
 }
 
 /// Each column's name. Columns that share one are known only while they keep their order and position.

@@ -72,7 +72,7 @@ pub(crate) fn read(
             );
         }
         if let Some(table) = table.as_mut().filter(|_| skipped.is_none()) {
-            let mut findings = revision.withhold_columns(table);
+            let mut findings = revision.withhold_columns(table, &output.summary.baseline);
             findings.extend(revision.record(&name, table));
             let error = findings.iter().find(|finding| finding.is_error);
             problem = problem.or(error.map(|error| error.message.clone()));

@@ -212,7 +212,7 @@ async fn import_file(
     source::check_owner(app, &query.context()).await?;
     let mut next = has_source.then(String::new);
     while let Some(from) = next {
-        let page = source::page(app, query.context(), from).await?;
+        let page = source::page(app, query.context(), from, None).await?;
         options.earlier_rows.extend(page.rows);
         (options.remembered, next) = (page.mapping, page.next);
     }

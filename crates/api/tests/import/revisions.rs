@@ -249,3 +249,35 @@ fn a_source_remembers_a_date_order_that_its_dates_proved() {
     let report = import(&node, POLICIES, b"ID,Start\nA,11/01/2024");
     assert_eq!(report["sheets"][0]["preview"][0]["start_date"], "2024-01-11");
 }
+
+#[test]
+fn a_skipped_column_or_sheet_stays_out_when_the_file_is_renamed_with_it() {
+    let lists = |key: &str| {
+        ["Notes", "Notes (legal)"]
+            .map(|name| format!("{key},Start,{name}\nA,2027-06-14,Layoffs").into_bytes())
+    };
+    let workbooks = || ["revision-first.xlsx", "revision-renamed.xlsx"].map(case);
+    let (column, people) = (r#"{"columns":{"C":"skip"}}"#, r#"{"sheets":{"People":true}}"#);
+    for (route, [first, renamed], skip, release) in [
+        (POLICIES, lists("ID"), column, r#"{"columns":{"C":"text"}}"#),
+        (EVENTS, lists("Title"), column, r#"{"columns":{"C":"description"}}"#),
+        (POLICIES, workbooks(), r#"{"sheets":{"HR":false}}"#, people),
+        (POLICIES, workbooks(), r#"{"sheets":{"Current":true}}"#, people),
+    ] {
+        let (node, other) = (TestNode::start(), route.replace("source=a", "source=b"));
+        import(&node, &mapped(route, skip), &first);
+        assert_warns(&import(&node, &other, &renamed), "skip");
+        import(&node, &other, &renamed);
+        assert!(!has(&node, "Layoffs"), "{skip}");
+        import(&node, &mapped(&other, release), &renamed);
+        assert!(has(&node, "Layoffs"), "{skip}");
+    }
+}
+
+#[test]
+fn a_skipped_column_does_not_affect_an_unrelated_list() {
+    let (node, skip) = (TestNode::start(), mapped(POLICIES, r#"{"columns":{"C":"skip"}}"#));
+    import(&node, &skip, b"ID,Start,Advice\nA,2027-06-14,Layoffs");
+    import(&node, "policies?source=b", b"Policy ID,Start date,Sponsor\nB,2027-06-14,Parks");
+    assert!(has(&node, "Parks"));
+}

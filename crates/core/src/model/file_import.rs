@@ -86,8 +86,8 @@ pub struct ImportSourcePage {
     pub mapping: Option<String>,
     /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`].
     pub rows: Vec<[String; 3]>,
-    /// What the other sources of the same owner skip, as `columns/NAME` and `sheets/NAME`.
-    pub skipped_elsewhere: BTreeSet<String>,
+    /// The distinct mappings of the same owner's other sources.
+    pub other_mappings: BTreeSet<String>,
     /// The first row key of the next page.
     pub next: Option<String>,
 }

@@ -158,8 +158,9 @@ impl Reader<'_> {
         source: &ImportSource,
         user: &str,
         from: &str,
+        limit: Option<usize>,
     ) -> Result<ImportSourcePage, DiskError> {
-        imports::page(self.disk, source.tag(user), source.group(user), from)
+        imports::page(self.disk, source.tag(user), source.group(user), from, limit)
     }
 
     /// A page of events, by UID.

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use fasti_core::command::{ImportContext, ImportSource, Predictions, SourceImport, SourceItem};
 use fasti_core::query::Reader;
-use fasti_import::{Mapping, Message, Subject};
+use fasti_import::{Mapping, Message, OtherSource, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -58,26 +58,26 @@ pub(crate) async fn source(
     let source = ImportSource { name, calendar, has_policies: subject == Subject::Policies };
     let context = ImportContext { source, owner, ..ImportContext::default() };
     check_owner(&app, &context).await?;
-    let mut page = page(&app, context, after.unwrap_or_default()).await?;
-    if let Some(limit) = limit.filter(|limit| *limit < page.rows.len()) {
-        page.next = page.rows.drain(limit..).next().map(|[key, ..]| key);
-    }
-    Ok(Json(page))
+    Ok(Json(page(&app, context, after.unwrap_or_default(), limit).await?))
 }
 
 pub(super) async fn page(
     app: &AppState,
     context: ImportContext,
     from: String,
+    limit: Option<usize>,
 ) -> Result<ImportSourcePage, Problem> {
     let user = context.owner.unwrap_or_else(|| app.handle.viewer.name().to_owned());
     let read = move |reader: Reader<'_>| {
-        reader.import_source(&context.source, &user, &from).map_err(fasti_core::CommandError::from)
+        reader
+            .import_source(&context.source, &user, &from, limit)
+            .map_err(fasti_core::CommandError::from)
     };
     let page = app.handle.read(read).await?;
     let mut mapping: Mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
-    mapping.skipped_elsewhere = page.skipped_elsewhere;
+    mapping.other_sources =
+        page.other_mappings.iter().filter_map(|json| OtherSource::parse(json)).collect();
     Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
 }
 

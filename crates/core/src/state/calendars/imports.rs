@@ -2,17 +2,16 @@
 //!
 //! ```text
 //! Table::Meta   "import/k"                          -> the secret in generated UIDs
-//! Table::Meta   "import/m" source (12)              -> the remembered mapping, as JSON
-//! Table::Meta   "import/s" group (12) source (12)   -> the columns and sheets that it skips
+//! Table::Meta   "import/g" group (12) source (12)   -> the remembered mapping, as JSON
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, read};
+use crate::base::disk::{Disk, DiskError, Pages, Table, decoded};
 use crate::base::person::Tag;
 use crate::model::ImportSourcePage;
 
@@ -63,17 +62,7 @@ impl ImportIndex {
     }
 
     pub(crate) fn set_mapping(&mut self, source: Tag, group: Tag, json: &str) {
-        let mapping: serde_json::Value = serde_json::from_str(json).unwrap_or_default();
-        let mut skipped: Vec<String> = Vec::new();
-        for kind in ["columns", "sheets"] {
-            for (name, choice) in mapping[kind].as_object().into_iter().flatten() {
-                if choice.as_str() == Some("skip") || choice.as_bool() == Some(false) {
-                    skipped.push(format!("{kind}/{name}"));
-                }
-            }
-        }
-        self.pages.put_as(Table::Meta, &key(b's', group, &source.0), &skipped);
-        self.pages.put_as(Table::Meta, &key(b'm', source, &[]), &json);
+        self.pages.put_as(Table::Meta, &key(b'g', group, &source.0), &json);
     }
 
     pub(crate) fn row(&self, source: Tag, name: &str) -> Option<SourceRow> {
@@ -111,13 +100,15 @@ impl ImportIndex {
     }
 }
 
-/// A source's mapping, and its rows from the key `from` on.
+/// The mappings of a source and of its group, and its rows from the key `from` on.
 pub(crate) fn page(
     disk: &dyn Disk,
     source: Tag,
     group: Tag,
     from: &str,
+    limit: Option<usize>,
 ) -> Result<ImportSourcePage, DiskError> {
+    let limit = limit.unwrap_or(PAGE_ROWS).clamp(1, PAGE_ROWS);
     let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
     disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
         let Some(name) = key.strip_prefix(&prefix[..]) else { return false };
@@ -125,34 +116,22 @@ pub(crate) fn page(
         found.push(
             row.map(|row| [String::from_utf8_lossy(name).into_owned(), row.sheet, row.traits]),
         );
-        found.len() <= PAGE_ROWS
+        found.len() <= limit
     })?;
     let mut rows = found.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let next = rows.get(PAGE_ROWS).map(|[name, ..]| name.clone());
-    rows.truncate(PAGE_ROWS);
-    Ok(ImportSourcePage {
-        mapping: read(disk, Table::Meta, &key(b'm', source, &[]))?,
-        rows,
-        skipped_elsewhere: skipped_elsewhere(disk, source, group)?,
-        next,
-    })
-}
-
-fn skipped_elsewhere(
-    disk: &dyn Disk,
-    source: Tag,
-    group: Tag,
-) -> Result<BTreeSet<String>, DiskError> {
-    let (prefix, mut names, mut result) = (key(b's', group, &[]), BTreeSet::new(), Ok(()));
+    let next = rows.get(limit).map(|[name, ..]| name.clone());
+    rows.truncate(limit);
+    let mut page = ImportSourcePage { rows, next, ..ImportSourcePage::default() };
+    let (prefix, mut result) = (key(b'g', group, &[]), Ok(()));
     disk.range(Table::Meta, &prefix, &mut |key, row| {
-        let Some(other) = key.strip_prefix(&prefix[..]) else { return false };
-        if other != source.0.as_slice() {
-            result = decoded::<Vec<String>>(Table::Meta, row).map(|more| names.extend(more));
-        }
+        let Some(tag) = key.strip_prefix(&prefix[..]) else { return false };
+        result = decoded::<String>(Table::Meta, row).map(|json| match tag == source.0.as_slice() {
+            true => page.mapping = Some(json),
+            false => page.other_mappings.extend([json]),
+        });
         result.is_ok()
     })?;
-    result?;
-    Ok(names)
+    result.map(|()| page)
 }
 
 fn key(kind: u8, tag: Tag, rest: &[u8]) -> Vec<u8> {
