@@ -69,6 +69,7 @@ fn two_offices_import_a_meeting_with_the_same_title() {
             &["event", "import", &case(&format!("same-title-{file}.csv"))],
         );
         assert!(!output.contains("changed"), "{output}");
+        assert_eq!(output.contains("the same title and start"), at == 1, "{output}");
         let other = cluster.nodes[1 - at].api();
         wait_for("the meetings", || {
             Ok(other.get("/v1/events")?["events"].as_array().unwrap().len() == count)
@@ -378,4 +379,22 @@ fn a_deleted_row_of_another_offices_event_is_reported_and_not_canceled() {
         report["canceled"] == 0 && report.to_string().contains("because Denver created it"),
         "{report}"
     );
+}
+
+#[test]
+fn an_export_marks_a_canceled_policy_and_warns_only_if_its_row_is_edited() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    // The export resembles this source and lacks its skipped column, but has only published ones.
+    let list = "Policy ID,Start date,Title,Notes\nT,2031-01-01,Travel,";
+    revise(&cluster, 0, "policy", &format!("{list}\nW,2031-01-01,Water,"), &["--column=D=skip"]);
+    revise(&cluster, 0, "policy", list, &[]);
+    let workbook = export(&cluster, 0);
+    let report = import_edited(&cluster, 0, &workbook, |xml| {
+        assert!(xml.contains(">Canceled (read-only)<"));
+        assert!(xml.split("</row>").all(|row| row.contains(">Yes<") == row.contains(">Water<")));
+        xml.to_owned()
+    });
+    assert!(report["changed"] == 0 && report["warnings"] == json!([]), "{report}");
+    let report = import_edited(&cluster, 0, &workbook, |xml| xml.replace(">Water<", ">Sewers<"));
+    assert!(report["warnings"].to_string().contains("is canceled"), "{report}");
 }

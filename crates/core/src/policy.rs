@@ -28,7 +28,7 @@ use serde_json::{Value, json};
 #[doc(hidden)]
 pub use self::amendments::published_amendments;
 #[doc(hidden)]
-pub use self::cells::cell_digests;
+pub use self::cells::{CANCELED_MARK, cell_digests};
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
 pub use self::display::differences;

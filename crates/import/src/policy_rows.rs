@@ -118,7 +118,8 @@ impl Reader {
         if *first != id {
             let reason =
                 format!("{id:?} and {first:?} differ only in letter case, and are two policies");
-            findings.push(Finding::warning(row.number(), reason));
+            let title = Some(id.chars().take(80).collect());
+            findings.push(Finding { title, ..Finding::warning(row.number(), reason) });
         }
         let hash = fingerprint(&[&json!(payload).to_string()]);
         let key = (id, day);

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::io::{self, Cursor, Write as _};
 
 use fasti_calendar::Object;
-use fasti_core::policy::TERMS;
+use fasti_core::policy::{CANCELED_MARK, TERMS};
 use jiff::civil::{Date, date};
 use quick_xml::escape::escape;
 use serde_json::Value;
@@ -29,7 +29,7 @@ const COLUMNS: [(&str, &str); 9] = [
     (SUSPENDED, "Suspended for"),
     ("description", "Description"),
 ];
-const CUSTOM_COLUMNS_MAX: usize = 247;
+const CUSTOM_COLUMNS_MAX: usize = 246;
 /// Excel's limit, in UTF-16 units.
 const CELL_UNITS_MAX: usize = 32_767;
 
@@ -147,6 +147,7 @@ fn baseline_sheet(policies: &[Object]) -> String {
 fn columns(policies: &[Object]) -> Vec<(&str, String)> {
     let mut custom =
         BTreeSet::from_iter(policies.iter().flat_map(Object::keys).map(String::as_str));
+    let mark = custom.take(CANCELED_MARK).map(|name| (name, name));
     custom.retain(|name| {
         *name != "description" && TERMS.iter().all(|term| term.name != *name) && fits(name)
     });
@@ -156,7 +157,12 @@ fn columns(policies: &[Object]) -> Vec<(&str, String)> {
             && LAYOUT.meaning(name).is_none();
         (name, if is_plain { name.into() } else { format!("payload[{name}]") })
     });
-    COLUMNS.into_iter().map(|(field, header)| (field, header.to_owned())).chain(custom).collect()
+    COLUMNS
+        .into_iter()
+        .chain(mark)
+        .map(|(field, header)| (field, header.to_owned()))
+        .chain(custom)
+        .collect()
 }
 
 fn cell(at: &str, field: &str, value: &Value) -> String {

@@ -59,5 +59,11 @@ fn rows(event: &Object) -> Vec<Object> {
         row.extend([("policy_id".into(), id.clone()), ("fasti:from".into(), day.into())]);
         Some(row)
     });
-    [original].into_iter().chain(amendments).collect()
+    let mut rows = Vec::from_iter([original].into_iter().chain(amendments));
+    if event.get("status").is_some_and(|status| status == "cancelled") {
+        for row in &mut rows {
+            row.insert(policy::CANCELED_MARK.into(), "Yes".into());
+        }
+    }
+    rows
 }

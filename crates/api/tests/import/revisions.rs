@@ -281,3 +281,42 @@ fn a_skipped_column_does_not_affect_an_unrelated_list() {
     import(&node, "policies?source=b", b"Policy ID,Start date,Sponsor\nB,2027-06-14,Parks");
     assert!(has(&node, "Parks"));
 }
+
+#[test]
+fn a_list_keeps_matching_another_users_event_after_a_reschedule() {
+    let node = TestNode::start();
+    let (ann, bob) = (user(&node, "ann"), user(&node, "bob"));
+    let (route, file) = ("POST /v1/import/events?source=a", "UID,Title,Date\n1,Council,2027-06-14");
+    ann(route, file);
+    bob(route, file);
+    let moved = file.replace("-14", "-15");
+    assert_warns(&bob(route, &moved).json(), "belongs to another user");
+    assert_eq!(agenda(&node), "14 all day");
+    bob(&format!("{route}&overwrite=true"), &moved);
+    assert_eq!(agenda(&node), "15 all day");
+}
+
+#[test]
+fn a_second_copy_of_a_list_without_uids_warns_and_reveals_no_private_event() {
+    let node = TestNode::start();
+    let (ann, bob) = (user(&node, "ann"), user(&node, "bob"));
+    let route = "POST /v1/import/events";
+    let file = "Title,Date,Private\nCouncil,2027-06-14,\nHearing,2027-06-14,yes\nFair,2027-06-14,";
+    ann(route, file);
+    let report = bob(route, &file.replace("Fair", "Vote")).json();
+    assert_warns(&report, "another user has an event with the same title and start");
+    assert!(messages(&report).len() == 1 && report["warnings"][0]["item"] == "Council", "{report}");
+}
+
+#[test]
+fn a_new_id_that_differs_from_a_stored_one_only_in_case_warns_once() {
+    let node = TestNode::start();
+    let list = |ids: &str| {
+        let rows = String::from_iter(ids.split(' ').map(|id| format!("\n{id},2027-06-14")));
+        import(&node, "policies", format!("ID,Start{rows}").as_bytes())
+    };
+    list("Sé-1a S-20 T-1");
+    assert_warns(&list("sÉ-1A"), "and \"Sé-1a\" differ only in letter case");
+    assert_eq!(messages(&list("s-2")), [""; 0]);
+    assert_eq!(messages(&list("T-1 t-1")).len(), 1);
+}

@@ -11,6 +11,8 @@ use crate::base::person::Tag;
 
 /// Stands for an amendment's null, which removes a field, whereas an empty cell leaves the field alone.
 pub(crate) const REMOVED: &str = "(removed)";
+/// The field and column header that mark the exported rows of a canceled policy. Imports skip the column.
+pub const CANCELED_MARK: &str = "Canceled (read-only)";
 
 pub(crate) fn is_unset(name: &str, value: &Value) -> bool {
     value.is_null() || value == "" || *value == json!([]) || name == "end_date" && value == NO_END
@@ -57,6 +59,10 @@ pub(crate) fn exported_tag(digests: &str, name: &str) -> Tag {
     let digest = digests.split(' ').find_map(|digest| digest.strip_prefix(label.as_str()));
     let bytes = digest.and_then(|digest| <[u8; 12]>::try_from(hex::decode(digest).ok()?).ok());
     bytes.map_or_else(|| Tag::of(""), Tag)
+}
+
+pub(crate) fn is_marked_canceled(digests: &str) -> bool {
+    digests.contains(&label(CANCELED_MARK))
 }
 
 fn label(name: &str) -> String {

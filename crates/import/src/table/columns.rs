@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use fasti_core::policy::CANCELED_MARK;
+
 use super::sheet::{Cells, Content, Details, Sheet, letters};
 use crate::clock;
 use crate::item::FROM;
@@ -268,7 +270,8 @@ fn choice(
         let typed = mapping.column(&letters).filter(|_| !is_name()).or(mapping.column(name))?;
         Some((layout.meaning(typed)?, claim))
     });
-    found.filter(|(meaning, _)| *meaning != AUTO)
+    let mark = (name == CANCELED_MARK).then_some((SKIP, Claim::Export));
+    found.filter(|(meaning, _)| *meaning != AUTO).or(mark)
 }
 
 fn holds_times(sheet: &Sheet, column: usize) -> bool {

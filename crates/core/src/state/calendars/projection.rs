@@ -12,6 +12,7 @@ use super::working_copy::WorkingCopy;
 use crate::base::disk::{Pages, Table, key_text};
 use crate::base::ids::OfficeId;
 use crate::base::person::Tag;
+use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR_UIDS, Place, is_calendar};
 use crate::model::Rsvp;
 use crate::policy;
@@ -19,6 +20,8 @@ use crate::replication::log::row::Release;
 
 /// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
 const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
+/// The most spellings of one prefix that a search without letter case follows.
+const SPELLINGS_MAX: usize = 8;
 
 pub(crate) struct Projection {
     pages: Pages,
@@ -164,6 +167,44 @@ impl Projection {
     /// Visits the UIDs of events and calendars in order, until `visit` returns false.
     pub(crate) fn each_uid(&self, from: &str, mut visit: impl FnMut(String) -> bool) {
         self.pages.each(Table::Views, from.as_bytes(), |uid, _| visit(key_text(uid)));
+    }
+
+    /// Among `limit` events with the same local start and a similar length, the UIDs of those whose text has the title.
+    pub(crate) fn resembling(&self, event: &Event, limit: usize) -> Vec<String> {
+        let (length, first) = rows::span(event);
+        let (prefix, mut uids) = (rows::time_key(length, first, ""), Vec::new());
+        self.pages.each(Table::Times, &prefix, |key, _| {
+            let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
+            uids.push(key_text(uid));
+            uids.len() < limit
+        });
+        let title = serde_json::Value::from(event.title()).to_string();
+        uids.retain(|uid| {
+            let row = self.pages.read(Table::Views, uid.as_bytes()).unwrap_or_default();
+            Stored::text_in(&row).is_some_and(|text| text.contains(&title))
+        });
+        uids
+    }
+
+    /// The UIDs that have this policy ID in any letter case. It follows stored prefixes, so it never scans all policies.
+    pub(crate) fn policy_spellings(&self, id: &str) -> Vec<String> {
+        let is_stored = |prefix: &String| {
+            let mut is_found = false;
+            self.each_uid(prefix, |uid| {
+                is_found = uid.starts_with(prefix.as_str());
+                false
+            });
+            is_found
+        };
+        let mut uids = vec![policy::uid("")];
+        for part in id.split_inclusive(char::is_alphabetic) {
+            let cases = BTreeSet::from([part.to_lowercase(), part.to_uppercase()]);
+            let longer =
+                uids.iter().flat_map(|uid| cases.iter().map(move |case| format!("{uid}{case}")));
+            uids = longer.filter(is_stored).take(SPELLINGS_MAX).collect();
+        }
+        uids.retain(|uid| self.row(uid).is_some());
+        uids
     }
 
     /// A page of the UIDs of events.

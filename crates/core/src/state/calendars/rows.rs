@@ -369,7 +369,7 @@ fn free_name(pages: &Pages, uid: &str, calendar: &str, name: String) -> String {
 }
 
 /// Where it lies by its time.
-fn span(event: &Event) -> (u8, i64) {
+pub(super) fn span(event: &Event) -> (u8, i64) {
     event.series().map_or((UNDATED, 0), |series| {
         let Span { length, first } = Span::of(series);
         (length, first)

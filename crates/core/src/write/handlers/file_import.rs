@@ -251,12 +251,10 @@ fn import_policy(
         None if source.context.update_only => return Err(invalid("policy_id", NOT_FROM_EXPORT)),
         None => {
             cells.retain(|_, cell| !policy::cells::is_unset("", cell));
+            notes.warnings.extend(spelling_warning(to.tx, &key));
             PolicyKind::Start
         }
     };
-    if to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled()) {
-        notes.warnings.push(CANCELED.into());
-    }
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
     let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
@@ -265,10 +263,27 @@ fn import_policy(
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
         other => other,
     };
+    let is_marked =
+        source.context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
+    if !(is_marked && outcome == SourceOutcome::Unchanged)
+        && to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
+    {
+        notes.warnings.push(CANCELED.into());
+    }
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
     source.record(to, &key, SourceRow { is_canceled: false, ..row });
     Ok(outcome)
+}
+
+/// Has the same text as the file reader's warning about two rows, so that a report lists it once.
+fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    calendars.projection().policy_spellings(id).iter().find_map(|uid| {
+        let other = policies::id_of(log, calendars, uid).filter(|other| *other != id)?;
+        meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
+        Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
+    })
 }
 
 /// Describes a row that the file no longer has, and cancels it on request.

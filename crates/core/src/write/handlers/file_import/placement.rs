@@ -8,8 +8,12 @@ use super::destination::Destination;
 use super::source::Source;
 use crate::base::error::CommandError;
 use crate::events::event;
+use crate::events::parsed::Event;
 use crate::events::place::uid_beside;
 use crate::state::rules::meetings;
+
+/// The most events at one time among which a duplicate is looked for.
+const SIMULTANEOUS_MAX: usize = 32;
 
 /// One event of a file, and the user's choices for it.
 pub(super) struct Placement<'a> {
@@ -35,19 +39,18 @@ impl Placement<'_> {
         let is_unrelated = |uid: &str| {
             Some(merge::is_unrelated(to.working_copy(uid)?.object(), self.incoming, false))
         };
-        let recorded = self
-            .source
-            .row(to.tx, self.text("uid"))
-            .filter(|row| !row.is_foreign)
-            .map(|row| row.uid);
         // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
         let is_list =
             !self.source.context.source.name.is_empty() && self.incoming.modified.is_none();
-        if let Some(uid) =
-            recorded.filter(|uid| is_unrelated(uid).is_some_and(|differs| is_list || !differs))
-        {
-            check_visible(&uid)?;
-            return Ok((uid, None));
+        let recorded = self.source.row(to.tx, self.text("uid")).filter(|row| {
+            is_unrelated(&row.uid).is_some_and(|differs| match row.is_foreign {
+                true => is_list && !differs,
+                false => is_list || !differs,
+            })
+        });
+        if let Some(row) = recorded {
+            check_visible(&row.uid)?;
+            return Ok((row.uid, None));
         }
         let own = self.identity(to, warnings)?;
         let needs_copy = to.working_copy(&own).is_some_and(|stored| {
@@ -105,7 +108,10 @@ impl Placement<'_> {
                 .filter(|uid| source.context.owner.is_some() || !is_private(uid));
             // Releases 0.1 and 0.2 used the same UID at every office.
             let earlier = [self.former_uid.clone(), Some(key.to_owned()), of_office];
-            return Ok(earlier.into_iter().flatten().find(is_own).unwrap_or(scoped));
+            return Ok(earlier.into_iter().flatten().find(is_own).unwrap_or_else(|| {
+                warnings.extend(self.duplicate_warning(to));
+                scoped
+            }));
         }
         let Some(stored) = to.working_copy(key) else {
             return Ok(match source.context.former_id.clone().filter(is_own) {
@@ -131,6 +137,21 @@ impl Placement<'_> {
         }
         warnings.push(format!("{owner} has a different event with the UID {key:?}; both are kept"));
         Ok(scoped)
+    }
+
+    /// Names another office or user that has this event too, probably from the same list.
+    fn duplicate_warning(&self, to: &Destination<'_, '_>) -> Option<String> {
+        let (tx, event) = (&*to.tx, Event::new(self.incoming.event.clone()));
+        let projection = tx.calendars().projection();
+        let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
+            let owner = self.source.other_owner(tx, uid)?;
+            meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid).ok()?;
+            let other = to.working_copy(uid)?;
+            (other.title() == event.title() && !other.is_canceled()).then_some(owner)
+        })?;
+        Some(format!(
+            "{owner} has an event with the same title and start; both are kept, because this one has no UID"
+        ))
     }
 
     fn text(&self, name: &str) -> &str {
