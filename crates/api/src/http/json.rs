@@ -1,6 +1,7 @@
 //! Extractors for JSON request bodies.
 
 use axum::extract::{FromRequest, Request};
+use axum::http::StatusCode;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
@@ -47,6 +48,33 @@ impl<S: Sync, T: DeserializeOwned> FromRequest<S> for JsonObject<T> {
 impl<T: JsonSchema> Input for JsonObject<T> {
     fn describe(operation: &mut Operation<'_>) {
         operation.body::<T>(&[JSON]);
+        operation.errors.insert(422);
+    }
+}
+
+/// A JSON object that may be omitted. One that does not match `T` gets 422.
+pub(crate) struct OptionalBody<T>(pub(crate) T);
+
+/// The content of an [`OptionalBody`].
+pub(crate) trait Expected: DeserializeOwned {
+    /// The error for a body that does not match.
+    const DETAIL: &'static str;
+}
+
+impl<S: Sync, T: Expected> FromRequest<S> for OptionalBody<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let (parts, body) = request.into_parts();
+        let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
+        let invalid = |_| Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", T::DETAIL);
+        body::typed(object.into()).map(Self).map_err(invalid)
+    }
+}
+
+impl<T: JsonSchema> Input for OptionalBody<T> {
+    fn describe(operation: &mut Operation<'_>) {
+        operation.body::<T>(&[JSON]).is_required = false;
         operation.errors.insert(422);
     }
 }

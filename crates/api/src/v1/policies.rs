@@ -2,8 +2,6 @@
 
 mod in_range;
 
-use axum::extract::{FromRequest, Request};
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan, ReadScope, Reject,
@@ -14,11 +12,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::guard::audit::{self, Did};
-use crate::http::body;
 use crate::http::conditions::Precondition;
 use crate::http::extract::{Id, Query};
-use crate::http::json::{JSON, JsonBody};
-use crate::http::operation::{Doc, Input, Operation};
+use crate::http::json::{Expected, JsonBody, OptionalBody};
+use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
@@ -132,24 +129,9 @@ pub(crate) struct ApprovePolicyBody {
     supersedes: Option<Vec<String>>,
 }
 
-impl<S: Sync> FromRequest<S> for ApprovePolicyBody {
-    type Rejection = Problem;
-
-    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
-        let (parts, body) = request.into_parts();
-        let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
-        body::typed(object.into()).map_err(|_| {
-            let detail = "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"]";
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
-        })
-    }
-}
-
-impl Input for ApprovePolicyBody {
-    fn describe(operation: &mut Operation<'_>) {
-        operation.body::<Self>(&[JSON]).is_required = false;
-        operation.errors.insert(422);
-    }
+impl Expected for ApprovePolicyBody {
+    const DETAIL: &'static str =
+        "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"]";
 }
 
 pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's current version")
@@ -160,7 +142,7 @@ pub(crate) async fn approve(
     app: AppState,
     Id(policy): Id,
     Precondition(condition): Precondition,
-    request: ApprovePolicyBody,
+    OptionalBody(request): OptionalBody<ApprovePolicyBody>,
 ) -> Result<(Extension<Did>, Json<ApprovedPolicy>), Problem> {
     let supersedes = request.supersedes.unwrap_or_default();
     let done = audit::did(format!("approved policy {policy:?}"));

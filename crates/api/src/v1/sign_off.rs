@@ -1,7 +1,5 @@
 //! The routes by which a user or an office's system records that a policy version is implemented, or retracts that.
 
-use axum::extract::{FromRequest, Request};
-use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{AnswerRequests, AnsweredRequests, RetractSignOff, SignOff, SignOffView};
 use schemars::JsonSchema;
@@ -9,10 +7,9 @@ use serde::Deserialize;
 
 use super::policies::POLICY;
 use crate::guard::audit::{self, Did};
-use crate::http::body;
 use crate::http::extract::Id;
-use crate::http::json::JSON;
-use crate::http::operation::{Doc, Input, Operation};
+use crate::http::json::{Expected, OptionalBody};
+use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::state::AppState;
 
@@ -28,25 +25,8 @@ pub(crate) struct SignOffPolicyBody {
     requests: Option<Vec<String>>,
 }
 
-impl<S: Sync> FromRequest<S> for SignOffPolicyBody {
-    type Rejection = Problem;
-
-    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
-        let (parts, body) = request.into_parts();
-        let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
-        body::typed(object.into()).map_err(|_| {
-            let detail =
-                "expected an object with only the optional strings \"version\" and \"note\", and the list of strings \"requests\"";
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
-        })
-    }
-}
-
-impl Input for SignOffPolicyBody {
-    fn describe(operation: &mut Operation<'_>) {
-        operation.body::<Self>(&[JSON]).is_required = false;
-        operation.errors.insert(422);
-    }
+impl Expected for SignOffPolicyBody {
+    const DETAIL: &'static str = "expected an object with only the optional strings \"version\" and \"note\", and the list of strings \"requests\"";
 }
 
 pub(crate) const SIGN_OFF: Doc =
@@ -58,7 +38,7 @@ pub(crate) const SIGN_OFF: Doc =
 pub(crate) async fn sign_off(
     app: AppState,
     Id(policy): Id,
-    SignOffPolicyBody { version, note, requests }: SignOffPolicyBody,
+    OptionalBody(SignOffPolicyBody { version, note, requests }): OptionalBody<SignOffPolicyBody>,
 ) -> Result<(Extension<Did>, Json<AnsweredRequests>), Problem> {
     let sign_off = SignOff { policy, version, note: note.unwrap_or_default() };
     let answered =
@@ -74,24 +54,8 @@ pub(crate) struct RetractSignOffBody {
     note: Option<String>,
 }
 
-impl<S: Sync> FromRequest<S> for RetractSignOffBody {
-    type Rejection = Problem;
-
-    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
-        let (parts, body) = request.into_parts();
-        let object = body::read_optional_object(&parts.headers, body).await?.unwrap_or_default();
-        body::typed(object.into()).map_err(|_| {
-            let detail = "expected an object with only the optional string \"note\"";
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
-        })
-    }
-}
-
-impl Input for RetractSignOffBody {
-    fn describe(operation: &mut Operation<'_>) {
-        operation.body::<Self>(&[JSON]).is_required = false;
-        operation.errors.insert(422);
-    }
+impl Expected for RetractSignOffBody {
+    const DETAIL: &'static str = "expected an object with only the optional string \"note\"";
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractSignOff", "Retract this office's latest sign-off")
@@ -102,7 +66,7 @@ pub(crate) const RETRACT: Doc = Doc::new("retractSignOff", "Retract this office'
 pub(crate) async fn retract(
     app: AppState,
     Id(policy): Id,
-    RetractSignOffBody { note }: RetractSignOffBody,
+    OptionalBody(RetractSignOffBody { note }): OptionalBody<RetractSignOffBody>,
 ) -> Result<(Extension<Did>, Json<SignOffView>), Problem> {
     let done = audit::did(format!("retracted a sign-off of policy {policy:?}"));
     Ok((
