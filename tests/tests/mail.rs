@@ -271,6 +271,27 @@ fn notices_omit_the_title_and_owner_of_a_private_event() {
     assert!(!notices.contains("Interview") && !notices.contains("dana"), "{notices}");
 }
 
+#[test]
+#[ignore = "needs Postfix and Dovecot: .ci/test has them"]
+fn a_policy_is_confirmed_only_if_it_was_mailed() {
+    let world = World::at(0, &["to=maria@denver.example.org"]);
+    let api = world.core().api();
+    // Mail is not sent for a policy that has ended.
+    for (id, day, confirmed) in [("OLD", "2020-04-01", 0), ("NEW", "2090-04-01", 1)] {
+        let payload = json!({ "policy_id": id, "start_date": day, "end_date": day });
+        api.send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
+            .unwrap();
+        wait_for("the delivery", || Ok(api.get("/v1/subscriptions/People")?["pending"] == 0))
+            .unwrap();
+        world.wait_until_told("maria", confirmed);
+    }
+    let count = |id: &str| {
+        api.get(&format!("/v1/status?policy={id}")).unwrap()["policy"]["confirmed_by"].clone()
+    };
+    wait_for("the confirmation", || Ok(count("NEW") == 1)).unwrap();
+    assert_eq!(count("OLD"), 0);
+}
+
 fn tomorrow() -> Value {
     let today = jiff::tz::TimeZone::UTC.to_datetime(jiff::Timestamp::now()).date();
     json!(format!("{}T14:00:00", today.tomorrow().unwrap()))

@@ -79,6 +79,8 @@ fn the_unpacked_size_is_bounded_whatever_the_archive_claims() {
     }
     assert!(matches!(read(&file, &options), Err(Error::TooLarge { .. } | Error::Damaged(_))));
     assert!(matches!(read(workbook(&padding.repeat(2)), &options), Err(Error::TooLarge { .. })));
+    let empty_rows = workbook(&r#"<row ht="20"/>"#.repeat(1000));
+    assert!(refusal(empty_rows, &options).contains("formatted empty rows"));
     let short_lines = calendar("20270607") + &"A:\n".repeat(1000);
     assert!(matches!(read(short_lines, &options), Err(Error::TooLarge { unit: "lines", .. })));
 }
