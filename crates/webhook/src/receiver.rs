@@ -33,7 +33,7 @@ pub enum Refused {
     /// A header that says something else than it should.
     #[error("invalid header {name}: found {found:?}, expected {expected}")]
     Header {
-        /// Which.
+        /// The header's name.
         name: &'static str,
         /// What it says.
         found: String,

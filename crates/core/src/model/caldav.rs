@@ -51,7 +51,7 @@ requests! {
 /// An event as a calendar app has it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Save {
-    /// Which.
+    /// The event's UID.
     pub uid: String,
     /// As [`fasti_calendar::ical::read`] gives it: with the uid that the app knows it by.
     pub event: Object,

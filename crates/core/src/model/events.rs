@@ -22,7 +22,7 @@ requests! {
     } for Office;
     /// Change an event with a JSON Merge Patch (RFC 7396).
     Patch {
-        /// Which.
+        /// The event's UID.
         uid: String,
         /// What to set, and with null what to remove.
         patch: Object,
@@ -31,7 +31,7 @@ requests! {
     } for Office;
     /// Restore an earlier version of an event or of some fields; only differences are written.
     Restore {
-        /// Which.
+        /// The event's UID.
         uid: String,
         /// As of when, by the clocks of those who edited it.
         as_of: AsOf,
@@ -42,14 +42,14 @@ requests! {
     } for Office;
     /// Set an event's status to cancelled.
     Cancel {
-        /// Which.
+        /// The event's UID.
         uid: String,
         /// When to write at all.
         condition: Condition,
     } for Office;
     /// Cancel an event and remove it from its calendar.
     Discard {
-        /// Which.
+        /// The event's UID.
         uid: String,
         /// When to write at all.
         condition: Condition,
@@ -91,7 +91,7 @@ requests! {
     } for Office;
     /// One event.
     Event {
-        /// Which.
+        /// The event's UID.
         uid: String,
     } for Anyone, query = true;
     /// A page of events, by uid.

@@ -8,7 +8,7 @@ use crate::base::ids::{EntryHash, OfficeId};
 requests! {
     /// Who edited an event, and when.
     History {
-        /// Which.
+        /// The event's UID.
         uid: String,
         /// How many edits at most: the latest.
         limit: usize,

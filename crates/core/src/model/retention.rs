@@ -30,7 +30,7 @@ requests! {
     } for Anyone;
     /// Erase events and their history at every office.
     Erase {
-        /// Which.
+        /// The events' UIDs.
         uids: BTreeSet<String>,
         /// Whether what stands now is to stay, without its past.
         keep: bool,

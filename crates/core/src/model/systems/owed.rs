@@ -96,7 +96,7 @@ impl Owed {
 /// The newest state that a system confirmed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confirmed {
-    /// Which.
+    /// The version that the system confirmed.
     pub version: u64,
     /// What kind of change.
     pub kind: String,

@@ -82,7 +82,7 @@ pub struct Define {
 /// The owner's statement that a resource is another than it was.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Describe {
-    /// Which.
+    /// The resource's ID.
     pub resource: ResourceId,
     /// What it is from now on.
     pub description: Description,
@@ -112,7 +112,7 @@ pub struct ClaimId {
 /// counts where it stands, of anybody else it is a request, and counts once the owner grants it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Book {
-    /// Of which.
+    /// The resource's ID.
     pub resource: ResourceId,
     /// For which event.
     pub uid: String,
@@ -134,7 +134,7 @@ pub struct Grant {
 /// Gives a resource to another office. Its present owner hands it on so; an admin who isn't that takes it over.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assign {
-    /// Which.
+    /// The resource's ID.
     pub resource: ResourceId,
     /// Whose it is from now on.
     pub owner: OfficeId,
