@@ -147,6 +147,8 @@ export interface components {
             terms: components["schemas"]["PolicyTerms"] | null;
             /** @description The version that applies while a change is pending, unless `approved` has it. */
             adopted?: components["schemas"]["Approval"];
+            /** @description `content` with the amendments that apply today. Absent if there are none. */
+            content_today?: components["schemas"]["Event"];
             /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
             warnings?: string[];
         };
@@ -173,6 +175,14 @@ export interface components {
          * @enum {string}
          */
         AttemptStatus: "confirmed" | "flagged" | "failed";
+        AutomergeUrl: {
+            /** @description The ID by which to revoke it. */
+            id: string;
+            /** @description The WebSocket's path and query, including the secret: `/automerge?token=...`. */
+            path: string;
+            /** @description The current document's `automerge:` URL. */
+            document: string;
+        };
         /** @description The status of scheduled backups. */
         BackupStatus: {
             /**
@@ -1235,14 +1245,14 @@ export interface components {
         /** @description A read-only feed, without its secret. */
         Feed: {
             id: string;
-            /** @description The calendar's ID. */
+            /** @description The calendar's ID, or `/automerge` for a URL for Automerge clients. */
             calendar: string;
             /**
              * Format: int64
              * @description The creation time (Unix milliseconds).
              */
             added: number;
-            /** @description For a personal feed: the user whose events it has. */
+            /** @description For a personal feed: the user whose events it has. For an Automerge URL: its creator. */
             user?: string | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
@@ -2132,6 +2142,8 @@ export interface components {
             terms: components["schemas"]["PolicyTerms"] | null;
             /** @description The version that applies while a change is pending, unless `approved` has it. */
             adopted?: components["schemas"]["Approval"];
+            /** @description `content` with the amendments that apply today. Absent if there are none. */
+            content_today?: components["schemas"]["Event"];
         };
         PolicyEvent: components["schemas"]["Publication"] | components["schemas"]["CloudEvent"];
         /** @description A policy field for display. */
@@ -3226,6 +3238,7 @@ export type ApprovedPolicy = components['schemas']['ApprovedPolicy'];
 export type AsOf = components['schemas']['AsOf'];
 export type AttemptList = components['schemas']['AttemptList'];
 export type AttemptStatus = components['schemas']['AttemptStatus'];
+export type AutomergeUrl = components['schemas']['AutomergeUrl'];
 export type BackupStatus = components['schemas']['BackupStatus'];
 export type BatchItem = components['schemas']['BatchItem'];
 export type BatchWritten = components['schemas']['BatchWritten'];
