@@ -387,3 +387,28 @@ fn the_text_lists_the_dates_of_a_rule_that_outlook_cannot_import() {
         assert!(text.contains(part), "{text}");
     }
 }
+
+/// RFC 5321, section 4.5.3.1.10.
+#[test]
+fn a_full_mailbox_and_a_recipient_limit_delay_no_other_guest() {
+    let office = Office::new(&[]);
+    let guests = ["a@x.example", "b@x.example", "c@x.example", "d@x.example"];
+    office.sink.limit_recipients(2);
+    office.sink.refuse(guests[0], Some(452));
+    office.node().api().send("PUT", "/v1/events/meeting", &event(&guests)).unwrap();
+    let counts = || guests.map(|guest| office.methods(guest).len());
+    wait_for("the other invitations", || Ok(counts() == [0, 1, 1, 1])).unwrap();
+    office.sink.refuse(guests[0], None);
+    drain(office.node());
+    assert_eq!(counts(), [1; 4]);
+}
+
+#[test]
+fn an_unacknowledged_invitation_is_canceled() {
+    let office = Office::new(&[]);
+    office.sink.hang_up(true);
+    office.node().api().send("PUT", "/v1/events/meeting", &event(&[GUEST])).unwrap();
+    wait_for("the invitation", || Ok(office.sink.count() > 0)).unwrap();
+    office.node().call(&["event", "cancel", "meeting"]).unwrap();
+    wait_for("the cancellation", || Ok(office.last(GUEST).contains("METHOD:CANCEL"))).unwrap();
+}

@@ -65,7 +65,7 @@ const CONNECTIONS: usize = 3;
 /// The core starts no more concurrent attempts than this.
 const CONNECTIONS_MAX: usize = 32;
 /// The limit on remembered deliveries that failed after some of their messages.
-const INTERRUPTED_MAX: usize = 256;
+const INTERRUPTED_MAX: usize = 10_000;
 
 /// Who is written to, as the subscription says it.
 #[derive(Serialize, Deserialize)]
@@ -133,6 +133,16 @@ pub(crate) struct Mail {
 
 /// Addresses, and what the server says of each.
 type Refused = BTreeMap<String, Cause>;
+
+/// The result of a message, by address. It is also valid after an error.
+#[derive(Default)]
+struct Submission {
+    accepted: Vec<String>,
+    /// The server got the message for these, and did not respond.
+    uncertain: Vec<String>,
+    rejected: Refused,
+    deferred: Refused,
+}
 
 impl Mail {
     pub(crate) fn new(
@@ -222,7 +232,9 @@ impl Mail {
     pub(crate) async fn test(&self) -> Result<String, DeliveryError> {
         self.within(async {
             let mut server = self.connect().await?;
-            let refused = self.address(&mut server, &self.to).await?;
+            let Submission { rejected: refused, deferred, .. } =
+                self.address(&mut server, &self.to).await?;
+            check_deferred(deferred)?;
             server.command(Rset).await.map_err(DeliveryError::transport)?;
             drop(server.quit().await);
             match refused.is_empty() {
@@ -245,11 +257,17 @@ impl Mail {
     /// Tells those people something that is about no event alone.
     pub(crate) async fn notify(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
         let message = invitation::notice(&self.from, &self.notices, subject, text)?;
-        let refused = self.send(message, &self.notices).await?;
-        match refused.len() == self.notices.len() {
-            true => Err(rejected(refused)),
-            false => Ok(()),
+        let mut sent = Submission::default();
+        self.send(&message, self.notices.clone(), &mut sent).await?;
+        if sent.accepted.is_empty() {
+            check_deferred(sent.deferred)?;
+            return Err(rejected(sent.rejected));
         }
+        // A retry would repeat the notice for everyone else.
+        if let Err(problem) = check_deferred(sent.deferred) {
+            tracing::warn!(%problem, "some recipients did not get a notice");
+        }
+        Ok(())
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
@@ -309,22 +327,34 @@ impl Mail {
     ) -> Result<(), DeliveryError> {
         let mut next = receipt.clone();
         let (mut refused, mut has_invited) = (Refused::new(), false);
-        for message in &plan.messages(&mut next, self.names_organizer()) {
-            let text = Invitation { plan, message, receipt: &next, from: &self.from }.write()?;
-            let rejected = self.send(text, &message.to).await?;
-            message.record(&mut next, |address| rejected.contains_key(address));
-            if rejected.len() < message.to.len() {
+        let mut deferred = Refused::new();
+        for mut message in plan.messages(&mut next, self.names_organizer()) {
+            let text =
+                Invitation { plan, message: &message, receipt: &next, from: &self.from }.write()?;
+            // Each recipient gets the messages in order.
+            message.to.retain(|to| !deferred.contains_key(&to.email.to_string()));
+            let mut sent = Submission::default();
+            let result = self.send(&text, message.to.clone(), &mut sent).await;
+            message.to.retain(|to| {
+                let address = to.email.to_string();
+                sent.accepted.contains(&address) || sent.rejected.contains_key(&address)
+            });
+            message.record(&mut next, |address| sent.rejected.contains_key(address));
+            message.record_uncertain(&mut next, &sent.uncertain);
+            if !sent.accepted.is_empty() || !sent.uncertain.is_empty() {
                 has_invited |= message.method == Method::Request;
                 receipt.clone_from(&next);
             }
+            result?;
+            deferred.extend(sent.deferred);
             // A mailbox that no longer exists needs no cancellation.
             if message.method == Method::Request {
-                refused.extend(rejected);
+                refused.extend(sent.rejected);
             }
         }
         let (system, event) = (&attempt.subscription.name, &attempt.delivery.uid);
         if !refused.is_empty() {
-            if !next.has_recipients() {
+            if !next.has_recipients() && deferred.is_empty() {
                 return Err(rejected(refused));
             }
             let problem = rejected(refused).to_string();
@@ -337,6 +367,7 @@ impl Mail {
                 "Outlook cannot import this invitation's recurrence rule"
             );
         }
+        check_deferred(deferred)?;
         *receipt = next;
         Ok(())
     }
@@ -356,28 +387,47 @@ impl Mail {
         Ok((receipt.unwrap_or_default(), agreed))
     }
 
-    /// Sends one message to all of them; gives whom the server refuses for good, and why.
-    async fn send(&self, message: Vec<u8>, to: &[Mailbox]) -> Result<Refused, DeliveryError> {
+    /// Sends one message, in several transactions if the server limits their recipients (RFC 5321, section 4.5.3.1.10).
+    async fn send(
+        &self,
+        message: &[u8],
+        mut to: Vec<Mailbox>,
+        sent: &mut Submission,
+    ) -> Result<(), DeliveryError> {
         // The wait for a connection does not count toward the timeout.
         let _connection = self.connections.acquire().await.map_err(DeliveryError::transport)?;
-        let (mut server, refused) = self
-            .within(async {
-                let mut server = self.connect().await?;
-                let refused = self.address(&mut server, to).await?;
-                if refused.len() < to.len() {
-                    server.command(Data).await.map_err(DeliveryError::transport)?;
+        while !to.is_empty() {
+            let (mut server, round) = self
+                .within(async {
+                    let mut server = self.connect().await?;
+                    let round = self.address(&mut server, &to).await?;
+                    if !round.accepted.is_empty() {
+                        server.command(Data).await.map_err(DeliveryError::transport)?;
+                    }
+                    Ok((server, round))
+                })
+                .await?;
+            to.retain(|to| {
+                !round.accepted.is_empty() && round.deferred.contains_key(&to.email.to_string())
+            });
+            sent.rejected.extend(round.rejected);
+            (sent.uncertain, sent.deferred) = (round.accepted, round.deferred);
+            if !sent.uncertain.is_empty() {
+                let late =
+                    |_| MailError::Timeout { host: self.host.clone(), timeout: DATA_TIMEOUT };
+                let response = tokio::time::timeout(DATA_TIMEOUT, server.message(message))
+                    .await
+                    .map_err(late)?;
+                if response.as_ref().is_err_and(|error| error.status().is_some()) {
+                    sent.uncertain.clear();
                 }
-                Ok((server, refused))
-            })
-            .await?;
-        if refused.len() < to.len() {
-            let sent = tokio::time::timeout(DATA_TIMEOUT, server.message(&message)).await;
-            let late = |_| MailError::Timeout { host: self.host.clone(), timeout: DATA_TIMEOUT };
-            sent.map_err(late)?.map_err(DeliveryError::transport)?;
+                response.map_err(DeliveryError::transport)?;
+                sent.accepted.append(&mut sent.uncertain);
+            }
+            // The server has the message, whatever becomes of the connection.
+            drop(tokio::time::timeout(self.timeout, server.quit()).await);
         }
-        // The server has the message, whatever becomes of the connection.
-        drop(tokio::time::timeout(self.timeout, server.quit()).await);
-        Ok(refused)
+        Ok(())
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, DeliveryError> {
@@ -407,28 +457,29 @@ impl Mail {
         Ok(server)
     }
 
-    /// Says from whom and to whom; gives whom the server refuses for good, and why.
+    /// Sends the envelope, and returns the response for each recipient.
     async fn address(
         &self,
         server: &mut AsyncSmtpConnection,
         to: &[Mailbox],
-    ) -> Result<Refused, DeliveryError> {
+    ) -> Result<Submission, DeliveryError> {
         let from = MailFrom::new(Some(self.from.email.clone()), Vec::new());
         server.command(from).await.map_err(DeliveryError::transport)?;
-        let mut refused = BTreeMap::new();
+        let mut round = Submission::default();
         for to in to {
+            let address = to.email.to_string();
             match server.command(Rcpt::new(to.email.clone(), Vec::new())).await {
-                Ok(_) => {}
+                Ok(_) => round.accepted.push(address),
                 Err(error) if error.is_permanent() => {
-                    refused.insert(to.email.to_string(), Cause::of(&error));
+                    drop(round.rejected.insert(address, Cause::of(&error)))
                 }
-                Err(error) => {
-                    let (address, cause) = (to.email.to_string(), Cause::of(&error));
-                    return Err(MailError::RecipientDeferred { address, cause }.into());
+                Err(error) if error.is_transient() => {
+                    drop(round.deferred.insert(address, Cause::of(&error)))
                 }
+                Err(error) => return Err(DeliveryError::transport(error)),
             }
         }
-        Ok(refused)
+        Ok(round)
     }
 
     async fn within<T>(
@@ -456,6 +507,12 @@ fn mailboxes(all: Option<&str>, field: &str) -> Result<Vec<Mailbox>, TargetError
         return Err(TargetError::new(field, problem));
     }
     Ok(found)
+}
+
+fn check_deferred(mut deferred: Refused) -> Result<(), MailError> {
+    deferred
+        .pop_first()
+        .map_or(Ok(()), |(address, cause)| Err(MailError::RecipientDeferred { address, cause }))
 }
 
 fn rejected(refused: Refused) -> DeliveryError {

@@ -19,6 +19,8 @@ struct State {
     /// Reply codes by recipient.
     refusals: BTreeMap<String, u16>,
     delay: Duration,
+    recipients_max: Option<usize>,
+    hangs_up: bool,
     connections: usize,
     peak_connections: usize,
 }
@@ -95,6 +97,16 @@ impl SmtpSink {
         lock(&self.state).delay = delay;
     }
 
+    /// Lowers the limit on the recipients of one message.
+    pub fn limit_recipients(&self, max: usize) {
+        lock(&self.state).recipients_max = Some(max);
+    }
+
+    /// Sets whether to close the connection instead of acknowledging a stored message.
+    pub fn hang_up(&self, hangs_up: bool) {
+        lock(&self.state).hangs_up = hangs_up;
+    }
+
     /// The highest number of concurrent connections so far.
     pub fn peak_connections(&self) -> usize {
         lock(&self.state).peak_connections
@@ -120,8 +132,9 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
         }
         if let Some(address) = command.strip_prefix("RCPT TO:<").and_then(|to| to.strip_suffix('>'))
         {
+            let max = lock(state).recipients_max.unwrap_or(RECIPIENTS_MAX);
             let refusal = match lock(state).refusals.get(address) {
-                _ if recipients.len() == RECIPIENTS_MAX => Some(452),
+                _ if recipients.len() == max => Some(452),
                 code => code.copied(),
             };
             if let Some(code) = refusal {
@@ -142,6 +155,9 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> io::Result<()> {
                 write!(message, "{}\r\n", line.strip_prefix('.').unwrap_or(&line))?;
             }
             lock(state).messages.push((std::mem::take(&mut recipients), message));
+            if lock(state).hangs_up {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
             let delay = lock(state).delay;
             std::thread::sleep(delay);
         }

@@ -76,6 +76,18 @@ impl Message {
             }
         }
     }
+
+    /// These addresses may have the message. They need the next one, whether it invites or cancels.
+    pub(super) fn record_uncertain(&self, receipt: &mut Receipt, addresses: &[String]) {
+        for address in addresses {
+            let invited = Invited {
+                address: address.clone(),
+                sequence: receipt.sequence,
+                ..Invited::default()
+            };
+            receipt.invited.entry(self.scope.clone()).or_default().insert(key(address), invited);
+        }
+    }
 }
 
 impl<'a> Plan<'a> {
