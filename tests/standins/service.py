@@ -10,6 +10,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"throttle": n`: the next n API requests give 429.
 - `"lose_answers": n`: the next n writes that succeed are applied, and then the connection is dropped.
 - `"delay_creates": n`: the next n POSTs give 504, and take effect only with `"commit": true`.
+- `"delay_writes": true`: so do all writes, until it is set to false.
 - `"throttle_after_create": n`: after each of the next n POSTs, one API request gives 429.
 - `"item_ms": n`: a list takes n milliseconds for each event that it gives in full.
 - `"stale_searches": true`: Graph's filtered lists are empty, as for clients that all search before any of them creates.
@@ -89,7 +90,9 @@ class Service:
         self.states = {}
         self.troubles = {"throttle": 0, "lose_answers": 0, "delay_creates": 0, "throttle_after_create": 0, "item_ms": 0}
         self.delayed: list[Request] = []
-        self.switches = dict.fromkeys(["over_quota", "ignore_if_match", "stale_searches", "forget_transactions"], False)
+        self.switches = dict.fromkeys(
+            ["over_quota", "ignore_if_match", "stale_searches", "forget_transactions", "delay_writes"], False
+        )
         self.log = deque(maxlen=10_000)
         self.counts = {"writes": 0, "requests": 0, "mails": 0, "listed": 0}
 
@@ -162,7 +165,8 @@ class Service:
         if self.switches["ignore_if_match"]:
             del request.headers["If-Match"]
         self.permit(request, scopes)
-        if request.method == "POST" and self.spend("delay_creates"):
+        is_delayed = request.method != "GET" and self.switches["delay_writes"]
+        if is_delayed or (request.method == "POST" and self.spend("delay_creates")):
             self.delayed.append(request)
             raise Refusal(504, "GatewayTimeout", "The request timed out, and may still take effect.")
         answer = self.route(request)

@@ -72,6 +72,7 @@ use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::present::tombstone;
 use crate::state::rules::history;
 
 /// Events of backlogs that are looked at in a step.
@@ -520,6 +521,9 @@ impl Outbox {
                 let (selected, resume) =
                     Selector::new(&current, true).next(&self.pages, &subscription);
                 let mut delivery = current.delivery(&subscription, &slot.owed, selected);
+                if Selector::new(&current, true).cancels_stray_copy(&self.pages, &subscription) {
+                    delivery.event = tombstone(&uid);
+                }
                 let mailers = mailers.as_ref().filter(|_| subscription.target.mails_attendees());
                 let queued = (&*subscription, &slot.owed);
                 match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {

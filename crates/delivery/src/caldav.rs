@@ -41,6 +41,8 @@ pub(crate) struct CalDav {
     name: Option<String>,
     /// The mail address of the calendar's owner.
     address: Option<String>,
+    /// Whether the server schedules meetings (RFC 6638, section 2). It is asked only if the owner is known.
+    schedules: OnceLock<bool>,
     client: Client,
 }
 
@@ -51,6 +53,10 @@ impl Remote for CalDav {
             if self.collection.get().is_none() {
                 let found = self.discover(before.and_then(|it| it.strip_prefix(authority))).await?;
                 self.collection.get_or_init(|| found);
+            }
+            if self.address.is_some() {
+                let schedules = self.supports_scheduling().await?;
+                self.schedules.get_or_init(|| schedules);
             }
             Ok(format!("{authority}{}", self.collection()))
         })
@@ -150,6 +156,10 @@ impl Remote for CalDav {
         true
     }
 
+    fn delivers_invitations(&self) -> bool {
+        self.schedules.get() != Some(&false)
+    }
+
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
         Box::pin(async move {
             let answer = self.ask(&Delete::new(href).force(), SHORT_ANSWER_BYTES_MAX).await?;
@@ -176,12 +186,32 @@ impl CalDav {
             collection,
             name: options.name.clone(),
             address: options.address.clone(),
+            schedules: OnceLock::new(),
             client,
         })
     }
 
     fn collection(&self) -> &str {
         self.collection.get().map_or("/", String::as_str)
+    }
+
+    async fn supports_scheduling(&self) -> Result<bool, DeliveryError> {
+        let request = make_relative_url(self.base.clone(), self.collection())
+            .and_then(|uri| Request::options(uri).body(String::new()));
+        let answer = self
+            .client
+            .send(request.map_err(DeliveryError::request)?, SHORT_ANSWER_BYTES_MAX)
+            .await?;
+        if matches!(answer.status.as_u16(), 401 | 429 | 502..=504) {
+            return Err(refusal(&answer));
+        }
+        let mut features =
+            answer.headers.get_all("dav").iter().filter_map(|value| value.to_str().ok());
+        // The second name is from the RFC's drafts.
+        Ok(!answer.status.is_success()
+            || features.any(|list| {
+                list.contains("calendar-auto-schedule") || list.contains("calendar-schedule")
+            }))
     }
 
     /// By sync-collection; none if the server doesn't know that or the token, or its answer can't be understood.

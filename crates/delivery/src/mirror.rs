@@ -10,6 +10,7 @@ mod loops;
 mod preview;
 mod roles;
 mod room;
+mod unconfirmed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,8 +27,9 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use self::loops::{Loops, Subject};
+use self::unconfirmed::{FailedWrite, Unconfirmed};
 use crate::envelope;
-use crate::error::DeliveryError;
+use crate::error::{CalendarError, DeliveryError};
 use crate::import::Obstacle;
 use crate::outcome::Confirmation;
 use crate::remote::{
@@ -52,6 +54,7 @@ pub(crate) struct Mirror {
     /// Meetings whose copies here do not follow a change in Fasti, each with its warning.
     unsent: Mutex<BTreeMap<String, &'static str>>,
     loops: Mutex<Loops>,
+    unconfirmed: Mutex<Unconfirmed>,
     /// Invitations to single occurrences, as the UID of the series and the href.
     occurrences: Mutex<BTreeSet<(String, String)>>,
     /// Why it can't be read, or what of it.
@@ -86,7 +89,7 @@ struct Receipt {
     /// See [`crate::remote::Identity::revision`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     revision: Option<String>,
-    /// `None` if the item was there first, or Fasti 0.2 wrote it.
+    /// `None` if it is unknown: the item was found beside an existing event, or Fasti 0.2 synced it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     origin: Option<Origin>,
     #[serde(flatten)]
@@ -98,6 +101,8 @@ struct Receipt {
 enum Origin {
     /// Fasti wrote it.
     Copy,
+    /// A user or the service created it.
+    Original,
     /// The original moved here, and replaced the copy.
     Moved,
 }
@@ -160,6 +165,7 @@ impl Mirror {
             rereads: Mutex::default(),
             unsent: Mutex::default(),
             loops: Mutex::default(),
+            unconfirmed: Mutex::default(),
             occurrences: Mutex::default(),
             obstacle: Obstacle::default(),
         }
@@ -186,18 +192,15 @@ impl Mirror {
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        let result = self.put(attempt.subscription.id, &attempt.delivery).await;
+        let result = self.put(attempt).await;
         if let Err(DeliveryError::Conflict(_)) = result {
             self.conflict.notify_one();
         }
         result
     }
 
-    async fn put(
-        &self,
-        id: SubscriptionId,
-        delivery: &Delivery,
-    ) -> Result<Confirmation, DeliveryError> {
+    async fn put(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        let (id, delivery) = (attempt.subscription.id, &attempt.delivery);
         self.open(id).await?;
         if self.options.direction == Direction::Receive {
             return Ok(skipped(
@@ -206,14 +209,15 @@ impl Mirror {
         }
         let _turn = self.turn.read().await;
         let (uid, is_cancelled) = (&delivery.uid, delivery.state == DeliveryState::Cancelled);
-        let Some((mut before, _)) = self.agreed(id, uid)? else {
+        let agreed = self.agreed(id, uid)?;
+        let Some((mut before, heads)) = self.with_late_write(uid, agreed).await? else {
             return match is_cancelled
                 || self.awaits_invitation(&delivery.event)
                 || self.reread_occurrences(uid)
             {
-                true if is_cancelled => Ok(confirmed(None)),
+                true if is_cancelled => self.check_no_late_write(uid).map(|()| confirmed(None)),
                 true => Ok(skipped(None)),
-                false => self.write(delivery, &written(delivery), None).await,
+                false => self.write(attempt, &written(delivery), None).await,
             };
         };
         match self.known().get(&before.href) {
@@ -222,10 +226,9 @@ impl Mirror {
             Some(_) => before.etag = None,
             None => {}
         }
-        // An invitee who deleted their copy has declined.
-        let has_declined =
-            before.owner.invitee().is_some() && before.etag.is_none() && !before.is_held();
-        if has_declined || !self.may_write(&before.owner, &delivery.event) {
+        if self.has_declined(&before, &delivery.event)
+            || !self.may_write(&before.owner, &delivery.event)
+        {
             return Ok(skipped(self.withhold(before, delivery)));
         }
         if self.defers_deletion(&before, delivery) || Self::would_erase_details(&before, delivery) {
@@ -246,6 +249,10 @@ impl Mirror {
             None => is_cancelled,
         };
         if nothing_to_do {
+            self.check_no_late_write(uid)?;
+            if heads != attempt.heads {
+                self.check_unchanged(&before).await?;
+            }
             if before.etag.is_none() {
                 // Neither side has it: whatever became of it there, that is as it should be.
                 self.known().remove(&before.href);
@@ -254,7 +261,67 @@ impl Mirror {
             }
             return Ok(confirmed(Some(before)));
         }
-        self.write(delivery, &text, Some(before)).await
+        self.write(attempt, &text, Some(before)).await
+    }
+
+    /// Edits that cancel each other need no write. Confirming them would make an unread remote edit look newer than they are.
+    async fn check_unchanged(&self, receipt: &Receipt) -> Result<(), DeliveryError> {
+        if self.is_read()
+            && let Some(etag) = &receipt.etag
+            && let Some((_, Ok(Some(found)))) =
+                self.remote.fetch(std::slice::from_ref(&receipt.href)).await?.pop()
+            && found.etag != *etag
+            && self.remote.differs(&receipt.text, Some(&found)) == Ok(true)
+        {
+            return Err(DeliveryError::Conflict(hyper::StatusCode::PRECONDITION_FAILED));
+        }
+        Ok(())
+    }
+
+    /// Nothing polls a send-only calendar, so a delivery looks for the result of a failed write itself.
+    async fn with_late_write(
+        &self,
+        uid: &str,
+        agreed: Option<(Receipt, Vec<EntryHash>)>,
+    ) -> Result<Option<(Receipt, Vec<EntryHash>)>, DeliveryError> {
+        if self.is_read() || lock(&self.unconfirmed).of(uid).next().is_none() {
+            return Ok(agreed);
+        }
+        let last = agreed.as_ref().map(|(last, _)| last);
+        let current = match self.locate(uid, last).await? {
+            Some((href, found)) => Some(self.new_receipt(&href, found)),
+            None => last.cloned().map(Receipt::deleted),
+        };
+        let Some(current) =
+            current.filter(|current| last.is_none_or(|last| last.etag != current.etag))
+        else {
+            return Ok(agreed);
+        };
+        self.set_known(&current.href, uid, current.etag.as_deref());
+        lock(&self.unconfirmed).note_applied(uid);
+        Ok(Some((current, Vec::new())))
+    }
+
+    fn check_no_late_write(&self, uid: &str) -> Result<(), DeliveryError> {
+        if !self.is_read() && lock(&self.unconfirmed).is_pending(uid) {
+            return Err(CalendarError::UnconfirmedWrite.into());
+        }
+        Ok(())
+    }
+
+    /// The event's item, at its last href or elsewhere.
+    async fn locate(
+        &self,
+        uid: &str,
+        last: Option<&Receipt>,
+    ) -> Result<Option<(String, Resource)>, DeliveryError> {
+        if let Some(Receipt { href, .. }) = last
+            && let Some((href, found)) = self.remote.fetch(std::slice::from_ref(href)).await?.pop()
+            && let Some(found) = found?
+        {
+            return Ok(Some((href, found)));
+        }
+        self.remote.find(uid).await
     }
 
     /// Whether a text only repeats a newly imported event. Checking that remotely would cost a request per event.
@@ -267,31 +334,24 @@ impl Mirror {
 
     async fn write(
         &self,
-        delivery: &Delivery,
+        attempt: &Attempt,
         text: &str,
         before: Option<Receipt>,
     ) -> Result<Confirmation, DeliveryError> {
-        let uid = &delivery.uid;
+        let (delivery, uid) = (&attempt.delivery, &attempt.delivery.uid);
         let subject = Subject::of(uid, Some(&delivery.event), before.is_some());
         lock(&self.loops).check(subject, tokio::time::Instant::now())?;
-        let result = self.write_on(uid, text, before.clone()).await;
+        let result = self.write_on(attempt, text, before.clone()).await;
         if self.is_read() || !matches!(result, Err(DeliveryError::Conflict(_))) {
             return result.map(confirmed);
         }
         // Nothing imports the remote change, so it is overwritten.
-        let mut there = None;
-        if let Some(Receipt { href, .. }) = &before {
-            let fetched = self.remote.fetch(std::slice::from_ref(href)).await?.pop();
-            there =
-                fetched.map_or(Ok(None), |(_, found)| found)?.map(|found| (href.clone(), found));
-        }
-        if there.is_none() {
-            if let Some(before) = &before
-                && self.has_moved(before).await?
-            {
-                return Ok(skipped(None));
-            }
-            there = self.remote.find(uid).await?;
+        let there = self.locate(uid, before.as_ref()).await?;
+        if let Some(before) = &before
+            && there.as_ref().is_none_or(|(href, _)| *href != before.href)
+            && self.has_moved(before).await?
+        {
+            return Ok(skipped(None));
         }
         let current = match there {
             Some((href, found)) => Some(self.new_receipt(&href, found)),
@@ -301,21 +361,38 @@ impl Mirror {
         {
             return Ok(skipped(None));
         }
-        self.write_on(uid, text, current).await.map(confirmed)
+        self.write_on(attempt, text, current).await.map(confirmed)
     }
 
     async fn write_on(
         &self,
-        uid: &str,
+        attempt: &Attempt,
         text: &str,
         before: Option<Receipt>,
     ) -> Result<Option<Receipt>, DeliveryError> {
+        let uid = attempt.delivery.uid.as_str();
         let href = before.as_ref().map(|it| it.href.as_str());
         let etag = before.as_ref().and_then(|it| it.etag.as_deref());
         let expected = before.as_ref().map(|before| (before.text.as_str(), &before.owner));
         let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
-        let written =
-            self.remote.write(Write { uid, text, href, etag, expected, is_taken }).await?;
+        let written = self.remote.write(Write { uid, text, href, etag, expected, is_taken }).await;
+        if written.as_ref().is_err_and(unconfirmed::is_ambiguous) {
+            let write = FailedWrite {
+                text: text.to_owned(),
+                heads: attempt.heads.clone(),
+                is_deletion: self.remote.differs(text, None) == Ok(false),
+                at: Some(tokio::time::Instant::now()),
+                is_outdated: false,
+            };
+            lock(&self.unconfirmed).note(uid, write);
+        }
+        let written = written?;
+        match &written {
+            Written::There(_, there) if etag == Some(there.etag.as_str()) => {
+                self.check_no_late_write(uid)?
+            }
+            _ => lock(&self.unconfirmed).outdate(uid, matches!(written, Written::There(..))),
+        }
         if let Some(href) = href {
             self.known().remove(href);
         }

@@ -102,6 +102,11 @@ pub(crate) trait Remote: Send + Sync {
         false
     }
 
+    /// Whether the server itself puts invitations into the calendar.
+    fn delivers_invitations(&self) -> bool {
+        true
+    }
+
     /// Deletes an event, whatever it says.
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()>;
 
@@ -183,6 +188,8 @@ pub(crate) struct Identity {
     pub(crate) creation: Option<CreationId>,
     /// Whether the write that returned it created it.
     pub(crate) is_new: bool,
+    /// Whether it is certain that Fasti did not create it.
+    pub(crate) is_original: bool,
     /// Changes with every edit, on a server whose [`Resource::etag`] is only a hash of the content.
     pub(crate) revision: Option<String>,
     /// Whether it must not be imported in this state, such as an unsent draft.

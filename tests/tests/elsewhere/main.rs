@@ -20,9 +20,11 @@ macro_rules! for_both_services {
     )*};
 }
 
+mod caldav_meetings;
 mod cloud;
 mod conditions;
 mod duplicates;
+mod late_writes;
 mod meeting_model;
 mod meetings;
 mod model;

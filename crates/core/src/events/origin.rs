@@ -9,9 +9,14 @@ pub const INVITE: &str = "fasti:invite";
 pub(crate) const EXTERNAL: &str = "fasti:external";
 /// The connected copies of an external meeting, by participant ID: `false` once a copy is gone.
 pub(crate) const COPIES: &str = "fasti:copies";
+/// `true` once the organizer's calendar has a meeting that another calendar imported first.
+pub const ORGANIZER_CONNECTED: &str = "fasti:organizerConnected";
 
-/// A connector sets this in an import's earlier version if its calendar has only a copy of the event. It is never stored.
+/// A connector sets this in an import's earlier version: `true` if its calendar has only a copy of the event, and `false` if
+/// it cannot tell. It is never stored.
 pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
+/// A connector sets this in an import's earlier version to have the event delivered again. It is never stored.
+pub const REDELIVER: &str = "fasti:redeliver";
 
 /// Whether Fasti knows the meeting only from attendees' or rooms' copies. Such a version must never
 /// be written to the organizer's calendar.

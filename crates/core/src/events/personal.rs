@@ -108,6 +108,14 @@ impl Aspect {
     }
 }
 
+/// Gives an event the reminders, availability and color of the copy that it is about to replace.
+pub fn keep_personal(event: &mut Object, mut copy: Object) {
+    for aspect in [Aspect::Reminders, Aspect::Availability, Aspect::Color] {
+        aspect.take(event);
+        put(event, &aspect.take(&mut copy));
+    }
+}
+
 /// One user's data about one event or calendar.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

@@ -8,6 +8,7 @@ use crate::base::error::CommandError;
 use crate::base::ids::{Incarnation, OfficeId};
 use crate::base::person::Tag;
 use crate::base::time::{Now, Rng};
+use crate::events::origin::{ONLY_A_COPY, REDELIVER};
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Reply, Request};
 use crate::model::read_plan::ReadPlan;
@@ -422,7 +423,9 @@ impl Dispatcher<'_> {
     }
 
     /// Returns false if the system must send its copy again later.
-    fn import(&mut self, edit: ImportEdit) -> Result<bool, CommandError> {
+    fn import(&mut self, mut edit: ImportEdit) -> Result<bool, CommandError> {
+        let redelivers =
+            edit.before.as_mut().and_then(|(before, _)| before.shift_remove(REDELIVER)).is_some();
         let (id, uid) = (edit.subscription, &edit.uid);
         let subscription = self.outbox.subscription(&id.to_string())?;
         let actor = Actor::system(&subscription.name);
@@ -447,11 +450,22 @@ impl Dispatcher<'_> {
             };
         let source = actor.name().filter(|_| is_source).map(Tag::of);
         let tx = &mut self.transaction(actor);
+        // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
+        let is_echo = redelivers
+            && edit.before.clone().is_some_and(|(mut before, _)| {
+                before.shift_remove(ONLY_A_COPY);
+                Some(before) == edit.event
+            });
         let heads = match room {
+            _ if is_echo => edit.before.iter().flat_map(|(_, heads)| heads).copied().collect(),
             _ if is_stand_in => import::ignore(tx, &edit, room)?,
             Some(room) => import::import_from_room(tx, &edit, branch_log, room)?,
             None => import::import(tx, &edit, branch_log)?,
         };
+        // A confidential or erased event has no edit to replay.
+        if redelivers && !existed {
+            tx.resend(uid);
+        }
         // Otherwise making the event private would replace the original with its stand-in.
         if source.is_some() && self.calendars.event(self.log, uid).is_some() {
             self.calendars.people_mut().update(uid, |people| people.sources.extend(source));
@@ -460,7 +474,7 @@ impl Dispatcher<'_> {
         let is_behind = edit.before.is_none()
             || room.is_some() && edit.owner.invitee().is_none()
             || heads != history::heads(self.log, self.calendars, uid);
-        if existed && is_behind {
+        if existed && (is_behind || redelivers) {
             self.refresh_bookings();
             self.outbox.tell_again(self.log, self.calendars, self.gossip, self.now, &edit)?;
         }

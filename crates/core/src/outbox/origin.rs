@@ -26,8 +26,13 @@ pub(super) fn must_keep_copy(
     uid: &str,
 ) -> bool {
     is_synced(pages, id, uid)
-        && pages.read_as(Table::Meta, &row(id, uid)) != Some(true)
+        && !is_exported(pages, id, uid)
         && history::has_expired(log, calendars, uid)
+}
+
+/// Whether Fasti created the system's copy.
+pub(super) fn is_exported(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
+    pages.read_as(Table::Meta, &row(id, uid)) == Some(true)
 }
 
 pub(super) fn delete(pages: &mut Pages, id: SubscriptionId) {

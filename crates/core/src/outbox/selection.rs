@@ -6,8 +6,8 @@ use super::delivery::{Current, Interest};
 use super::holding::{Ruling, Standing};
 use super::keys::key;
 use super::progress::Progress;
-use super::restored;
 use super::transitions::{self, Transition};
+use super::{origin, restored};
 use crate::base::disk::{Pages, Table};
 use crate::base::mutation::{Mutation, is};
 use crate::events::policy_terms::Policy;
@@ -111,6 +111,17 @@ impl<'a> Selector<'a> {
             && status.is_some_and(Standing::is_ended)
     }
 
+    /// Whether a canceled event has left the filter's calendars since Fasti copied it to a synced calendar.
+    pub(super) fn cancels_stray_copy(&self, pages: &Pages, subscription: &Subscription) -> bool {
+        let (current, calendars) = (self.current, &subscription.filter.calendars);
+        !calendars.is_empty()
+            && !subscription.target.is_mail()
+            && !current.has_versions()
+            && current.state_for(subscription.into()) == DeliveryState::Cancelled
+            && !calendars.contains(current.facts(subscription, true).calendar)
+            && origin::is_exported(pages, subscription.id, &current.uid)
+    }
+
     /// The type that the filter alone selects.
     fn filtered(
         &self,
@@ -133,6 +144,9 @@ impl<'a> Selector<'a> {
                     None => restored::may_hold(pages, subscription, self.current),
                 };
             return has_it.then_some(newest);
+        }
+        if self.cancels_stray_copy(pages, subscription) {
+            return Some(newest);
         }
         // The UID of a deleted confidential event goes only to systems that may have the event.
         if facts.gone && self.current.calendars.people().of(uid).is_secret == Some(true) {

@@ -446,9 +446,11 @@ impl Microsoft {
                 creation: property(CREATION).map(|id| CreationId(id.to_owned())),
                 ..Identity::default()
             },
-            None => {
-                Identity { uids: vec![outlook_uid::legacy(global_id), own], ..Identity::default() }
-            }
+            None => Identity {
+                uids: vec![outlook_uid::legacy(global_id), own],
+                is_original: true,
+                ..Identity::default()
+            },
         };
         // This also marks unsent changes to a meeting, so it is not a deletion.
         stored.identity.is_ignored = said["isDraft"] == true;

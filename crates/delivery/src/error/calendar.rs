@@ -60,6 +60,10 @@ pub enum CalendarError {
         "this event keeps coming back changed or duplicated, so Fasti has stopped writing it for an hour; check for another program that syncs this calendar"
     )]
     Loop,
+    #[error(
+        "an earlier write failed but may still take effect, so Fasti checks the calendar for two minutes"
+    )]
+    UnconfirmedWrite,
 }
 
 /// A followed iCalendar feed cannot be imported.

@@ -11,7 +11,7 @@ use fasti_core::command::{CopyOwner, ImportEdit, Version};
 use fasti_core::domain::{Status, is_external_meeting};
 use fasti_core::outbox::{Direction, Subscription, all_agreed};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{ONLY_A_COPY, remove_room_labels};
+use fasti_core::scheduling::{ONLY_A_COPY, REDELIVER, remove_room_labels, reset_responses};
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -24,7 +24,7 @@ use super::{KnownResource, Mirror, Origin, Receipt, check, lock, roles, room};
 use crate::Report;
 use crate::error::{DeliveryError, ImportError, Retry};
 use crate::import::{Refusal, import};
-use crate::remote::{Changes, Fetched, LISTING_INTERVAL, Resource, is_same};
+use crate::remote::{Changes, Fetched, Identity, LISTING_INTERVAL, Resource, is_same};
 
 /// Resources that are asked for at a time, and taken over in one step of the core.
 pub(super) const FETCHED_MAX: usize = 100;
@@ -654,14 +654,21 @@ impl Importer {
         let has_arrived = !mirror.remote.takes_invitations()
             && found.identity.if_copied.is_none()
             && agreed.as_ref().is_some_and(|(last, _)| last.href != href);
-        let origin = match &agreed {
-            _ if has_arrived => Some(Origin::Moved),
-            Some((last, _)) => last.origin,
-            None => {
-                let identity = &found.identity;
-                let is_ours = identity.if_copied.as_ref().is_some_and(|own| *own != uid);
-                (is_ours && identity.replaces.is_none()).then_some(Origin::Copy)
+        let echo = lock(&mirror.unconfirmed)
+            .of(&uid)
+            .find(|write| mirror.remote.differs(&write.text, Some(&found)) == Ok(false))
+            .map(|write| write.heads.clone());
+        let echo = echo.filter(|_| match &agreed {
+            Some((last, _)) => {
+                (last.href == href || last.etag.is_none())
+                    && (mirror.remote.takes_invitations() || last.owner == found.owner)
             }
+            None => found.owner == CopyOwner::Shared,
+        });
+        let origin = match &agreed {
+            _ if has_arrived && echo.is_none() => Some(Origin::Moved),
+            Some((last, _)) => last.origin,
+            None => self.origin_of(&uid, &found.identity).map_err(Refusal::Temporary)?,
         };
         // Duplicates have no common version: the remaining one may be outdated rather than edited.
         let agreed = agreed.filter(|(last, _)| {
@@ -692,7 +699,15 @@ impl Importer {
                 .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
         let mut before =
             agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
-        if let Some((before, _)) = before.as_mut().filter(|_| became_organizer) {
+        if let Some(heads) = echo.filter(|_| !is_held) {
+            let mut written = event.clone();
+            // Fasti does not write these services' attendees, so their changes still count.
+            if let Some((last, _)) = before.filter(|_| !mirror.remote.takes_invitations()) {
+                written.extend(last.into_iter().filter(|(name, _)| name == "participants"));
+            }
+            written.insert(REDELIVER.into(), json!(true));
+            before = Some((written, heads));
+        } else if let Some((before, _)) = before.as_mut().filter(|_| became_organizer) {
             // Another calendar has organized the meeting since that version, so this copy replaces it as a whole.
             before.insert("fasti:external".into(), json!(true));
             before.shift_remove("replyTo");
@@ -705,6 +720,9 @@ impl Importer {
             remove_room_labels(&mut here.event);
             if let Some((before, _)) = &mut before {
                 mirror.remote.align(&here.event, before, &mut event);
+                if mirror.resets_responses(&receipt, &here.event) {
+                    reset_responses(before, &mut event);
+                }
             } else if receipt.owner == CopyOwner::Shared
                 && mirror.remote.is_unfinished(&here.event, &event)
             {
@@ -722,6 +740,18 @@ impl Importer {
         Ok(is_taken)
     }
 
+    /// The origin of an item that this subscription sees for the first time.
+    fn origin_of(&self, uid: &str, identity: &Identity) -> Result<Option<Origin>, DeliveryError> {
+        // Only Outlook's items tell whether Fasti created them.
+        Ok(match &identity.if_copied {
+            Some(own) if own != uid => identity.replaces.is_none().then_some(Origin::Copy),
+            _ if identity.is_original => Some(Origin::Original),
+            _ => {
+                Reader::office(&*self.mirror.disk).event(uid)?.is_none().then_some(Origin::Original)
+            }
+        })
+    }
+
     /// Takes over that an event is there no more; false if that has to wait. A loss is nobody's wish, and cancels nothing.
     async fn remove(&self, href: &str, uid: &str, removal: Removal) -> Result<bool, Refusal> {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
@@ -731,6 +761,11 @@ impl Importer {
         let receipt = Receipt { href: href.to_owned(), ..receipt };
         if self.mirror.has_moved(&receipt).await.map_err(Refusal::Temporary)? {
             return self.import(uid, None, Some((before, heads)), receipt.moved()).await;
+        }
+        if lock(&self.mirror.unconfirmed).of(uid).any(|write| write.is_deletion) {
+            let mut written = before.clone();
+            written.insert(REDELIVER.into(), json!(true));
+            return self.import(uid, Some(before), Some((written, heads)), receipt.deleted()).await;
         }
         let (event, receipt) = match removal {
             _ if receipt.is_canceled() => (None, receipt.deleted()),
@@ -752,13 +787,33 @@ impl Importer {
         mut receipt: Receipt,
     ) -> Result<bool, Refusal> {
         lock(&self.mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
-        if let Some((before, _)) = &mut before {
-            let here = Reader::office(&*self.mirror.disk)
-                .event(uid)
-                .map_err(|error| Refusal::Temporary(error.into()))?;
-            if here.is_some_and(|here| self.mirror.has_only_a_copy(&receipt, &here.event)) {
-                before.insert(ONLY_A_COPY.into(), json!(true));
+        let here = || {
+            let found = Reader::office(&*self.mirror.disk).event(uid);
+            found
+                .map(|found| found.map(|here| here.event))
+                .map_err(|error| Refusal::Temporary(error.into()))
+        };
+        // Fasti's version, if this import should change it but may lack the right to.
+        let mut unchanged = None;
+        if let Some((before, _)) = &mut before
+            && let Some(here) = here()?
+        {
+            let is_moved_from =
+                |other: &Object| event.as_ref().is_some_and(|event| roles::is_moved(other, event));
+            let is_moved = is_moved_from(before) && is_moved_from(&ical::as_read(&here));
+            let is_copy = self.mirror.has_only_a_copy(&receipt, &here);
+            before.extend(is_copy.map(|is_sure| (ONLY_A_COPY.to_owned(), json!(is_sure))));
+            if is_moved
+                && receipt.owner.invitee().is_some()
+                && self.mirror.may_write(&receipt.owner, &here)
+            {
+                before.insert(REDELIVER.into(), json!(true));
             }
+            let is_deleted = event
+                .as_ref()
+                .is_none_or(|event| roles::cancels(before, event) && roles::cancels(&here, event))
+                && !Status::has_cancellation(&here);
+            unchanged = (is_copy == Some(false) && (is_moved || is_deleted)).then_some(here);
         }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {
@@ -785,7 +840,11 @@ impl Importer {
         let is_taken = import(&self.reports, said).await?;
         if is_taken {
             self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
+            lock(&self.mirror.unconfirmed).outdate(uid, receipt.etag.is_some());
             lock(&self.mirror.unsent).remove(uid);
+            if unchanged.is_some() && unchanged == here()? {
+                lock(&self.mirror.unsent).insert(uid.to_owned(), roles::MAY_BE_A_COPY);
+            }
         }
         Ok(is_taken)
     }

@@ -7,6 +7,7 @@ use fasti_core::address;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
+use fasti_core::scheduling::{ORGANIZER_CONNECTED, keep_personal};
 use serde_json::Value;
 
 use super::{Mirror, Origin, Receipt, lock, written};
@@ -15,6 +16,7 @@ use crate::remote::event_in;
 
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
+pub(super) const MAY_BE_A_COPY: &str = "was deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
 
 impl Mirror {
     pub(super) fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {
@@ -22,11 +24,35 @@ impl Mirror {
             CopyOwner::Shared => true,
             _ if owner.is_former() => false,
             CopyOwner::Organizer => !is_external_meeting(event),
-            // Fasti keeps a CalDAV attendee's copy current only as the meeting's real organizer.
-            CopyOwner::Attendee(_) | CopyOwner::Room(_) => {
-                self.remote.takes_invitations() && !is_invited_elsewhere(event)
-            }
+            CopyOwner::Attendee(_) | CopyOwner::Room(_) => self.writes_invitation(event),
         }
+    }
+
+    /// Fasti keeps an invitee's copy current if it has the organizer's version, and the server does not deliver that itself.
+    fn writes_invitation(&self, event: &Object) -> bool {
+        self.remote.takes_invitations()
+            && (!is_invited_elsewhere(event)
+                || !self.remote.delivers_invitations() && !is_external_meeting(event))
+    }
+
+    /// Whether an invitee deleted their copy, and has not been asked again since.
+    pub(super) fn has_declined(&self, receipt: &Receipt, event: &Object) -> bool {
+        let is_asked = |own: &str| {
+            self.writes_invitation(event)
+                && address::participants(event).any(|(address, invitee)| {
+                    address == own && invitee["participationStatus"] != "declined"
+                })
+        };
+        receipt.etag.is_none()
+            && !receipt.is_held()
+            && receipt.owner.invitee().is_some_and(|own| !is_asked(own))
+    }
+
+    /// Whether a change of time in this copy must reset the responses, which not all CalDAV servers do.
+    pub(super) fn resets_responses(&self, receipt: &Receipt, here: &Object) -> bool {
+        self.remote.takes_invitations()
+            && is_invited_elsewhere(here)
+            && self.has_only_a_copy(receipt, here).is_none()
     }
 
     /// Whether the calendar gets this meeting from its organizer, so that Fasti's copy would be a duplicate.
@@ -37,7 +63,9 @@ impl Mirror {
                 .zip(self.remote.address())
                 .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
         };
-        is_invited_elsewhere(event) && Participant::all(event).iter().any(is_owner)
+        is_invited_elsewhere(event)
+            && !self.writes_invitation(event)
+            && Participant::all(event).iter().any(is_owner)
     }
 
     /// Whether the calendar has invitations to single occurrences of a series. Those that were imported before the series
@@ -49,15 +77,26 @@ impl Mirror {
         hrefs.count() > 0
     }
 
-    /// Whether the item is neither the event's original nor in its organizer's calendar.
-    pub(super) fn has_only_a_copy(&self, receipt: &Receipt, here: &Object) -> bool {
+    /// Whether the item is neither the event's original nor in its organizer's calendar, as the value of `ONLY_A_COPY`.
+    pub(super) fn has_only_a_copy(&self, receipt: &Receipt, here: &Object) -> Option<bool> {
         let organizer =
             here.get("replyTo").and_then(|uris| uris["imip"].as_str()).map(address::in_uri);
-        let is_organized_in_fasti =
-            here.contains_key("participants") && !is_invited_elsewhere(here);
-        receipt.owner == CopyOwner::Shared
-            && (receipt.origin == Some(Origin::Copy) || is_organized_in_fasti)
-            && organizer.is_none_or(|organizer| Some(&*organizer) != self.remote.address())
+        if receipt.owner != CopyOwner::Shared
+            || organizer.is_some_and(|organizer| Some(&*organizer) == self.remote.address())
+        {
+            return None;
+        }
+        let is_meeting = here.contains_key("participants");
+        match receipt.origin {
+            Some(Origin::Copy) => Some(true),
+            _ if is_meeting && !is_invited_elsewhere(here) => Some(true),
+            // These services report the owner's role in a meeting.
+            _ if is_meeting && !self.remote.takes_invitations() => None,
+            _ if is_meeting && here.contains_key(ORGANIZER_CONNECTED) => Some(false),
+            // A confidential event has no history that could tell.
+            None if Privacy::of(here) != Privacy::Secret => Some(false),
+            _ => None,
+        }
     }
 
     /// Whether a missing copy went to another calendar. Only its owner can move an event.
@@ -121,6 +160,20 @@ pub(super) fn written_over(receipt: &Receipt, delivery: &Delivery) -> String {
         delivery.event.insert("privacy".into(), Privacy::Secret.as_str().into());
         return written(&delivery);
     }
+    // A guest's reminders are not imported, so only the copy has them.
+    let is_guests = receipt.owner.invitee().is_some()
+        || receipt.owner == CopyOwner::Shared
+            && receipt.origin == Some(Origin::Copy)
+            && delivery.policy.is_none();
+    if is_guests
+        && delivery.event.contains_key("replyTo")
+        && let Ok(copy) = event_in(&receipt.text)
+        && copy.contains_key("replyTo")
+    {
+        let mut delivery = delivery.clone();
+        keep_personal(&mut delivery.event, copy);
+        return written(&delivery);
+    }
     written(delivery)
 }
 
@@ -130,7 +183,7 @@ pub(super) fn is_placeholder(event: &Object) -> bool {
 }
 
 /// Whether writing the event would cancel the copy or one of its occurrences.
-fn cancels(copy: &Object, event: &Object) -> bool {
+pub(super) fn cancels(copy: &Object, event: &Object) -> bool {
     let canceled = |event: &Object| -> BTreeSet<String> {
         let overrides = event.get("recurrenceOverrides").and_then(Value::as_object);
         let overrides = overrides.into_iter().flatten().filter(|(_, patch)| {
@@ -150,5 +203,9 @@ fn differs_in_time(receipt: &Receipt, delivery: &Delivery) -> bool {
     }
     let ours = ical::as_read(&delivery.event);
     delivery.state == DeliveryState::Cancelled && Status::has_cancellation(&ours)
-        || ["start", "duration"].iter().any(|name| ours.get(*name) != copy.get(*name))
+        || is_moved(&ours, &copy)
+}
+
+pub(super) fn is_moved(one: &Object, other: &Object) -> bool {
+    ["start", "duration"].iter().any(|name| one.get(*name) != other.get(*name))
 }

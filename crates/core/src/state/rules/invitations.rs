@@ -61,6 +61,10 @@ impl Invited {
         self.resources.values().flatten().copied().collect()
     }
 
+    pub(crate) fn address_of(&self, resource: ResourceId) -> Option<&str> {
+        self.resources.iter().find(|(_, id)| **id == Some(resource)).map(|(address, _)| &**address)
+    }
+
     /// Whether an occurrence invites a resource.
     pub(crate) fn includes(&self, resource: ResourceId, occurrence: &str) -> bool {
         let invited = self.addresses.get(occurrence).or_else(|| self.addresses.get(""));

@@ -9,16 +9,19 @@ use self::copies::Scope;
 use super::{attachments, claims, events};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};
-use crate::events::origin::{EXTERNAL, INVITE, is_external_meeting, is_invited_elsewhere};
+use crate::events::origin::{
+    EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
+};
 use crate::events::participant::Response;
 use crate::events::place::says_when;
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
-use crate::events::timing;
+use crate::events::{overrides, timing};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::state::calendars::documents::edit_of;
+use crate::state::rules::invitations::Invited;
 use crate::state::rules::{bookings, history, policies};
 use crate::write::interpret::{Change, Interpretation, Responses, is_bystander};
 use crate::write::transaction::Transaction;
@@ -37,10 +40,27 @@ pub(crate) fn import(
     let is_limited = permitted.event.as_ref().is_some_and(|kept| {
         Some(kept) != edit.event.as_ref() && looks_different(kept, edit.event.as_ref())
     });
-    if is_limited || is_dragged_invitation(tx, edit) {
+    if is_limited && !copies::may_be_original(edit) || is_dragged_invitation(tx, edit) {
         tx.resend(&edit.uid);
     }
-    attachments::retry_copy_without(tx, &permitted, |tx, edit| apply_copy(tx, edit, branch_log))
+    let reveals_organizer = edit.owner == CopyOwner::Organizer
+        && edit.before.is_none()
+        && tx.event(&edit.uid).is_ok_and(|copy| {
+            let event = copy.event.object();
+            copy.event.policy().is_none()
+                && is_invited_elsewhere(event)
+                && !is_external_meeting(event)
+        })
+        && !copies::is_inviter(tx, &edit.uid);
+    let heads = attachments::retry_copy_without(tx, &permitted, |tx, edit| {
+        apply_copy(tx, edit, branch_log)
+    })?;
+    // The calendar that imported the meeting first stops counting as its organizer.
+    if reveals_organizer {
+        let mark = Object::from_iter([(ORGANIZER_CONNECTED.into(), json!(true))]);
+        events::write(tx, &edit.uid, Change::Patch(mark), &Condition::Always)?;
+    }
+    Ok(heads)
 }
 
 /// Whether an invitee moved their copy of a meeting that is organized in Fasti.
@@ -220,6 +240,9 @@ pub(crate) fn import_from_room(
         claims::release(tx, uid, &[room])?;
         return Ok(edit.before.as_ref().map(|(_, heads)| heads.clone()).unwrap_or_default());
     }
+    if is_guest || copies::scope(tx, edit) != Scope::All {
+        release_declined(tx, edit, room)?;
+    }
     let heads = if is_guest {
         history::heads(tx.log(), tx.calendars(), uid)
     } else {
@@ -236,6 +259,45 @@ pub(crate) fn import_from_room(
         claims::request(tx, room, uid)?;
     }
     Ok(heads)
+}
+
+/// Frees the occurrences that were deleted or declined in the room's copy of another calendar's event.
+fn release_declined(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    room: ResourceId,
+) -> Result<(), CommandError> {
+    let (Some((before, _)), Some(after)) = (&edit.before, &edit.event) else { return Ok(()) };
+    let uid = &edit.uid;
+    let invited = Invited::of(tx.calendars(), uid, &tx.event(uid)?.event);
+    let responses = invited
+        .address_of(room)
+        .map(|address| [before, after].map(|copy| Responses::of(Some(copy), address)));
+    let declines = |id: &str| {
+        responses.as_ref().is_some_and(|[old, new]| new.declines(id) && !old.declines(id))
+    };
+    if declines("") {
+        return claims::release(tx, uid, &[room]);
+    }
+    let dropped = &overrides::dropped(after) - &overrides::dropped(before);
+    release_occurrences(tx, room, uid, |id| {
+        declines(id) || dropped.iter().any(|other| *other == id)
+    })
+}
+
+fn release_occurrences(
+    tx: &mut Transaction<'_>,
+    room: ResourceId,
+    uid: &str,
+    is_declined: impl Fn(&str) -> bool,
+) -> Result<(), CommandError> {
+    let (register, now) = (bookings::register(tx.calendars(), &room)?, tx.time().div_euclid(1000));
+    let declined = register.live(uid, |_| true).filter(|key| {
+        let slot = register.slot(*key);
+        slot.end > now && is_declined(&slot.occurrence)
+    });
+    let declined = declined.collect();
+    claims::release_claims(tx, room, uid, declined)
 }
 
 /// Imports a room's own copy of a meeting, which books the occurrences that the room has not declined.
@@ -269,14 +331,7 @@ fn import_invitation(
     if is_request {
         // Only a released occurrence stays free when the booking later follows the series.
         claims::request(tx, room, uid)?;
-        let (register, now) =
-            (bookings::register(tx.calendars(), &room)?, tx.time().div_euclid(1000));
-        let declined = register.live(uid, |_| true).filter(|key| {
-            let slot = register.slot(*key);
-            slot.end > now && responses.declines(&slot.occurrence)
-        });
-        let declined = declined.collect();
-        claims::release_claims(tx, room, uid, declined)?;
+        release_occurrences(tx, room, uid, |id| responses.declines(id))?;
     }
     Ok(heads)
 }

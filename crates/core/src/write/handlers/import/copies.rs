@@ -4,7 +4,7 @@ use crate::base::error::{CommandError, Object};
 use crate::base::person::SYSTEM_PREFIX;
 use crate::events::event;
 use crate::events::meeting::Meeting;
-use crate::events::origin::ONLY_A_COPY;
+use crate::events::origin::{ONLY_A_COPY, ORGANIZER_CONNECTED};
 use crate::events::overrides;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
@@ -30,25 +30,44 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let Some(current) = current.filter(|copy| copy.event.policy().is_none()) else {
         return Scope::All;
     };
-    let is_own = |at: Index| {
-        log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == tx.actor().name()
-    };
     let first = history::edits(log, calendars, uid).first().copied();
-    let inviter = history::last_writer(log, calendars, uid, |path| path.starts_with("replyTo/"));
-    let inviter = inviter.or_else(|| {
-        history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"))
-    });
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
         && Meeting::of(current.event.object()).attendees().next().is_some();
-    if is_meeting && !inviter.or(first).is_some_and(is_own) {
+    if is_meeting
+        && (current.event.object().contains_key(ORGANIZER_CONNECTED) || !is_inviter(tx, uid))
+    {
         Scope::Responses
     } else if first.is_some_and(|at| {
-        !is_own(at) && log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX))
+        !is_own(tx, at) && log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX))
     }) {
         Scope::AllButDeletion
     } else {
         Scope::All
     }
+}
+
+/// Whether the item may be the original, whose changes another office imports. Restoring it would undo them.
+pub(super) fn may_be_original(edit: &ImportEdit) -> bool {
+    edit.before
+        .as_ref()
+        .and_then(|(before, _)| before.get(ONLY_A_COPY))
+        .is_some_and(|is_sure| is_sure == false)
+}
+
+/// Whether the meeting came from the system that is being imported.
+pub(super) fn is_inviter(tx: &Transaction<'_>, uid: &str) -> bool {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    history::last_writer(log, calendars, uid, |path| path.starts_with("replyTo/"))
+        .or_else(|| {
+            history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"))
+        })
+        .or_else(|| history::edits(log, calendars, uid).first().copied())
+        .is_some_and(|at| is_own(tx, at))
+}
+
+fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
+    let log = tx.log();
+    log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == tx.actor().name()
 }
 
 /// The edit without the changes that its calendar may not make.

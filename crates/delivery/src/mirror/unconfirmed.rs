@@ -1,0 +1,92 @@
+//! Remembers writes that failed but may still take effect, so that their result is not imported as a user's edit.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fasti_core::EntryHash;
+use tokio::time::Instant;
+
+use crate::error::DeliveryError;
+
+/// How long a service is expected to take, at most, to apply a failed write.
+const COMMIT_DELAY_MAX: Duration = Duration::from_secs(120);
+const PER_EVENT_MAX: usize = 8;
+/// Beyond this, further writes are not remembered.
+const BYTES_MAX: usize = 16 * 1024 * 1024;
+
+/// By UID, oldest first.
+#[derive(Default)]
+pub(super) struct Unconfirmed(BTreeMap<String, Vec<FailedWrite>>);
+
+pub(super) struct FailedWrite {
+    pub(super) text: String,
+    /// The edits that the text includes.
+    pub(super) heads: Vec<EntryHash>,
+    pub(super) is_deletion: bool,
+    /// When it failed. `None` once a result was seen.
+    pub(super) at: Option<Instant>,
+    /// Whether the item has changed since, so that the write's precondition fails.
+    pub(super) is_outdated: bool,
+}
+
+impl FailedWrite {
+    fn is_recent(&self) -> bool {
+        self.at.is_some_and(|at| at.elapsed() < COMMIT_DELAY_MAX)
+    }
+
+    /// Outlook ignores the precondition of a deletion.
+    fn is_possible(&self) -> bool {
+        !self.is_outdated || self.is_deletion && self.is_recent()
+    }
+}
+
+impl Unconfirmed {
+    pub(super) fn note(&mut self, uid: &str, write: FailedWrite) {
+        let bytes: usize = self.0.values().flatten().map(|write| write.text.len()).sum();
+        if bytes + write.text.len() <= BYTES_MAX {
+            let writes = self.0.entry(uid.to_owned()).or_default();
+            writes.retain(|earlier| earlier.text != write.text);
+            writes.push(write);
+            writes.drain(..writes.len().saturating_sub(PER_EVENT_MAX));
+        }
+    }
+
+    /// The writes that may explain a change of the item, newest first.
+    pub(super) fn of(&self, uid: &str) -> impl Iterator<Item = &FailedWrite> {
+        self.0.get(uid).into_iter().flatten().rev().filter(|write| write.is_possible())
+    }
+
+    /// Whether a write may still be on its way.
+    pub(super) fn is_pending(&self, uid: &str) -> bool {
+        self.of(uid).any(|write| !write.is_outdated && write.is_recent())
+    }
+
+    /// Ends the wait. The writes stay known until their result is replaced.
+    pub(super) fn note_applied(&mut self, uid: &str) {
+        self.0.get_mut(uid).into_iter().flatten().for_each(|write| write.at = None);
+    }
+
+    /// Call when the item has changed, or is gone.
+    pub(super) fn outdate(&mut self, uid: &str, exists: bool) {
+        let Some(writes) = self.0.get_mut(uid) else { return };
+        writes.retain_mut(|write| {
+            write.is_outdated = true;
+            exists && write.is_possible()
+        });
+        if writes.is_empty() {
+            self.0.remove(uid);
+        }
+    }
+}
+
+/// Whether a write may take effect despite this error.
+pub(super) fn is_ambiguous(error: &DeliveryError) -> bool {
+    match error {
+        DeliveryError::Status { response, .. } => response.status.is_server_error(),
+        DeliveryError::Timeout(_)
+        | DeliveryError::Transport(_)
+        | DeliveryError::Response(_)
+        | DeliveryError::Unreachable { .. } => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,147 @@
+//! Meetings between calendars on Radicale, which delivers no invitations itself.
+
+use fasti_tests::{Cluster, Node, Radicale, fasti};
+use serde_json::{Value, json};
+
+use super::sides::{Edit, Side};
+use super::{OFTEN, becomes, delivers_all, event, hour, text_of, tmp, write};
+
+const PEOPLE: &str =
+    "ORGANIZER:mailto:ann@example.org\nATTENDEE;PARTSTAT=NEEDS-ACTION:mailto:bob@example.org\n";
+const REMINDER: &str =
+    "BEGIN:VALARM\nACTION:DISPLAY\nDESCRIPTION:Soon\nTRIGGER:-PT7M\nEND:VALARM\nEND:VEVENT";
+
+/// A calendar with at most one event, `m`.
+struct Calendar<'a> {
+    server: Radicale,
+    node: &'a Node,
+    _home: tempfile::TempDir,
+}
+
+impl<'a> Calendar<'a> {
+    fn new(node: &'a Node, name: &str, options: &[&str], lines: Option<&str>) -> Self {
+        let home = tempfile::tempdir().unwrap();
+        let server = Radicale::start(home.path(), tmp()).unwrap();
+        if let Some(lines) = lines {
+            server.write("m.ics", &text_of("m", "Budget", hour(0, 9), lines)).unwrap();
+        }
+        node.call(&[&["system", "add", name, &server.target()][..], &OFTEN, options].concat())
+            .unwrap();
+        Self { server, node, _home: home }
+    }
+
+    fn text(&self) -> String {
+        self.server
+            .read("m.ics")
+            .unwrap()
+            .map(|(_, text)| text.replace("\r\n", "\n").replace("\n ", ""))
+            .unwrap_or_default()
+    }
+
+    fn replace(&self, from: &str, to: &str) {
+        assert!(self.text().contains(from), "{}", self.text());
+        self.server.write("m.ics", &self.text().replace(from, to)).unwrap();
+    }
+
+    #[track_caller]
+    fn shows(&self, part: &str) {
+        becomes(self.node, || Some(self.text()).filter(|text| !text.contains(part)), None);
+        delivers_all(self.node);
+    }
+}
+
+fn date(after: i64) -> String {
+    hour(after, 9).strftime("%Y%m%dT").to_string()
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn an_invitee_follows_an_organizer_on_another_server() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let bob = Calendar::new(node, "Bob", &["--option", "address=bob@example.org"], None);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(PEOPLE));
+    bob.shows("Budget");
+    bob.replace("END:VEVENT", REMINDER);
+    bob.replace("NEEDS-ACTION", "ACCEPTED");
+    ann.shows("ACCEPTED");
+    bob.replace(&date(0), &date(5));
+    bob.shows(&date(0));
+
+    // RFC 6638, section 3.2.8.
+    ann.replace(&date(0), &date(1));
+    bob.shows(&date(1));
+    assert!(!ann.text().contains("ACCEPTED") && !bob.text().contains("ACCEPTED"));
+    assert!(bob.text().contains("-PT7M") && !ann.text().contains("-PT7M"));
+
+    bob.server.delete("m.ics").unwrap();
+    ann.shows("DECLINED");
+    assert_eq!(bob.text(), "");
+    ann.replace(&date(1), &date(2));
+    bob.shows(&date(2));
+    ann.server.delete("m.ics").unwrap();
+    bob.shows("STATUS:CANCELLED");
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_calendar_without_an_address_cannot_cancel_a_connected_organizers_meeting() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let bob = Calendar::new(node, "Bob", &[], Some(PEOPLE));
+    becomes(node, || node.titles().len(), 1);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(PEOPLE));
+    becomes(node, || event(node, "m")["fasti:organizerConnected"].take(), true);
+    delivers_all(node);
+    bob.server.delete("m.ics").unwrap();
+    becomes(node, || node.call(&["system", "show", "Bob"]).unwrap().contains("only a copy"), true);
+    assert!(node.titles().len() == 1 && !ann.text().contains("CANCELLED"));
+    ann.server.delete("m.ics").unwrap();
+    becomes(node, || node.titles().len(), 0);
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_rooms_calendar_frees_an_occurrence_or_declines() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    let hall = Calendar::new(node, "Hall", &["--room", "Hall"], None);
+    let lines =
+        PEOPLE.replace("bob@example.org", "hall@fasti.invalid") + "RRULE:FREQ=DAILY;COUNT=3\n";
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines));
+    let booked = || {
+        let page = node.api().get("/v1/bookings?uid=m").unwrap();
+        page["bookings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|booking: &&Value| booking["state"] == "settled")
+            .count()
+    };
+    hall.shows("Budget");
+    assert_eq!(booked(), 3);
+    hall.replace("END:VEVENT", &format!("EXDATE:{}090000Z\nEND:VEVENT", date(1)));
+    ann.shows("[Room not booked on");
+    assert_eq!(booked(), 2);
+    hall.replace("NEEDS-ACTION", "DECLINED");
+    becomes(node, booked, 0);
+    assert_eq!(node.see("m").starts.len(), 3);
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_resumed_sync_does_not_repeat_a_corrected_edit() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let shared = Calendar::new(node, "Shared", &[], Some(""));
+    becomes(node, || node.titles().len(), 1);
+    delivers_all(node);
+    node.call(&["system", "pause", "Shared"]).unwrap();
+    shared.replace("Budget", "Wrong");
+    // Another office imports the edit, and then corrects it.
+    write(node, "PATCH", "m", json!({ "title": "Wrong" }));
+    node.edit("m", &Edit::Title("Budget".into()));
+    node.call(&["system", "resume", "Shared"]).unwrap();
+    shared.shows("Budget");
+}

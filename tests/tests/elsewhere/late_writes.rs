@@ -1,0 +1,105 @@
+//! Writes that fail and take effect anyway, and copies that Fasti has lost track of.
+
+use fasti_tests::{Cluster, Node, Service, StandIn, fasti};
+use serde_json::json;
+
+use super::meetings::{calendars, organize};
+use super::quirks::problem;
+use super::sides::{Edit, Side, body};
+use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp, write};
+
+for_both_services! {
+    a_late_write_does_not_reverse_an_undo
+    a_late_creation_does_not_outlive_its_event
+    a_copy_of_unknown_origin_cannot_delete_the_original
+    a_cancellation_reaches_a_copy_outside_the_filter
+}
+
+fn connected(service: Service, options: &[&str]) -> (Cluster, StandIn) {
+    let there = StandIn::start(service, 100, tmp()).unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    there.add_to(&cluster.nodes[0], &[&OFTEN[..], options].concat()).unwrap();
+    (cluster, there)
+}
+
+fn add(node: &Node, privacy: &str) {
+    let start = format!("{}T09:00:00", day(0));
+    write(
+        node,
+        "PUT",
+        "e",
+        json!({ "title": "Right", "privacy": privacy, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" }),
+    );
+}
+
+/// The write for `first` takes effect after Fasti has handled `second`.
+fn commit_late(node: &Node, there: &StandIn, first: impl Fn(), second: impl Fn()) {
+    let has_error =
+        |text: &str| node.call(&["system", "deliveries", "--json"]).unwrap().contains(text);
+    delivers_all(node);
+    there.control(&json!({ "delay_writes": true })).unwrap();
+    first();
+    becomes(node, || has_error("504 Gateway"), true);
+    second();
+    there.control(&json!({ "delay_writes": false })).unwrap();
+    let is_idle = || node.api().get("/v1/status").unwrap()["deliveries"]["pending"] == 0;
+    becomes(node, || is_idle() || has_error("an earlier write"), true);
+    there.control(&json!({ "commit": true })).unwrap();
+}
+
+fn a_late_write_does_not_reverse_an_undo(service: Service) {
+    for privacy in ["public", "private"] {
+        let (cluster, there) = connected(service, &[]);
+        let node = &cluster.nodes[0];
+        add(node, privacy);
+        for mistake in [json!({ "title": "Wrong" }), json!({ "status": "cancelled" })] {
+            let undo = || write(node, "PATCH", "e", json!({ "title": "Right", "status": null }));
+            commit_late(node, &there, || write(node, "PATCH", "e", mistake.clone()), undo);
+            becomes(node, || there.find("Right").is_some(), true);
+            assert!(node.find("Right").is_some() && conflicts(node).is_empty());
+        }
+    }
+}
+
+fn a_late_creation_does_not_outlive_its_event(service: Service) {
+    for (direction, removal) in
+        [("both", &["event", "erase", "e", "-y"][..]), ("send", &["event", "cancel", "e"])]
+    {
+        let (cluster, there) = connected(service, &["--direction", direction]);
+        let node = &cluster.nodes[0];
+        commit_late(node, &there, || add(node, "public"), || drop(node.call(removal).unwrap()));
+        becomes(node, || there.titles().len(), 0);
+        delivers_all(node);
+        assert_eq!(node.titles(), []);
+    }
+}
+
+fn a_copy_of_unknown_origin_cannot_delete_the_original(service: Service) {
+    let [ann, bob] = calendars(service, ["ann", "bob"]);
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    bob.control(&json!({ "lose_answers": 1 })).unwrap();
+    bob.add_to(node, &OFTEN).unwrap();
+    ann.add_to(node, &OFTEN).unwrap();
+    let (_, uid) = organize(&ann, &body(service, "Course", hour(0, 9), false));
+    becomes(node, || bob.find("Course").is_some(), true);
+    delivers_all(node);
+    assert!(bob.edit(&bob.find("Course").unwrap(), &Edit::Delete));
+    becomes(
+        node,
+        || bob.find("Course").is_some() || problem(node, &bob).contains("only a copy"),
+        true,
+    );
+    assert!(event(node, &uid)["status"] != "cancelled" && ann.find("Course").is_some());
+}
+
+fn a_cancellation_reaches_a_copy_outside_the_filter(service: Service) {
+    let (cluster, there) = connected(service, &["--calendars", "default"]);
+    let node = &cluster.nodes[0];
+    add(node, "public");
+    becomes(node, || there.titles().len(), 1);
+    delivers_all(node);
+    write(node, "PATCH", "e", json!({ "fasti:calendar": "other" }));
+    node.call(&["event", "cancel", "e"]).unwrap();
+    becomes(node, || there.titles().len(), 0);
+}
