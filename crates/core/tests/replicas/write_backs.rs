@@ -261,18 +261,27 @@ fn a_dated_write_back_names_the_values_that_it_did_not_amend() {
 }
 
 #[test]
-fn a_term_that_is_cleared_and_set_concurrently_is_a_conflict() {
+fn the_newer_of_a_cleared_and_a_set_term_wins_and_the_other_is_a_conflict() {
+    let sides = [json!("2090-02-02"), Value::Null];
     for name in ["review_day", "description", "fasti:implement_by"] {
-        for keep in [json!("2090-02-02"), Value::Null] {
+        for (older, newer, keep) in [(0, 1, 0), (0, 1, 1), (1, 0, 0), (1, 0, 1)] {
             let (mut network, base) = delivered(json!({ name: "2090-01-01" }));
             isolate(&mut network.world, network.branch);
-            network.write([update(json!({ name: "2090-02-02" }))]);
-            network.write_back(&base, json!({ name: null }));
+            network.write([update(json!({ name: sides[older] }))]);
+            network.world.settle_for(2);
+            network.write_back(&base, json!({ name: sides[newer] }));
             heal(&mut network.world);
-            assert_eq!(network.disputed(), json!([["2090-02-02", null]]), "{name}");
+            assert_eq!(json!(network.run([]).pop().unwrap().payload)[name], sides[newer]);
+            // The result outlasts other edits and a restart.
+            for budget in [1, 2] {
+                network.write([update(json!({ "budget": budget }))]);
+            }
+            network.world.restart(network.other);
+            assert_eq!(network.stored()[name], sides[newer], "{name}");
+            assert_eq!(network.disputed(), json!([[sides[newer], sides[older]]]), "{name}");
             assert_eq!(network.world.conflicts(network.branch).len(), 1);
-            network.keep(keep.clone());
-            assert_eq!(network.stored()[name], keep);
+            network.keep(sides[keep].clone());
+            assert_eq!(network.stored()[name], sides[keep], "{name}");
         }
     }
 }

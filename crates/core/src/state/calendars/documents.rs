@@ -23,6 +23,7 @@ use crate::events::document::{Author, Broken, Document, Edit, Written, author};
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
 use crate::events::time_fields::START;
+use crate::policy::{self, marks};
 use crate::replication::log::entry::About;
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::log::row::Verdict;
@@ -72,7 +73,7 @@ struct Open {
     texts: RefCell<Texts>,
     /// A cache until the next edit.
     newest: OnceCell<Newest>,
-    /// Whether the schedule has concurrent edits that may conflict. Otherwise merging it needs no history.
+    /// Whether the schedule or a policy's terms have concurrent edits that may conflict. Otherwise merging needs no history.
     may_clash: bool,
     /// The stored value of `may_clash`.
     stored_may_clash: bool,
@@ -369,7 +370,12 @@ impl Documents {
     /// The accepted edits.
     pub(crate) fn edits<'a>(&'a self, graph: &'a Graph, uid: &str) -> Edits<'a> {
         let entries = self.past(&self.about(uid));
-        Edits { rules: self.rules(graph), entries, read: Rc::new(move |at| edit_of(graph, at)) }
+        Edits {
+            rules: self.rules(graph),
+            is_policy: policy::candidate_id(uid).is_some(),
+            entries,
+            read: Rc::new(move |at| edit_of(graph, at)),
+        }
     }
 
     /// The latest writes to the schedule. Reads the whole history.
@@ -566,8 +572,10 @@ impl Open {
         }
         self.known.insert(by, at);
         self.may_clash &= self.newest.take().is_none_or(|newest| newest.has_clash);
+        let is_term =
+            |path: &str| policy::candidate_id(&self.uid).is_some() && marks::is_clearable(path);
         self.may_clash |= self.row.latest.len() > 1
-            && edit.fields.iter().any(|(path, _)| times::is_relevant(path));
+            && edit.fields.iter().any(|(path, _)| times::is_relevant(path) || is_term(path));
         let changed = self.changed.get_or_insert_default();
         changed.paths.extend(edit.fields.iter().map(|(path, _)| path.clone()));
         changed.overwrites |= edit.fields.iter().any(|(path, _)| overwrite::is_mark(path));

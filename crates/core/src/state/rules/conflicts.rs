@@ -198,7 +198,7 @@ fn overwrite_marks(
     let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
     // A concurrent edit can bring back a removed amendment with the conflicts within it, or collide with a cleared term.
     let is_relevant = |path: &String| {
-        is_amended(path) || path == time_fields::FIRST_DAY || policy::marks::is_clearable(path)
+        is_amended(path) || policy::candidate_id(uid).is_some() && policy::marks::is_clearable(path)
     };
     let may_collide =
         changed.is_concurrent && (changed.is_rebuilt || changed.paths.iter().any(is_relevant));

@@ -115,7 +115,7 @@ pub(crate) fn contested_at(
     }
     let stored: Flat = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
     let (removals, fields) = (marks::contested(&stored), marks::visible(stored));
-    paths.retain(|path| fields.contains_key(path));
+    paths.retain(|path| fields.contains_key(path) || marks::is_clearable(path));
     paths.extend(removals.into_iter().map(|day| amendments::path_in(day, marks::REMOVED)));
     paths
 }

@@ -40,6 +40,9 @@ pub(super) fn field(
         let mut others = documents.edits(graph, uid).overwritten().remove(path).unwrap_or_default();
         others.retain(|write| !writes.contains(write));
         writes.extend(others);
+        if !calendars.shared_fields(graph, uid).contains_key(path) {
+            writes.sort_by_key(|(_, leaf)| leaf.is_some());
+        }
         let is_replaced = |old: Index| {
             writes.iter().any(|(new, _)| *new != old && graph.is_ancestor(old, &[*new]))
         };

@@ -8,7 +8,6 @@ use super::reconcile::{Merged, Rules, Source, Texts};
 use crate::events::document::{Edit, Written, author, written_by};
 use crate::events::event::{FieldEdits, Flat, Leaf};
 use crate::events::overwrite;
-use crate::events::time_fields::FIRST_DAY;
 use crate::policy::marks::is_clearable;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::EventEdit;
@@ -35,6 +34,8 @@ pub(crate) type Writes = BTreeMap<String, Vec<Write>>;
 #[derive(Clone)]
 pub(crate) struct Edits<'a> {
     pub(super) rules: Rules<'a>,
+    /// Whether the event has a policy's UID.
+    pub(super) is_policy: bool,
     /// Ancestors first.
     pub(super) entries: Vec<Index>,
     /// Returns `None` for an entry that is not in the set.
@@ -88,7 +89,6 @@ impl Edits<'_> {
                 writes.push((at, leaf));
             }
         }
-        let is_policy = open.contains_key(FIRST_DAY);
         open.retain(|path, writes| {
             writes.sort_by_cached_key(|(at, _)| {
                 Reverse((graph.node(*at).counter, graph.node(*at).hash))
@@ -97,7 +97,7 @@ impl Edits<'_> {
             writes.iter().any(|(new, value)| {
                 let clears = || {
                     value.is_none()
-                        && is_policy
+                        && self.is_policy
                         && is_clearable(path)
                         && self.rules.rank(*new).is_some()
                 };

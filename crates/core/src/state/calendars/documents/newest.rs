@@ -1,4 +1,5 @@
-//! The schedule rule of feature level 3: where a merged schedule is a conflict, the newest edit's whole schedule shows.
+//! The rules of feature level 3 that hide live values. Where a merged schedule is a conflict, the newest edit's whole schedule
+//! shows. A policy's term is absent if its newest edit cleared it.
 //!
 //! The other edits' values stay live, so the conflict stays open until a later edit overwrites them.
 
@@ -13,7 +14,7 @@ use crate::events::overrides;
 use crate::events::time_fields::{
     self, DURATION, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, OF_SERIES, RULES,
 };
-use crate::policy::days;
+use crate::policy::{days, marks, text};
 use crate::replication::log::graph::Index;
 
 /// The limit on nested conflicts: the winning side may contain a conflict of its own.
@@ -26,7 +27,9 @@ const OCCURRENCES_MAX: usize = 16;
 pub(super) struct Newest {
     /// The values to show, by recurrence ID and path. The series has an empty ID.
     schedules: BTreeMap<String, BTreeMap<String, Option<Written>>>,
-    /// Whether any schedule is a conflict, even one that shows as merged.
+    /// The paths of the terms that were cleared after a concurrent edit set them.
+    cleared: BTreeSet<String>,
+    /// Whether any schedule or cleared term is a conflict, even one that shows as merged.
     pub(super) has_clash: bool,
 }
 
@@ -39,6 +42,9 @@ impl Newest {
             return found;
         }
         let all = ScheduleWrites::new(edits(), merged.clone());
+        if all.edits.is_policy {
+            found.find_cleared(&all.edits);
+        }
         let mut side: Option<ScheduleWrites<'_>> = None;
         for _ in 0..ROUNDS_MAX {
             let current = side.as_ref().unwrap_or(&all);
@@ -59,11 +65,15 @@ impl Newest {
         found
     }
 
+    /// Whether every schedule shows as merged.
     pub(super) fn is_empty(&self) -> bool {
         self.schedules.is_empty()
     }
 
     pub(super) fn apply(&self, fields: &mut BTreeMap<String, Written>) {
+        for path in &self.cleared {
+            fields.remove(path);
+        }
         for (path, value) in self.schedules.values().flatten() {
             match value {
                 Some(value) => fields.insert(path.clone(), value.clone()),
@@ -74,6 +84,9 @@ impl Newest {
 
     /// Makes an edit of a shown schedule write all of it. Otherwise it could end the conflict and uncover hidden values.
     pub(super) fn complete(&self, edits: &mut FieldEdits) {
+        if self.cleared.contains(text::FIELD) && edits.get(text::FIELD) == Some(&None) {
+            edits.entry(text::COPY_PATH.into()).or_insert(None);
+        }
         let paths: Vec<String> = edits.keys().cloned().collect();
         // An occurrence's own winner takes precedence over the series'.
         for (id, values) in self.schedules.iter().rev() {
@@ -85,6 +98,17 @@ impl Newest {
                 for (path, value) in values {
                     edits.entry(path.clone()).or_insert(value.clone().map(|value| value.leaf));
                 }
+            }
+        }
+    }
+
+    fn find_cleared(&mut self, edits: &Edits<'_>) {
+        for (path, writes) in edits.latest(|_, path| marks::is_clearable(path)) {
+            let [newest, _, ..] = &writes[..] else { continue };
+            self.has_clash |= writes.iter().any(|write| write.leaf.is_none());
+            if newest.leaf.is_none() && edits.rules.rank(newest.writers[0]).is_some() {
+                self.cleared.extend((path == text::FIELD).then(|| text::COPY_PATH.to_owned()));
+                self.cleared.insert(path);
             }
         }
     }

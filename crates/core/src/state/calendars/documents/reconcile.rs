@@ -39,7 +39,7 @@ pub(super) struct Merged {
     /// Those among them whose values differ, and those that a write-back overwrote. Set only for past states.
     pub(super) disputed: BTreeSet<String>,
     pub(super) removed_guests: Vec<RemovedGuest>,
-    /// False only if no concurrent edits of the schedule conflict.
+    /// False only if no concurrent edits of the schedule conflict, and no term is both cleared and set.
     pub(super) may_clash: bool,
 }
 
