@@ -221,7 +221,9 @@ impl Outbox {
                     let current = Current::of(log, calendars, &uid, state);
                     let filter = &self.lines[&id].subscription.filter;
                     let facts = current.facts(filter, true);
-                    if filter.approved && !facts.approved && !facts.gone {
+                    if filter.approved && !facts.approved && !facts.gone
+                        || calendars.projection().is_draft(&uid)
+                    {
                         return Ok(0);
                     }
                     self.owe(id, &current, i64::MIN, now);

@@ -3,18 +3,22 @@
 use std::collections::BTreeSet;
 
 use super::Outbox;
-use super::delivery::Current;
+use super::delivery::{Current, Interest};
 use super::progress::Progress;
 use crate::base::disk::Pages;
+use crate::events::event::unflatten;
 use crate::model::systems::Subscription;
+use crate::model::systems::subscription::Facts;
 use crate::policy::fields::{OFFICES, Term};
+use crate::policy::timeline::Timeline;
 use crate::policy::{self, PolicyKind};
+use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::effective;
+use crate::state::rules::{effective, history};
 
 impl Outbox {
     /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
@@ -50,30 +54,45 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
     let Some((_, end)) = Progress(subscription.id).catch_up(pages) else { return false };
     let (Current { log, calendars, .. }, filter) = (current, &subscription.filter);
     let (uid, documents) = (effective::source(calendars, &current.uid), calendars.documents());
-    let takes_it = match uid == current.uid {
-        true => PolicyKind::ALL.iter().any(|kind| filter.accepts(kind.as_str())),
-        false => filter.accepts("event_update"),
-    };
-    let facts = current.facts(subscription, true);
-    if !takes_it
-        || subscription.target.is_mail()
-        || filter.room.is_some()
-        || filter.approved && !facts.approved && !facts.gone
+    let (graph, entries) = (log.graph(), documents.past(&documents.about(&uid)));
+    if subscription.target.is_mail()
         || policy::candidate_id(&uid).is_none()
-        || calendars.projection().is_draft(&uid)
+        || entries.first().is_none_or(|first| *first >= end)
     {
         return false;
     }
-    let entries = documents.past(&documents.about(&uid));
-    // A policy that always excluded this office was never delivered.
-    let changes_audience = |at: &Index| {
-        edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields).any(|(path, _)| {
-            Term::at(&path).is_some_and(|term| term.name == OFFICES.name)
-                && (*at != entries[0] || path != OFFICES.path())
-        })
+    let facts = current.facts(Interest::anywhere(filter), true);
+    let kinds = if uid == current.uid {
+        PolicyKind::ALL.map(PolicyKind::as_str).to_vec()
+    } else {
+        vec!["event_update"]
     };
-    entries.first().is_some_and(|first| *first < end)
-        && (facts.gone || entries.iter().any(changes_audience))
+    let calendar = if facts.calendar.is_empty() { policy::CALENDAR } else { facts.calendar };
+    let earlier = Facts { calendar, approved: facts.approved || facts.gone, gone: false, ..facts };
+    let matches = |at: &Index| {
+        kinds
+            .iter()
+            .any(|kind| filter.matches(&Facts { kind, office: graph.author(*at), ..earlier }))
+    };
+    if !entries.iter().any(matches) {
+        return false;
+    }
+    if facts.gone {
+        // Only this office's receipts still tell a delivered policy from a draft.
+        let mut receipts =
+            entries.iter().flat_map(|at| calendars.receipts().naming(*at, Claim::Confirmed));
+        return receipts.any(|at| graph.author(at) == log.office());
+    }
+    let sets_audience = |at: &&Index| {
+        let mut fields = edit_of(graph, **at).into_iter().flat_map(|edit| edit.fields);
+        **at == entries[0]
+            || fields.any(|(path, _)| Term::at(&path).is_some_and(|term| term.name == OFFICES.name))
+    };
+    let covered = |version: &Index| {
+        history::fields_at(log, calendars, &uid, |at| graph.is_ancestor(at, &[*version]))
+            .is_some_and(|fields| Timeline::of(&unflatten(&fields)).ever_covers(&log.origin()))
+    };
+    !calendars.projection().is_draft(&uid) && entries.iter().filter(sets_audience).any(covered)
 }
 
 /// Counts the events whose entries all lie at or after `first`, and have lost their content.

@@ -148,15 +148,21 @@ impl<'a> Selector<'a> {
         if self.cancels_stray_copy(pages, subscription) {
             return Some(newest);
         }
-        // The UID of a deleted confidential event goes only to systems that may have the event.
-        if facts.gone && self.current.calendars.people().of(uid).is_secret == Some(true) {
+        // The UID of a deleted confidential event, or of an erased policy, which may have been a draft, goes only to
+        // systems that may have the event.
+        let is_guarded = || {
+            policy::candidate_id(uid).is_some()
+                || self.current.calendars.people().of(uid).is_secret == Some(true)
+        };
+        let may_hold = facts.gone && restored::may_hold(pages, subscription, self.current);
+        if facts.gone && !may_hold && is_guarded() {
             let tables = [Table::Confirmed, Table::Owed, Table::Agreed];
             tables.into_iter().find_map(|table| pages.read(table, &key(subscription.id, uid)))?;
         }
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
-            if !restored::may_hold(pages, subscription, self.current) {
+            if !may_hold {
                 Progress(subscription.id).revision(pages, uid)?;
             }
             return Some(policy::candidate_id(uid).map_or(newest, |_| PolicyKind::Cancel.as_str()));

@@ -5,9 +5,9 @@ use fasti_core::outbox::{Delivery, Filter};
 use fasti_core::policy::PolicyEvent;
 use serde_json::json;
 
-use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, publish, start, update};
+use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, only, publish, start, update};
 
-/// Delivers policy A after a backup. The branch misses the delivery of `changes`, and is restored.
+/// Delivers policy A and `changes` after a backup, and restores it. The node cannot know which of them arrived.
 fn restored<const N: usize>(filter: Filter, changes: [Command; N]) -> (Network, Delivery) {
     let mut network = Network::with(WEBHOOK, EFFECTIVE, filter);
     let backup = network.world.offices[&network.branch].disk.restored();
@@ -27,6 +27,10 @@ fn a_policy_that_dropped_the_office_is_canceled_but_drafts_and_others_policies_a
             approve(),
             publish("policy_start", json!({"policy_id": "B", "fasti:offices": ["Core"]})),
             publish("policy_start", json!({"policy_id": "C", "fasti:review": "draft"})),
+            publish(
+                "policy_update",
+                json!({"policy_id": "B", "fasti:from": "2090-01-01", "fasti:offices": ["Core"]}),
+            ),
         ];
         let (mut network, _) = restored(filter, changes);
         let calls = Vec::from_iter(network.run([]).into_iter().map(|call| [call.uid, call.kind]));
@@ -56,4 +60,21 @@ fn an_erased_policy_is_reported_and_a_replay_or_write_back_cancels_it() {
         network.world.ask(network.branch, write_back).unwrap_err();
         assert_eq!(network.run([]), []);
     }
+}
+
+#[test]
+fn a_system_never_learns_the_id_of_an_erased_draft_or_of_a_policy_outside_its_filter() {
+    let mut network = Network::with(WEBHOOK, EFFECTIVE, Filter::default());
+    network.subscribe("events", WEBHOOK, "{}", only("event_update"));
+    let own_edits = Filter { offices: [network.branch].into(), ..Filter::default() };
+    network.subscribe("own edits", WEBHOOK, EFFECTIVE, own_edits);
+    network.run([publish("policy_start", json!({"policy_id": "D", "fasti:review": "draft"}))]);
+    let backup = network.world.offices[&network.branch].disk.restored();
+    let replay = Replay { system: "crm".into(), what: Replayed::Event("policy-D".into()) };
+    network.world.ask(network.branch, replay).unwrap();
+    assert_eq!(network.run([Erase { uids: ["policy-D".into()].into(), keep: false }.into()]), []);
+    network.run([start()]);
+    network.write([update(json!({"fasti:offices": ["Core"]}))]);
+    network.world.restore(network.branch, backup);
+    assert_eq!(Vec::from_iter(network.run([]).into_iter().map(|call| call.uid)), ["policy-A"]);
 }
