@@ -28,6 +28,22 @@ const EMPTY_MAX: usize = 256;
 const NO_END: &str = "ongoing|indefinite|indefinitely|permanent|open|open-ended|never|no end|no end date|no expiration|present|\
                       until further notice|until repealed|until rescinded|unbefristet|indéterminée|en cours|indefinido|indefinida";
 
+/// The names of the terms that are days.
+const DAYS: &[&str] = {
+    const FOUND: ([&str; TERMS.len()], usize) = {
+        let (mut names, mut count, mut index) = ([""; TERMS.len()], 0, 0);
+        while index < TERMS.len() {
+            if TERMS[index].is_day() {
+                names[count] = TERMS[index].name;
+                count += 1;
+            }
+            index += 1;
+        }
+        (names, count)
+    };
+    FOUND.0.split_at(FOUND.1).0
+};
+
 pub(crate) const LAYOUT: Layout = Layout {
     fields: &{
         let (mut columns, mut index) = ([("", ""); TERMS.len()], 0);
@@ -38,7 +54,7 @@ pub(crate) const LAYOUT: Layout = Layout {
         columns
     },
     required: &[&["policy_id"], &["start_date", "end_date", "title", FROM]],
-    dates: &["start_date", "end_date", DUE, FROM],
+    dates: DAYS,
     times: &[],
     keeps_others: true,
     export,

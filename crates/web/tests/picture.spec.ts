@@ -30,6 +30,8 @@ test('the demo’s week', async ({ browser }) => {
   await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off Confirmed by integrations' })).toHaveCount(4);
   await expect(core.page.getByRole('rowheader')).toHaveCount(7);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
+  await core.go('policies/PARK');
+  await expect(core.page.getByText('Parks open at 5 AM and close at 11 PM.').first()).toBeVisible();
   await core.calendar('Week', dayFromToday(1));
   await core.event('is unavailable').waitFor();
   await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();

@@ -203,6 +203,7 @@ class TwoWayTest(unittest.TestCase):
         newest = max(map(written, edits))
         for edit in edits:
             is_applied = final[FIELDS.index(edit.field)] == edit.value
+            # A later edit of either day can settle a schedule conflict, and then writes both days.
             is_overwritten = any(other.replaced == edit.value for other in edits) or (
                 len(edits) > 2 and written(edit) < newest
             )

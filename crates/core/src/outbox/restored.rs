@@ -67,7 +67,7 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
     } else {
         vec!["event_update"]
     };
-    let calendar = if facts.calendar.is_empty() { policy::CALENDAR } else { facts.calendar };
+    let calendar = if facts.calendar.is_empty() { policy::POLICIES } else { facts.calendar };
     let earlier = Facts { calendar, approved: facts.approved || facts.gone, gone: false, ..facts };
     let matches = |at: &Index| {
         kinds

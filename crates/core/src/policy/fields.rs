@@ -141,6 +141,11 @@ impl Term {
         }
     }
 
+    /// Whether its value is a day.
+    pub const fn is_day(&self) -> bool {
+        matches!(self.kind, Kind::Day | Kind::LastDay)
+    }
+
     /// Its field path in the original terms.
     pub(crate) fn path(&self) -> String {
         format!("{}/{}", Policy::FIELD, self.member)
