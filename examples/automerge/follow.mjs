@@ -9,7 +9,8 @@ const repo = new Repo({ network: [node] });
 let calendar;
 
 function show() {
-  console.log(JSON.stringify({ url: calendar.url, document: calendar.doc() }));
+  const printable = (key, value) => (typeof value === 'bigint' ? String(value) : value);
+  console.log(JSON.stringify({ url: calendar.url, document: calendar.doc() }, printable));
 }
 
 // The node's peer ID is the URL of its current document. It changes after an erasure, so delete the previous copy.

@@ -18,7 +18,8 @@ use crate::network::{self, BATCH, percentiles, round};
 
 const RECEIVERS: usize = 3;
 const ROUNDS: u64 = 10;
-const PER_ROUND: u64 = 200;
+/// Long enough for several updates of the document.
+const ROUND: Duration = Duration::from_secs(2);
 /// Lets the document's work end before the other network's turn.
 const SETTLE: Duration = Duration::from_secs(2);
 
@@ -39,15 +40,19 @@ pub(crate) fn measure(fasti: &Fasti, policies: u64) -> anyhow::Result<Value> {
         }
         cluster.wait_until_linked()?;
     }
+    let restarted = Instant::now();
     clusters[1].nodes.iter().try_for_each(|node| follow(node.api()))?;
+    let reload = restarted.elapsed();
     let loaded = megabytes(&clusters)?;
 
     let arrivals = [network::arrivals(&clusters[0])?, network::arrivals(&clusters[1])?];
     let mut times = [Vec::new(), Vec::new()];
     // Alternating rounds share any other load on the machine.
-    for first in (0..ROUNDS).map(|round| policies + round * PER_ROUND) {
+    for _ in 0..ROUNDS {
         for ((cluster, arrivals), times) in clusters.iter().zip(&arrivals).zip(&mut times) {
-            for number in first..first + PER_ROUND {
+            let start = Instant::now();
+            while start.elapsed() < ROUND {
+                let number = policies + times.len() as u64;
                 times.push(propagate(cluster, arrivals, number)?);
             }
             std::thread::sleep(SETTLE);
@@ -59,6 +64,7 @@ pub(crate) fn measure(fasti: &Fasti, policies: u64) -> anyhow::Result<Value> {
     Ok(json!({
         "policies": policies,
         "document_bytes": bytes.len(),
+        "all_clients_synced_after_restart_seconds": round(reload.as_secs_f64()),
         "memory_mb": { "after_publishing": built, "after_restart": loaded },
         "everywhere_ms": { "without": without, "with": with },
         "median_ratio": ratio(|sorted| sorted[sorted.len() / 2]),

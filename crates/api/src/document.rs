@@ -16,17 +16,17 @@ use self::content::Content;
 
 /// Durable storage for the document. All methods block, and each write is atomic.
 pub trait DocumentStore: Send + 'static {
-    /// The last checkpoint and the concatenated chunks, or `None` if nothing is stored.
+    /// Visits the chunks in order, and returns the last checkpoint. `None` if nothing is stored.
     ///
     /// # Errors
     /// If the storage is damaged or cannot be read.
-    fn load(&mut self) -> io::Result<Option<(Vec<u8>, Vec<u8>)>>;
+    fn load(&mut self, visit: &mut dyn FnMut(&[u8])) -> io::Result<Option<Vec<u8>>>;
 
-    /// Stores a checkpoint and the chunk with this index. Chunk 0 replaces all chunks.
+    /// Replaces the checkpoint, and adds chunks from the index `first` on.
     ///
     /// # Errors
     /// If the storage cannot be written.
-    fn write(&mut self, checkpoint: &[u8], index: u32, chunk: &[u8]) -> io::Result<()>;
+    fn write(&mut self, checkpoint: &[u8], first: usize, chunks: &[Vec<u8>]) -> io::Result<()>;
 
     /// Removes everything, including free space that may hold earlier content.
     ///

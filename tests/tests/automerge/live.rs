@@ -247,6 +247,7 @@ fn only_adopted_terms_for_this_office_enter_the_history() {
     node.api().send("PATCH", "/v1/events/policy-A", &json!({ "links": { "1": link } })).unwrap();
     run(node, "policy approve A");
     update(node, "A", "--title HiddenChange --meeting FREQ=WEEKLY --meeting-time 09:00");
+    publish(node, "__proto__", "--title Hidden");
     publish(node, "DRAFT", "--title HiddenDraft --draft");
     publish(node, "PROPOSAL", "--title HiddenProposal --propose");
     publish(node, "TEXAS", "--title HiddenElsewhere --offices Texas");
@@ -281,7 +282,6 @@ fn only_adopted_terms_for_this_office_enter_the_history() {
 fn an_erasure_reaches_the_file_without_any_client() {
     let cluster = Cluster::found(&fasti(), "Ohio").unwrap();
     let node = &cluster.nodes[0];
-    download(node);
     publish(node, "GONE", "--title Zanzibar");
     download(node);
     assert!(

@@ -1,7 +1,9 @@
 //! One document, from its creation until it is replaced: its values, its position in the change feed, and its storage.
+//!
+//! It is stored as a list of changes. Loading a saved document decodes all operations at once, which doubles the memory.
 
 use automerge::transaction::Transactable as _;
-use automerge::{Automerge, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _};
+use automerge::{Automerge, ObjId, ObjType, ROOT, ReadDoc as _};
 use axum::body::Bytes;
 use fasti_core::CommandError;
 use fasti_core::command::PolicyCalendarPlan;
@@ -20,8 +22,8 @@ const CONTENT_BYTES_MAX: usize = 256 << 20;
 const HISTORY_BYTES: usize = 2 << 20;
 /// Each change counts as this much history.
 const CHANGE_BYTES: usize = 256;
-/// Appended chunks load slowly, so they are compacted at this size.
-const APPENDED_BYTES_MAX: usize = 256 << 10;
+/// Stored changes are loaded in batches of about this size.
+const LOAD_BYTES: usize = 64 << 10;
 /// An unchanged document's position is stored after this many changes, which a restart reads again.
 const UNSTORED_CHANGES_MAX: u64 = 10_000;
 
@@ -38,16 +40,15 @@ pub(crate) struct Checkpoint {
     /// The day, time zone and release for which all policies were last read.
     pub(crate) read_for: String,
     size: Size,
-    /// The total size at the last compaction.
-    compacted_size: usize,
-    chunks: u32,
+    /// The number of stored changes.
+    changes: usize,
 }
 
 pub(crate) struct Content {
     pub(crate) checkpoint: Checkpoint,
     pub(crate) document: Automerge,
     policies: ObjId,
-    stored_heads: Vec<ChangeHash>,
+    unstored: Vec<Vec<u8>>,
     stored_position: u64,
     /// The result of [`Self::save`], until the next change.
     saved: Option<Bytes>,
@@ -60,34 +61,27 @@ impl Content {
         let policies = tx.put_object(ROOT, POLICIES, ObjType::Map).map_err(unavailable)?;
         tx.commit();
         let checkpoint = Checkpoint { id: new_id()?, numbering, erasures, ..Checkpoint::default() };
-        Ok(Self {
-            checkpoint,
-            document,
-            policies,
-            stored_heads: Vec::new(),
-            stored_position: 0,
-            saved: None,
-        })
+        let unstored = vec![document.save_after(&[])];
+        Ok(Self { checkpoint, document, policies, unstored, stored_position: 0, saved: None })
     }
 
     pub(crate) fn load(store: &mut dyn DocumentStore) -> Result<Option<Self>, CommandError> {
-        let Some((checkpoint, chunks)) = store.load().map_err(unavailable)? else {
-            return Ok(None);
-        };
+        let (mut document, mut batch) = (Automerge::new(), Vec::new());
+        // Automerge skips some invalid changes without an error, so they are counted below.
+        let checkpoint = store.load(&mut |change| {
+            batch.extend_from_slice(change);
+            if batch.len() >= LOAD_BYTES {
+                let _ = document.load_incremental(&std::mem::take(&mut batch));
+            }
+        });
+        let Some(checkpoint) = checkpoint.map_err(unavailable)? else { return Ok(None) };
         let checkpoint: Checkpoint = serde_json::from_slice(&checkpoint).map_err(unavailable)?;
-        let document = Automerge::load(&chunks).map_err(unavailable)?;
-        let Some((_, policies)) = document.get(ROOT, POLICIES).map_err(unavailable)? else {
-            return Ok(None);
-        };
-        let (stored_heads, stored_position) = (document.get_heads(), checkpoint.position);
-        Ok(Some(Self {
-            checkpoint,
-            document,
-            policies,
-            stored_heads,
-            stored_position,
-            saved: None,
-        }))
+        document.load_incremental(&batch).map_err(unavailable)?;
+        let is_whole = document.stats().num_changes == checkpoint.changes as u64;
+        let policies = document.get(ROOT, POLICIES).map_err(unavailable)?.filter(|_| is_whole);
+        let (_, policies) = policies.ok_or_else(|| unavailable("stored changes are missing"))?;
+        let (unstored, stored_position) = (Vec::new(), checkpoint.position);
+        Ok(Some(Self { checkpoint, document, policies, unstored, stored_position, saved: None }))
     }
 
     pub(crate) fn policy_ids(&self) -> impl Iterator<Item = String> {
@@ -104,6 +98,7 @@ impl Content {
         plan: &PolicyCalendarPlan,
         policies: &[(String, Option<Value>)],
     ) -> Result<(), CommandError> {
+        let heads = self.document.get_heads();
         let (mut tx, size) = (self.document.transaction(), &mut self.checkpoint.size);
         for (key, text) in [("today", &plan.today), ("time_zone", &plan.time_zone)] {
             diff::set(&mut tx, size, &ROOT, key, Some(&json!(text))).map_err(unavailable)?;
@@ -114,6 +109,7 @@ impl Content {
         if tx.commit().0.is_some() {
             size.total += CHANGE_BYTES;
             size.history += CHANGE_BYTES;
+            self.unstored.push(self.document.save_after(&heads));
             self.saved = None;
         }
         if self.content_bytes() > CONTENT_BYTES_MAX {
@@ -131,27 +127,16 @@ impl Content {
 
     /// Makes all changes durable. Discard the document after an error.
     pub(crate) fn store(&mut self, store: &mut dyn DocumentStore) -> Result<(), CommandError> {
-        let (heads, checkpoint) = (self.document.get_heads(), &mut self.checkpoint);
-        if heads == self.stored_heads
-            && checkpoint.position < self.stored_position + UNSTORED_CHANGES_MAX
-        {
+        let Checkpoint { position, changes: first, .. } = self.checkpoint;
+        if self.unstored.is_empty() && position < self.stored_position + UNSTORED_CHANGES_MAX {
             return Ok(());
         }
-        if checkpoint.chunks == 0
-            || checkpoint.size.total > checkpoint.compacted_size + APPENDED_BYTES_MAX
-        {
-            (checkpoint.chunks, checkpoint.compacted_size) = (0, checkpoint.size.total);
-        }
-        let index = checkpoint.chunks;
-        checkpoint.chunks += 1;
-        let chunk = if index == 0 {
-            self.save()
-        } else {
-            self.document.save_after(&self.stored_heads).into()
-        };
+        self.checkpoint.changes += self.unstored.len();
         let checkpoint = serde_json::to_vec(&self.checkpoint).map_err(unavailable)?;
-        store.write(&checkpoint, index, &chunk).map_err(unavailable)?;
-        (self.stored_heads, self.stored_position) = (heads, self.checkpoint.position);
+        store
+            .write(&checkpoint, first, &std::mem::take(&mut self.unstored))
+            .map_err(unavailable)?;
+        self.stored_position = position;
         Ok(())
     }
 

@@ -11,6 +11,9 @@ use serde_json::Value as Json;
 /// The approximate memory for one value, apart from its key and text.
 const VALUE_BYTES: usize = 16;
 
+/// This key is left out, because the JavaScript library would make its value the object's prototype.
+const PROTOTYPE: &str = "__proto__";
+
 /// A document's approximate size in bytes.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Size {
@@ -32,7 +35,14 @@ pub(super) fn set(
         Some((_, object)) => Some(tx.hydrate(&object, None)?),
         None => None,
     };
-    update(tx, size, map, key.into(), old.as_ref(), new.map(from_json).as_ref())
+    update(
+        tx,
+        size,
+        map,
+        key.into(),
+        old.as_ref(),
+        new.filter(|_| key != PROTOTYPE).map(from_json).as_ref(),
+    )
 }
 
 fn update(
@@ -86,7 +96,7 @@ fn from_json(json: &Json) -> Value {
     match json {
         Json::Object(object) => {
             let members = object.iter().map(|(key, member)| (key.as_str(), from_json(member)));
-            members.collect::<HashMap<_, _>>().into()
+            members.filter(|(key, _)| *key != PROTOTYPE).collect::<HashMap<_, _>>().into()
         }
         Json::Array(items) => items.iter().map(from_json).collect::<Vec<_>>().into(),
         Json::String(text) => ScalarValue::Str(text.as_str().into()).into(),

@@ -3,7 +3,7 @@
 //! ```text
 //! "checkpoint"          the document's ID and its position in the change feed
 //! "file"                the identity of the file in which the document was written
-//! "chunk" | index u32   the saved document, and then the later changes
+//! "chunk" | index u64   one Automerge change
 //! ```
 
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
@@ -21,9 +21,6 @@ const CHECKPOINT: &[u8] = b"checkpoint";
 const FILE: &[u8] = b"file";
 /// The file is read only once.
 const CACHE_BYTES: usize = 256 << 10;
-
-/// A checkpoint and the chunks.
-type Stored = (Vec<u8>, Vec<u8>);
 
 pub(super) struct DocumentFile {
     path: PathBuf,
@@ -61,37 +58,36 @@ impl DocumentFile {
         Ok(format!("{}:{}", metadata.ino(), created.unwrap_or_default().as_nanos()))
     }
 
-    fn read_rows(&mut self) -> Result<Option<Stored>, redb::Error> {
+    fn read_rows(&mut self, visit: &mut dyn FnMut(&[u8])) -> Result<Option<Vec<u8>>, redb::Error> {
         let (database, identity) = (self.take_database()?, self.identity()?);
         let rows = database.begin_read()?.open_table(ROWS)?;
         let is_original = rows.get(FILE)?.is_some_and(|file| file.value() == identity.as_bytes());
         let Some(checkpoint) = rows.get(CHECKPOINT)?.filter(|_| is_original) else {
             return Ok(None);
         };
-        let (mut chunks, mut index) = (Vec::new(), 0);
+        let mut index = 0;
         while let Some(chunk) = rows.get(&chunk_key(index)[..])? {
-            chunks.extend_from_slice(chunk.value());
+            visit(chunk.value());
             index += 1;
         }
         self.database = Some(database);
-        Ok(Some((checkpoint.value().to_vec(), chunks)))
+        Ok(Some(checkpoint.value().to_vec()))
     }
 
     fn write_rows(
         &mut self,
         checkpoint: &[u8],
-        index: u32,
-        chunk: &[u8],
+        first: usize,
+        chunks: &[Vec<u8>],
     ) -> Result<(), redb::Error> {
         let database = self.take_database()?;
         let transaction = database.begin_write()?;
-        if index == 0 {
-            transaction.delete_table(ROWS)?;
-        }
         let mut rows = transaction.open_table(ROWS)?;
         rows.insert(FILE, self.identity()?.as_bytes())?;
         rows.insert(CHECKPOINT, checkpoint)?;
-        rows.insert(&chunk_key(index)[..], chunk)?;
+        for (index, chunk) in (first..).zip(chunks) {
+            rows.insert(&chunk_key(index)[..], &chunk[..])?;
+        }
         drop(rows);
         transaction.commit()?;
         self.database = Some(database);
@@ -100,12 +96,12 @@ impl DocumentFile {
 }
 
 impl DocumentStore for DocumentFile {
-    fn load(&mut self) -> io::Result<Option<Stored>> {
-        if self.path.exists() { self.read_rows().map_err(io::Error::other) } else { Ok(None) }
+    fn load(&mut self, visit: &mut dyn FnMut(&[u8])) -> io::Result<Option<Vec<u8>>> {
+        if self.path.exists() { self.read_rows(visit).map_err(io::Error::other) } else { Ok(None) }
     }
 
-    fn write(&mut self, checkpoint: &[u8], index: u32, chunk: &[u8]) -> io::Result<()> {
-        self.write_rows(checkpoint, index, chunk).map_err(io::Error::other)
+    fn write(&mut self, checkpoint: &[u8], first: usize, chunks: &[Vec<u8>]) -> io::Result<()> {
+        self.write_rows(checkpoint, first, chunks).map_err(io::Error::other)
     }
 
     fn destroy(&mut self) -> io::Result<()> {
@@ -117,6 +113,6 @@ impl DocumentStore for DocumentFile {
     }
 }
 
-fn chunk_key(index: u32) -> Vec<u8> {
-    [&b"chunk"[..], &index.to_be_bytes()].concat()
+fn chunk_key(index: usize) -> Vec<u8> {
+    [&b"chunk"[..], &(index as u64).to_be_bytes()].concat()
 }
