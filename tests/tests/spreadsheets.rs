@@ -64,12 +64,11 @@ fn two_offices_import_a_meeting_with_the_same_title() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     cluster.join("Boston").unwrap();
     for (at, file, count) in [(0, 1, 1), (1, 2, 2), (0, 1, 2)] {
-        let output = says(
-            cluster.nodes[at].dir(),
-            &["event", "import", &case(&format!("same-title-{file}.csv"))],
-        );
-        assert!(!output.contains("changed"), "{output}");
-        assert_eq!(output.contains("the same title and start"), at == 1, "{output}");
+        let file = case(&format!("same-title-{file}.csv"));
+        let output = fasti().says(cluster.nodes[at].dir(), &["event", "import", &file]).unwrap();
+        assert!(output.status == 0 && !output.out.contains("changed"), "{output:?}");
+        let warns = output.err.contains("Denver has an event with the same title and start");
+        assert!(if at == 1 { warns } else { output.err.is_empty() }, "{output:?}");
         let other = cluster.nodes[1 - at].api();
         wait_for("the meetings", || {
             Ok(other.get("/v1/events")?["events"].as_array().unwrap().len() == count)
