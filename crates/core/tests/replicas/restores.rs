@@ -74,7 +74,7 @@ fn a_system_never_learns_the_id_of_an_erased_draft_or_of_a_policy_outside_its_fi
     network.world.ask(network.branch, replay).unwrap();
     assert_eq!(network.run([Erase { uids: ["policy-D".into()].into(), keep: false }.into()]), []);
     network.run([start()]);
-    network.write([update(json!({"fasti:offices": ["Core"]}))]);
+    assert_eq!(network.run([update(json!({"fasti:offices": ["Core"]}))]).len(), 1);
     network.world.restore(network.branch, backup);
     assert_eq!(Vec::from_iter(network.run([]).into_iter().map(|call| call.uid)), ["policy-A"]);
 }
