@@ -1389,8 +1389,23 @@ export interface components {
                         [key: string]: string;
                     };
                 };
-                /** @description What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it. */
-                skipped_elsewhere?: string[];
+                /** @description The owner's other sources that skip columns or sheets. The node sets it. */
+                other_sources?: {
+                    /** @description Its skipped columns. */
+                    columns?: {
+                        [key: string]: string;
+                    };
+                    /** @description Whether it reads each sheet. */
+                    sheets?: {
+                        [key: string]: boolean;
+                    };
+                    /** @description The columns that its last import read. */
+                    last_read?: {
+                        [key: string]: {
+                            [key: string]: string;
+                        };
+                    };
+                }[];
             } | null;
             /** @description The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`. */
             missing?: string[];
@@ -1540,8 +1555,23 @@ export interface components {
                         [key: string]: string;
                     };
                 };
-                /** @description What other sources skip, as `columns/NAME` and `sheets/NAME`. The node sets it. */
-                skipped_elsewhere?: string[];
+                /** @description The owner's other sources that skip columns or sheets. The node sets it. */
+                other_sources?: {
+                    /** @description Its skipped columns. */
+                    columns: {
+                        [key: string]: string;
+                    };
+                    /** @description Whether it reads each sheet. */
+                    sheets: {
+                        [key: string]: boolean;
+                    };
+                    /** @description The columns that its last import read. */
+                    last_read: {
+                        [key: string]: {
+                            [key: string]: string;
+                        };
+                    };
+                }[];
             };
             /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID. */
             rows: string[][];
