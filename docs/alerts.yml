@@ -9,6 +9,12 @@ groups:
         annotations:
           summary: "The node at {{ $labels.instance }} is not responding"
           description: "Check `journalctl -u fasti`. This office's users cannot use the calendar; other offices are not affected."
+      - alert: FastiAuditLogFails
+        expr: increase(fasti_audit_failures_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The node at {{ $labels.instance }} could not write its audit log"
+          description: "Run `fasti doctor`. The node's log has the missing records."
       - alert: FastiNotAdmitted
         expr: fasti_admitted == 0
         for: 1m

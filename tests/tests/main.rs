@@ -64,6 +64,7 @@ mod spreadsheets;
 mod subscription_options;
 mod subscription_urls;
 mod timeline;
+mod tokens;
 mod upgrade;
 mod webhook_auth;
 mod write_backs;

@@ -92,8 +92,8 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
     .unwrap();
     for line in [
         "link up office=\"Denver (",
-        "the operator invited office \"Denver\" from=127.0.0.1",
-        "the operator added user \"ann\" from=127.0.0.1",
+        "the operator invited office \"Denver\" with the roles [\"office\"] from=127.0.0.1",
+        "the operator added user \"ann\" with the role \"editor\" from=127.0.0.1",
         "the operator logged in to the web UI from=127.0.0.1",
         "an external system is not confirming deliveries; retrying system=\"Scheduling\"",
     ] {
@@ -117,10 +117,12 @@ fn a_node_with_https_is_read_as_operations_md_says() {
     let page = fs::read_to_string(docs().join("operations.md")).unwrap();
     let config = page.split("```yaml\n").nth(1).unwrap().split("```").next().unwrap();
     let file = |name: &str| core.dir().join(name).to_str().unwrap().to_owned();
+    let token = core.call(&["token", "add", "prometheus", "--scope", "metrics"]).unwrap();
+    fs::write(file("metrics.token"), token).unwrap();
     let config = config
         .replace("127.0.0.1:8377", node)
         .replace("/etc/prometheus/fasti.crt", &file("http.crt"))
-        .replace("/etc/prometheus/fasti.token", &file("http.token"))
+        .replace("/etc/prometheus/fasti.token", &file("metrics.token"))
         .replace("/etc/prometheus/fasti.yml", docs().join("alerts.yml").to_str().unwrap());
     let config = format!("global: {{scrape_interval: 1s}}\n{config}");
     let written = cluster.root().join("prometheus.yml");

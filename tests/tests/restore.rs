@@ -127,6 +127,7 @@ fn a_restore_lists_revived_access_and_keeps_the_audit_log() {
     denver.api().publish("A", "2090-04-01", "A policy").unwrap();
     run(denver, "user add ann --role operator");
     run(denver, "feed add policies");
+    run(denver, "token add board --scope read");
     run(denver, &format!("system add CRM {}", system.url));
     // Larger than a block of the backup.
     let record = |n| {
@@ -147,12 +148,13 @@ fn a_restore_lists_revived_access_and_keeps_the_audit_log() {
         let plan: Value =
             serde_json::from_str(&says(&dir, &["restore", &file, "--dry-run", "--json"])).unwrap();
         assert_eq!(plan["users"], json!([{ "name": "ann", "role": "operator" }]));
+        assert_eq!(plan["tokens"], json!([{ "name": "board", "scope": "read" }]));
         assert_eq!(plan["feeds"][0]["calendar"], "policies");
         assert_eq!(plan["subscriptions"], json!([{ "name": "CRM", "scheme": "http" }]));
         assert!(!dir.exists());
 
         let (output, audit) = (says(&dir, &["restore", &file]), says(&dir, &["audit"]));
-        for revived in ["1: ann (operator)", "(policies)", "1: CRM (http)"] {
+        for revived in ["1: ann (operator)", "(policies)", "1: board (read)", "1: CRM (http)"] {
             assert!(output.contains(revived) && audit.contains(revived), "{output}{audit}");
         }
         assert!(audit.contains("added system"), "{audit}");

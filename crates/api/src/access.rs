@@ -9,6 +9,8 @@ pub(crate) mod large;
 pub(crate) mod people;
 pub(crate) mod places;
 pub(crate) mod refusals;
+pub(crate) mod scopes;
 pub(crate) mod sessions;
 pub(crate) mod sign_on;
 pub(crate) mod sockets;
+pub(crate) mod tokens;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::host::{backups, disk};
 pub use self::network::duplicate_names;
-use crate::services::{Backups, HostFacts};
+use crate::services::{AuditFailures, Backups, HostFacts};
 
 /// The maximum number of offices or systems that a summary names.
 const LISTED_MAX: usize = 10;
@@ -110,6 +110,23 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
     checks.push(host::certificate(&facts.host, facts.now));
     checks.push(host::client_certificates(&facts.client_certificates, facts.now));
     checks
+}
+
+pub(crate) fn audit_log(failures: &AuditFailures) -> Check {
+    const ID: &str = "audit_log";
+    match (&failures.current, failures.count) {
+        (Some(error), _) => Check::error(
+            ID,
+            format!("The latest audit record could not be written: {error}."),
+            "Make `audit` in the data directory writable, and check free space and syslog. The node's log has the missing records.",
+        ),
+        (None, 0) => Check::ok(ID, "Every audit record since startup was written."),
+        (None, count) => Check::warning(
+            ID,
+            format!("The audit log works again. Records that could not be written: {count}."),
+            "Save the lines with \"unwritten audit record\" from the node's log. A restart clears this warning.",
+        ),
+    }
 }
 
 fn required_approval(status: &StatusView, is_required: bool) -> Check {

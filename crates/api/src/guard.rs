@@ -5,3 +5,4 @@ pub(crate) mod audit_log;
 pub(crate) mod auth;
 pub(crate) mod browser;
 pub(crate) mod cookie;
+pub(crate) mod private_access;

@@ -7,6 +7,7 @@ use fasti_core::command::PersonRole;
 use schemars::Schema;
 use serde_json::{Map, Value, json};
 
+use crate::access::scopes;
 use crate::http::operation::{Doc, Operation, RequestBody, Schemas, Success};
 use crate::http::problem::ProblemDocument;
 
@@ -15,7 +16,8 @@ A peer-to-peer policy calendar. Every node serves this API, by default on 127.0.
 
 **Authentication.** Operators send the bearer token from `node.json` in the data directory. Users send a name and an app \
 password (`fasti user add`). Each operation's security requirement names the lowest sufficient role: reader, editor, approver \
-or operator. Repeated wrong credentials get 429; valid credentials bypass that limit.
+or operator. Programs send a named bearer token (`fasti token add`), whose scope must be in the operation's `x-token-scopes`. \
+Repeated wrong credentials get 429; valid credentials bypass that limit.
 
 **Transport.** A node uses TLS unless it listens on loopback. Over plain HTTP, any request gets 421 unless its `Host` is an IP \
 address, `localhost` or a configured name. Any write from a web page of another origin gets 403.
@@ -68,8 +70,7 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     let mut operation = Operation::new(schemas);
     endpoint.describers.iter().for_each(|describe| describe(&mut operation));
     operation.errors.extend(doc.errors);
-    operation.errors.extend(role.iter().flat_map(|_| [401, 429]));
-    operation.errors.extend((*role > Some(PersonRole::Reader)).then_some(403));
+    operation.errors.extend(role.iter().flat_map(|_| [401, 403, 429]));
 
     let mut described = json!({ "operationId": doc.id, "summary": doc.summary });
     if let Some(details) = doc.details {
@@ -82,6 +83,9 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
         }
         None => json!([]),
     };
+    if role.is_some() {
+        described["x-token-scopes"] = json!(scopes::of_route(&endpoint.method, endpoint.path));
+    }
     described["parameters"] = parameters(endpoint, &operation).into();
     if let Some(body) = operation.body {
         described["requestBody"] = request_body(body);
@@ -161,7 +165,7 @@ fn successes(mut successes: Vec<Success>) -> Value {
 
 fn security_schemes() -> Value {
     json!({
-        "token": { "type": "http", "scheme": "bearer", "description": "The `token` in `node.json` in the data directory." },
+        "token": { "type": "http", "scheme": "bearer", "description": "A named token, or the `token` in `node.json` in the data directory." },
         "password": { "type": "http", "scheme": "basic", "description": "A user name and an app password." },
         "session": {
             "type": "apiKey", "in": "cookie", "name": "fasti-OFFICE",

@@ -11,14 +11,15 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any, get};
 use fasti_core::command::{Object, PersonRole};
 
-use crate::guard::{audit_log, auth, browser};
+use crate::access::scopes;
+use crate::guard::{audit_log, auth, browser, private_access};
 use crate::http::attachments;
 use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, automerge, people};
+use crate::v1::{attempts, automerge, people, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, passwords,
@@ -170,6 +171,9 @@ fn routes() -> Vec<Route> {
         OPERATOR patch  "/v1/users/{name}"                 users::{edit, EDIT};
         OPERATOR delete "/v1/users/{name}"                 users::{remove, REMOVE};
         OPERATOR post   "/v1/users/{name}/password"        users::{reset_password, RESET_PASSWORD};
+        OPERATOR get    "/v1/tokens"                       tokens::{list, LIST};
+        OPERATOR post   "/v1/tokens"                       tokens::{add, ADD};
+        OPERATOR delete "/v1/tokens/{name}"                tokens::{remove, REMOVE};
         OPERATOR post   "/v1/session/link"                 login::{link, LINK};
         OPERATOR get    "/v1/feeds"                        feeds::{list, LIST};
         OPERATOR post   "/v1/feeds"                        feeds::{add, ADD};
@@ -238,7 +242,7 @@ async fn require_for_apps(
     next: Next,
 ) -> Response {
     let role = caldav::role_for(request.method());
-    caldav::as_webdav_error(role, auth::pass(&app, role, request, next).await)
+    caldav::as_webdav_error(role, auth::pass(&app, role, &[], request, next).await)
 }
 
 pub(crate) fn router(app: ServerState) -> Router {
@@ -253,7 +257,11 @@ pub(crate) fn router(app: ServerState) -> Router {
         if returns_secret(&endpoint) {
             to = to.route_layer(from_fn_with_state(app.clone(), idempotency::at_most_once));
         }
-        let guard = |role| from_fn_with_state((app.clone(), role), auth::require);
+        if path.starts_with("/v1/events/{uid}") || path == "/v1/bookings/{uid}" {
+            to = to.route_layer(from_fn_with_state(app.clone(), private_access::of_event));
+        }
+        let scopes = scopes::of_route(&endpoint.method, path);
+        let guard = |role| from_fn_with_state((app.clone(), role, scopes), auth::require);
         router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
     });
     api.merge(of_apps(|| any(caldav::serve), &APPS))
@@ -350,6 +358,49 @@ mod tests {
         }
     }
 
+    /// The guide's table states the intent. A route that it does not name must be closed.
+    #[test]
+    fn every_scope_opens_exactly_its_documented_routes() {
+        let config = ureq::config::Config::builder()
+            .http_status_as_error(false)
+            .allow_non_standard_methods(true);
+        let asking = Asking { node: TestNode::start(), agent: config.build().into() };
+        let operator = format!("Bearer {}", TestNode::TOKEN);
+        asking.ask("PUT", "/v1/level", &operator, r#"{"level": 3, "force": true}"#);
+        let (_, table) = include_str!("../../../docs/tokens.md").split_once("## Routes").unwrap();
+        for scope in ["read", "metrics", "integration", "publisher"] {
+            let request = asking.agent.post(format!("http://{}/v1/tokens", asking.node.address));
+            let request = request
+                .header("authorization", &operator)
+                .header("content-type", "application/json");
+            let added = json_of(
+                &mut request.send(json!({ "name": scope, "scope": scope }).to_string()).unwrap(),
+            );
+            let token = format!("Bearer {}", added["token"].as_str().unwrap());
+            let rows: String =
+                table.lines().filter(|row| row.contains(&format!("`{scope}`"))).collect();
+            for Endpoint { method, path, .. } in endpoints().filter(|route| route.role.is_some()) {
+                let (status, problem) = asking.ask(&method, path, &token, "");
+                let context = format!("{scope}: {method} {path}: {status} {problem}");
+                if rows.contains(&format!("`{method} {path}`")) {
+                    assert!(![401, 403].contains(&status), "{context}");
+                } else {
+                    assert!(status == 403 && problem.ends_with(":out-of-scope"), "{context}");
+                }
+            }
+            for (method, _) in caldav::METHODS {
+                for path in ["/dav/", "/dav/calendars/default/a.ics", "/principals/"] {
+                    assert_eq!(
+                        asking.ask(method, path, &token, "").0,
+                        403,
+                        "{scope}: {method} {path}"
+                    );
+                }
+            }
+        }
+        assert!(scopes::of_route("GET", "/v1/a-future-route").is_empty());
+    }
+
     /// What operators may besides, as the documentation has it.
     fn table_of_operators() -> String {
         let routes = endpoints().filter(|it| it.role == Some(PersonRole::Operator));
@@ -435,7 +486,10 @@ mod tests {
                     lacks || path == "/v1/session/link" || path.starts_with("/v1/passwords");
                 let adds_feed =
                     method == "POST" && ["/v1/me/feed", "/v1/automerge/urls"].contains(&path);
-                let is_of_note = is_turned_away || needed >= APPROVER || adds_feed;
+                let is_of_note = is_turned_away
+                    || needed >= APPROVER
+                    || adds_feed
+                    || path == "/v1/export/policies";
                 assert_eq!(records.len(), usize::from(is_of_note), "{method} {path}: {records:?}");
                 for record in records {
                     assert_eq!(record.refused.is_some(), is_turned_away, "{record:?}");

@@ -18,7 +18,7 @@ use fasti_core::proof::Evidence;
 use fasti_core::{Disk, OfficeId};
 use tokio::sync::mpsc;
 
-pub use audit::{AuditSink, Record};
+pub use audit::{AuditFailures, AuditSink, Record};
 pub use backups::{BackupSource, Backups};
 pub use health::{BackupRecord, Health, HostFacts, Metric, MetricKind};
 pub use peers::{PeerAddressError, PeerAddresses, StaticAddresses};
@@ -80,7 +80,7 @@ pub trait Storage: Send + Sync + 'static {
     fn last_change(&self) -> u64;
 }
 
-/// Durable storage for the serialized users and feeds, which contain no plaintext secrets. All methods block.
+/// Durable storage for the serialized users, tokens and feeds, which contain no plaintext secrets. All methods block.
 pub trait AccessStore: Send + Sync + 'static {
     /// The users that were saved last, if any.
     ///
@@ -105,6 +105,22 @@ pub trait AccessStore: Send + Sync + 'static {
     /// # Errors
     /// If the database cannot be written.
     fn save_feeds(&self, feeds: &[u8]) -> io::Result<()>;
+
+    /// The named API tokens that were saved last, if any.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    fn load_tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(None)
+    }
+
+    /// Replaces the named API tokens.
+    ///
+    /// # Errors
+    /// If the database cannot be written. By default, a node cannot store tokens.
+    fn save_tokens(&self, _tokens: &[u8]) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// Builds compliance reports by validating the stored entries again.

@@ -22,6 +22,7 @@ use crate::access::refusals::Refusals;
 use crate::access::sessions::Sessions;
 use crate::access::sign_on::SignOn;
 use crate::access::sockets::Sockets;
+use crate::access::tokens::Tokens;
 use crate::http::operation::Input;
 use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
@@ -71,6 +72,17 @@ impl FromRequestParts<ServerState> for AppState {
     }
 }
 
+impl AppState {
+    /// The caller's name, if it is a named token.
+    pub(crate) fn token_name(&self) -> Option<&str> {
+        Person::token_name(self.handle.viewer.name())
+    }
+
+    pub(crate) fn has_node_token(&self) -> bool {
+        self.handle.viewer.name().is_empty()
+    }
+}
+
 impl Input for AppState {}
 
 impl Deref for AppState {
@@ -102,6 +114,7 @@ pub(crate) struct Shared {
     pub(crate) attempts: Arc<Attempts>,
     pub(crate) hasher: Arc<Hasher>,
     pub(crate) feeds: Feeds,
+    pub(crate) tokens: Tokens,
     pub(crate) sockets: Sockets,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
@@ -133,6 +146,7 @@ impl ServerState {
             attempts: Arc::default(),
             hasher: Arc::new(Hasher::new()),
             feeds: Feeds::load(&handle)?,
+            tokens: Tokens::load(&handle)?,
             sockets: Sockets::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

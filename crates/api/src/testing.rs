@@ -46,6 +46,7 @@ struct State {
     snapshot: Mutex<Option<Arc<Memory>>>,
     engine: Mutex<Engine>,
     users: Mutex<Option<Vec<u8>>>,
+    tokens: Mutex<Option<Vec<u8>>>,
     audited: Mutex<Vec<Record>>,
     unready: AtomicBool,
     /// What a backup is, piece by piece.
@@ -300,6 +301,7 @@ impl State {
                 followers: None,
                 most_rows_read: 0,
             }),
+            tokens: Mutex::default(),
             audited: Mutex::default(),
             users: Mutex::default(),
             unready: AtomicBool::new(false),
@@ -399,6 +401,15 @@ impl Node for State {
 
     fn keep_users(&self, users: &[u8]) -> io::Result<()> {
         *locked(&self.users) = Some(users.to_vec());
+        Ok(())
+    }
+
+    fn tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(locked(&self.tokens).clone())
+    }
+
+    fn keep_tokens(&self, tokens: &[u8]) -> io::Result<()> {
+        *locked(&self.tokens) = Some(tokens.to_vec());
         Ok(())
     }
 

@@ -40,5 +40,6 @@ pub(crate) mod split;
 pub(crate) mod stream;
 pub(crate) mod subscriptions;
 pub(crate) mod timeline;
+pub(crate) mod tokens;
 pub(crate) mod undo;
 pub(crate) mod users;

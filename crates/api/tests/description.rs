@@ -259,6 +259,9 @@ fn systems(tour: &mut Tour) {
 fn callers(tour: &mut Tour) {
     tour.ask("POST /v1/users", json!({ "name": "ann", "role": "approver" }));
     tour.get("/v1/users");
+    tour.ask("POST /v1/tokens", json!({ "name": "crm", "scope": "read", "ttl_s": 60 }));
+    tour.get("/v1/tokens");
+    tour.ask("DELETE /v1/tokens/crm", Value::Null);
     tour.get("/v1/people?words=ann");
     let range = "from=2024-04-01T00:00:00Z&to=2024-04-02T00:00:00Z";
     tour.get(&format!("/v1/people/busy?addresses=ann@example.org&{range}"));

@@ -24,4 +24,5 @@ mod sign_on;
 mod slices;
 mod stream;
 mod timeline;
+mod tokens;
 mod unread_bodies;

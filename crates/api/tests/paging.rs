@@ -22,7 +22,7 @@ const NOT_LISTS: [&str; 8] = [
 ];
 
 /// For each list: its route, a request that finds several items, and the field that has them.
-const LISTS: [(&str, &str, &str); 23] = [
+const LISTS: [(&str, &str, &str); 24] = [
     ("/v1/import/source", "/v1/import/source?subject=events&source=plan&", "rows"),
     ("/v1/people", "/v1/people?", "people"),
     ("/v1/report/overview", "/v1/report/overview?", "policies"),
@@ -45,6 +45,7 @@ const LISTS: [(&str, &str, &str); 23] = [
     ("/v1/passwords", "/v1/passwords?", "passwords"),
     ("/v1/members/former", "/v1/members/former?", "members"),
     ("/v1/users", "/v1/users?", "users"),
+    ("/v1/tokens", "/v1/tokens?", "tokens"),
     ("/v1/feeds", "/v1/feeds?", "feeds"),
     ("/v1/subscriptions", "/v1/subscriptions?", "subscriptions"),
     ("/v1/deliveries", "/v1/deliveries?system=system-0&", "deliveries"),
@@ -230,6 +231,11 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
         write(&node, &format!("POST /v1/policies/P00{number}/approve"), &json!({}));
         write(&node, &format!("PATCH /v1/calendars/team-{number}"), &json!({ "title": "Team" }));
         write(&node, "POST /v1/users", &json!({ "name": format!("user{number}") }));
+        write(
+            &node,
+            "POST /v1/tokens",
+            &json!({ "name": format!("token{number}"), "scope": "read" }),
+        );
         write(&node, "POST /v1/feeds", &json!({ "calendar": "default" }));
         write(
             &node,

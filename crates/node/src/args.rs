@@ -17,6 +17,7 @@ mod sign_off;
 mod systems;
 mod timeline;
 mod times;
+mod tokens;
 
 use std::path::PathBuf;
 
@@ -42,6 +43,7 @@ pub use self::sign_off::*;
 pub use self::systems::*;
 pub use self::timeline::{TermsQueryArgs, TimelineArgs};
 pub use self::times::*;
+pub use self::tokens::TokenCall;
 
 /// A peer-to-peer calendar for policies, events and room bookings
 #[derive(Debug, Parser)]
@@ -179,6 +181,14 @@ pub enum Call {
         /// What to do with users.
         #[command(subcommand)]
         call: UserCall,
+    },
+    /// Manage named API tokens for programs
+    ///
+    /// A token works for the HTTP API, on this node only. It is printed once and stored as a hash.
+    Token {
+        /// What to do with tokens.
+        #[command(subcommand)]
+        call: TokenCall,
     },
     /// List calendars
     ///

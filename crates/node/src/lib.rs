@@ -98,6 +98,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Login => calls::login::login(&client()?, json),
         Call::Audit(args) => calls::audit::audit(&dir, &args, json),
         Call::User { call } => calls::user::call(&client()?, call, json),
+        Call::Token { call } => calls::token::call(&client()?, call, json),
         Call::Keep(args) => calls::keep::call(&client()?, args, json),
         Call::Calendar { call: args::CalendarCall::List } => {
             calls::calendar::list(&client()?, json)

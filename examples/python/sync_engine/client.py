@@ -40,6 +40,9 @@ class SyncEngine:
 
     Without arguments, it uses FASTI_URL and FASTI_TOKEN, then FASTI_DIR, then the
     default data directory. Requests are retried for `retry_seconds`.
+
+    Create a token with `fasti token add NAME --scope integration`. With the scope
+    `publisher`, publications are adopted without a separate approval.
     """
 
     def __init__(

@@ -9,11 +9,12 @@ use serde_json::Value;
 const REGENERATE: &str = "FASTI_UPDATE_DOCS=1 .ci/test --test manual reference";
 
 /// The sections of the API reference, each with its resources: a path's first segment after any `/v1`.
-const AREAS: [(&str, &str); 9] = [
+const AREAS: [(&str, &str); 10] = [
     ("Policies and reports", "publish policies policy-settings four-eyes report"),
     ("Events and calendars", "events search undo calendars conflicts stream changes import export"),
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
+    ("Tokens", "tokens"),
     ("Feeds", "feeds automerge"),
     ("Users and sessions", "users people me privacy passwords session sign-on"),
     ("Offices", "members invite successor level"),

@@ -94,6 +94,22 @@ pub trait Node: Send + Sync + 'static {
         Ok(())
     }
 
+    /// The named API tokens that were saved last, if any.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    fn tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(None)
+    }
+
+    /// Replaces the named API tokens.
+    ///
+    /// # Errors
+    /// If the database cannot be written. By default, a node cannot store tokens.
+    fn keep_tokens(&self, _tokens: &[u8]) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Keeps a record of the audit log. Blocks.
     ///
     /// # Errors

@@ -14,3 +14,18 @@ pub(crate) fn did(what: impl Into<String>) -> Extension<Did> {
 /// Which role a request took. Part of a response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Took(pub(crate) PersonRole);
+
+/// The account that a login names. Part of a response.
+#[derive(Clone, Debug)]
+pub(crate) struct Claimed(pub(super) String);
+
+/// The most UIDs in one record.
+const UIDS_MAX: usize = 50;
+
+/// Lists UIDs for a record.
+pub(crate) fn uids(all: &[String]) -> String {
+    match all.split_at_checked(UIDS_MAX) {
+        Some((first, rest @ [_, ..])) => format!("{first:?} and {} more", rest.len()),
+        _ => format!("{all:?}"),
+    }
+}

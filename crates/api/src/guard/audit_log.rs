@@ -9,12 +9,13 @@ use axum::http::StatusCode;
 use axum::http::header::AUTHORIZATION;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use fasti_core::command::PersonRole;
+use fasti_core::command::{Person, PersonRole};
 use jiff::Timestamp;
 
 use crate::access::refusals::Whom;
-use crate::guard::audit::{Did, Took};
+use crate::guard::audit::{Claimed, Did, Took};
 use crate::guard::auth::{self, Caller};
+use crate::guard::private_access;
 use crate::http::problem::{Problem, Refused};
 use crate::services::Record;
 use crate::state::ServerState;
@@ -36,7 +37,9 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
     let source = auth::source(&app, &request);
     let mut asked = format!("{} {}", request.method(), request.uri().path());
     asked.truncate(asked.floor_char_boundary(REQUEST_BYTES_MAX));
-    let shown = request.headers().get(AUTHORIZATION).filter(|it| !it.is_empty());
+    let shown = request.headers().get(AUTHORIZATION).filter(|it| !it.is_empty()).cloned();
+    let is_write = !request.method().is_safe();
+    let is_bulk = private_access::is_bulk(request.uri().path());
     let has_shown_something = shown.is_some() || asked == "POST /v1/session";
     let mut response = next.run(request).await;
     let status = response.status();
@@ -46,7 +49,16 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
     let (caller, refused): (Option<Caller>, Option<Refused>) = (told.remove(), told.remove());
     // Apps ask without a password first, to hear that they need one.
     let refused = refused.filter(|_| status != StatusCode::UNAUTHORIZED || has_shown_something);
-    let is_of_note = did.is_some() || took.is_some_and(|it| it.0 >= PersonRole::Approver);
+    let claimed: Option<Claimed> = told.remove();
+    let claimed = (refused.is_some() && caller.is_none())
+        .then(|| claimed.or_else(|| auth::claimed_account(&app, shown.as_ref()?)))
+        .flatten();
+    let did = did.or_else(|| claimed.as_ref().map(|_| Did("failed to authenticate".into())));
+    let is_notable_token = caller.as_ref().is_some_and(|caller| {
+        is_write && Person::token_name(&caller.name).is_some() || is_bulk && caller.name.is_empty()
+    });
+    let is_of_note =
+        did.is_some() || is_notable_token || took.is_some_and(|it| it.0 >= PersonRole::Approver);
     let unrecorded = match &refused {
         Some(_) => {
             let person = caller.as_ref().map(|it| Whom::Person(it.name.clone()));
@@ -57,7 +69,11 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
     let Some(unrecorded) = unrecorded else { return response };
     let record = Record {
         time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
-        person: caller.as_ref().map(|it| it.name.clone()).filter(|it| !it.is_empty()),
+        person: caller
+            .as_ref()
+            .map(|it| it.name.clone())
+            .filter(|it| !it.is_empty())
+            .or(claimed.map(|account| account.0)),
         role: caller.as_ref().map(|it| it.role),
         from: source.to_string(),
         request: asked,

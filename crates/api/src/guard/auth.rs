@@ -22,8 +22,10 @@ use crate::access::identity::Identity;
 use crate::access::large::Room;
 use crate::access::people::{Hash, Proof, Unknown};
 use crate::access::places::Place;
+use crate::access::scopes::Scope;
 use crate::access::sessions::{SessionId, Whose};
-use crate::guard::audit::{self, Took};
+use crate::access::tokens::Token;
+use crate::guard::audit::{self, Claimed, Took};
 use crate::guard::{browser, cookie};
 use crate::http::body::{self, Doorkeeper};
 use crate::http::problem::Problem;
@@ -64,6 +66,8 @@ pub(crate) struct Known {
     pub(crate) by: By,
     /// By what a person is known; none for the token.
     proof: Option<Proof>,
+    /// Present for a named token.
+    token: Option<Token>,
     /// The page's, if it asks.
     pub(crate) session: Option<SessionId>,
     /// Whether the proxy named them for the first time in a while: that is their log-in.
@@ -72,7 +76,12 @@ pub(crate) struct Known {
 
 impl Known {
     fn new(caller: Caller, by: By, proof: Option<Proof>) -> Self {
-        Self { caller, by, proof, session: None, is_new: false }
+        Self { caller, by, proof, token: None, session: None, is_new: false }
+    }
+
+    /// A named token needs one of the scopes. Any other caller needs the role.
+    fn may(&self, role: PersonRole, scopes: &[Scope]) -> bool {
+        self.token.as_ref().map_or(self.caller.role >= role, |token| scopes.contains(&token.scope))
     }
 
     /// Says in the audit log that they logged in, if they did; unless the request did something that is told there.
@@ -88,19 +97,20 @@ pub(crate) fn operator() -> Caller {
     Arc::new(Person { name: String::new(), role: PersonRole::Operator })
 }
 
-/// Lets those through who have this role, or a higher one.
+/// Lets those through who have this role, or a higher one, and named tokens with one of these scopes.
 pub(crate) async fn require(
-    State((app, role)): State<(ServerState, PersonRole)>,
+    State((app, role, scopes)): State<(ServerState, PersonRole, &'static [Scope])>,
     request: Request,
     next: Next,
 ) -> Response {
-    pass(&app, role, request, next).await
+    pass(&app, role, scopes, request, next).await
 }
 
 /// The same, for whoever knows which role only when somebody asks.
 pub(crate) async fn pass(
     app: &ServerState,
     role: PersonRole,
+    scopes: &[Scope],
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -114,14 +124,16 @@ pub(crate) async fn pass(
         place.know();
     }
     let mut response = match &known {
-        Ok(known) if known.caller.role >= role => {
+        Ok(known) if known.may(role, scopes) => {
             request.extensions_mut().insert(Arc::clone(&known.caller));
             request.extensions_mut().insert(known.session);
             request.extensions_mut().insert(known.by);
+            request.extensions_mut().insert(known.token.clone());
             let visitor = Arc::new(Visitor {
                 app: app.clone(),
                 caller: Arc::clone(&known.caller),
                 proof: known.proof.clone(),
+                token: known.token.clone(),
                 role,
                 room: OnceLock::new(),
             });
@@ -129,6 +141,13 @@ pub(crate) async fn pass(
             response.extensions_mut().insert(Took(role));
             known.tell(&mut response);
             response
+        }
+        Ok(Known { token: Some(token), .. }) => {
+            let scope = serde_json::json!(token.scope);
+            let detail = format!(
+                "a token with the scope {scope} cannot do this; see fasti token add --help"
+            );
+            Problem::new(StatusCode::FORBIDDEN, "out-of-scope", detail).into_response()
         }
         Ok(_) => {
             Problem::from(CommandError::Only { who: Who::People(role), what: "do this".into() })
@@ -147,6 +166,7 @@ pub(crate) async fn pass(
 struct Visitor {
     app: ServerState,
     caller: Caller,
+    token: Option<Token>,
     proof: Option<Proof>,
     role: PersonRole,
     /// For as long as it is being answered, if it is large.
@@ -164,7 +184,10 @@ impl Doorkeeper for Visitor {
 
     fn still(&self) -> Result<(), Problem> {
         let found = |proof| self.app.people.find(&self.caller.name, proof);
-        match self.proof.as_ref().is_none_or(|it| found(it).is_ok_and(|it| it.role >= self.role)) {
+        let is_valid = self.token.as_ref().is_none_or(|token| self.app.tokens.is_valid(token));
+        match is_valid
+            && self.proof.as_ref().is_none_or(|it| found(it).is_ok_and(|it| it.role >= self.role))
+        {
             true => Ok(()),
             false => Err(refused("the credentials were revoked during this request")),
         }
@@ -185,6 +208,13 @@ pub(crate) async fn identify(
         return by_cookie(app, method, headers);
     };
     if scheme.eq_ignore_ascii_case("bearer") {
+        if let Some((person, token)) = app.tokens.find(secret) {
+            if token.is_expired() {
+                let detail = "this token has expired; an operator can replace it with fasti token remove and fasti token add";
+                return Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail));
+            }
+            return Ok(Known { token: Some(token), ..Known::new(person.into(), By::Token, None) });
+        }
         return check_token(app, secret, source).map(|()| Known::new(operator(), By::Token, None));
     }
     let basic = scheme.eq_ignore_ascii_case("basic").then(|| name_and_password(secret)).flatten();
@@ -328,6 +358,20 @@ pub(crate) fn wrong(
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too-many-attempts", detail).retry_after(seconds)
 }
 
+/// The existing user or token that an `Authorization` header names.
+pub(crate) fn claimed_account(app: &ServerState, authorization: &HeaderValue) -> Option<Claimed> {
+    let (scheme, secret) = authorization.to_str().ok()?.split_once(' ')?;
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return app.tokens.find(secret.trim()).map(|(person, _)| Claimed(person.name));
+    }
+    claimed_user(app, &name_and_password(secret.trim())?.0)
+}
+
+/// An unknown name is not recorded, because it may be a password in the wrong field.
+pub(crate) fn claimed_user(app: &ServerState, name: &str) -> Option<Claimed> {
+    app.people.added(name).map(|_| Claimed(name.to_owned()))
+}
+
 fn credentials(headers: &HeaderMap) -> Option<(&str, &str)> {
     let (scheme, secret) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     Some((scheme, secret.trim()))
@@ -353,7 +397,7 @@ pub(crate) fn source(app: &ServerState, request: &Request) -> Source {
 
 fn refused(why: &str) -> Problem {
     let detail = format!(
-        "{why}: send the header \"Authorization: Bearer TOKEN\" (the token is in node.json in the data directory), or use Basic \
+        "{why}: send the header \"Authorization: Bearer TOKEN\" (from fasti token add, or node.json in the data directory), or use Basic \
          authentication with a user name and an app password (fasti user add NAME)"
     );
     Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail)

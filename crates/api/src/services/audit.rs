@@ -12,6 +12,21 @@ pub trait AuditSink: Send + Sync + 'static {
     /// # Errors
     /// If the log cannot be written.
     fn append(&self, record: &Record) -> io::Result<()>;
+
+    /// The failures to append since startup.
+    fn failures(&self) -> AuditFailures {
+        AuditFailures::default()
+    }
+}
+
+/// Failures to write the audit log.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AuditFailures {
+    /// The number of affected records.
+    pub count: u64,
+    /// The error, if the latest write failed.
+    pub current: Option<String>,
 }
 
 /// What somebody did, or wanted to: a line of the audit log.
@@ -19,7 +34,7 @@ pub trait AuditSink: Send + Sync + 'static {
 pub struct Record {
     /// When it was answered (RFC 3339, UTC).
     pub time: String,
-    /// Who; none for strangers, and for whoever has the node's token.
+    /// Who; none for strangers, and for whoever has the node's token. Without a role, the account that failed to authenticate.
     pub person: Option<String>,
     /// What they may do; none for strangers.
     pub role: Option<PersonRole>,

@@ -70,7 +70,9 @@ pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> 
         client_certificates,
         now: Timestamp::now().as_millisecond(),
     };
-    Ok(Json(Diagnosis { checks: doctor::run(&facts) }))
+    let mut checks = doctor::run(&facts);
+    checks.push(doctor::audit_log(&services.audit.failures()));
+    Ok(Json(Diagnosis { checks }))
 }
 
 async fn unmatched_names(

@@ -2,8 +2,8 @@
 
 mod bodies;
 
-use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, Once, Patch,
@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::bodies::{Event, EventPatch, Events};
+use crate::guard::audit::{self, Did};
+use crate::guard::private_access;
 use crate::http::attachments;
 use crate::http::body;
 use crate::http::conditions::{IfNoneMatch, Precondition, typed_etag};
@@ -62,6 +64,9 @@ pub(crate) struct ListQuery {
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
+    /// Record the request in the audit log as an export. Not allowed with `expand`.
+    #[serde(default)]
+    export: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -88,7 +93,7 @@ pub(crate) async fn list(
     app: AppState,
     headers: HeaderMap,
     Query(asked): Query<ListQuery>,
-) -> Result<ListResponse, Problem> {
+) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
     me::check_mine(&app, asked.mine)?;
     if asked.expand {
         return expanded(&app, asked, attachments::is_omission_requested(&headers)).await;
@@ -103,11 +108,20 @@ pub(crate) async fn list(
         to: asked.to.map(|text| moment("to", &text, true)).transpose()?,
         limit,
     };
+    let is_audited = app.has_node_token();
     // It is put into words by whoever reads the disk as well: nobody else waits for a long answer.
     let read = move |reader: Reader<'_>| {
         let Page { items: events, next } =
             reader.with_only_mine(asked.mine).events(&events, asked.version.unwrap_or_default())?;
-        Ok(ListResponse::Page(Rendered::new(Json(EventPage { events, next }))))
+        let uids = events.iter().filter(|_| is_audited).map(|view| &view.uid);
+        let private = private_access::describe(&reader, "read", uids)?;
+        let export = asked.export.then(|| format!("exported {} events", events.len()));
+        let action =
+            export.into_iter().chain(private).reduce(|first, second| format!("{first}; {second}"));
+        Ok((
+            action.map(audit::did),
+            ListResponse::Page(Rendered::new(Json(EventPage { events, next }))),
+        ))
     };
     app.handle.read(read).await
 }
@@ -117,13 +131,15 @@ async fn expanded(
     app: &AppState,
     asked: ListQuery,
     omits_documents: bool,
-) -> Result<ListResponse, Problem> {
-    let (Some(from), Some(to), None) = (asked.from, asked.to, asked.after) else {
-        let detail = "expand=true requires from and to, and does not support after";
+) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
+    let (Some(from), Some(to), None, false) = (asked.from, asked.to, asked.after, asked.export)
+    else {
+        let detail = "expand=true requires from and to, and does not support after or export";
         return Err(Problem::malformed(detail));
     };
     let limit = Paging::new(asked.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
     let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
+    let is_audited = app.has_node_token();
     let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
     let read = move |reader: Reader<'_>| {
         let mut agenda = reader.with_only_mine(asked.mine).agenda(&query, version)?;
@@ -132,10 +148,12 @@ async fn expanded(
             let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
             events.chain(overridden).for_each(attachments::omit_documents);
         }
-        Ok(Rendered::new(Json(agenda)))
+        let uids = agenda.events.iter().filter(|_| is_audited).map(|view| &view.uid);
+        let action = private_access::describe(&reader, "read", uids)?;
+        Ok((action.map(audit::did), ListResponse::Agenda(Rendered::new(Json(agenda)))))
     };
     let pool = if is_long { &app.node.long_reads } else { &app.node.short_reads };
-    app.handle.read_in(pool, read).await.map(ListResponse::Agenda)
+    app.handle.read_in(pool, read).await
 }
 
 /// Whether a range is longer than the week that most pages show. A day's allowance covers inclusive ends.
@@ -187,7 +205,7 @@ pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
 pub(crate) async fn search(
     app: AppState,
     Query(SearchQuery { words, version, limit, after }): Query<SearchQuery>,
-) -> Result<Json<SearchResults>, Problem> {
+) -> Result<(Option<Extension<Did>>, Json<SearchResults>), Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words must be at most {WORDS_MAX} bytes")));
     }
@@ -195,15 +213,19 @@ pub(crate) async fn search(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(FOUND_MAX)?.unwrap_or(FOUND_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
+    let is_audited = app.has_node_token();
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
         let query = reader::SearchQuery { words: &words, now: &now, skip, limit, version };
-        Ok::<_, Problem>(reader.search(&mut index, query)?)
+        let page = reader.search(&mut index, query)?;
+        let uids = page.items.iter().filter(|_| is_audited).map(|view| &view.uid);
+        let action = private_access::describe(&reader, "read", uids)?;
+        Ok::<_, Problem>((action, page))
     };
-    let Page { items: events, next } = app.handle.read(read).await?;
-    Ok(Json(SearchResults { events, next: Next::at(next) }))
+    let (action, Page { items: events, next }) = app.handle.read(read).await?;
+    Ok((action.map(audit::did), Json(SearchResults { events, next: Next::at(next) })))
 }
 
 responses! {

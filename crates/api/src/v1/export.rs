@@ -1,10 +1,12 @@
 //! The policy workbook.
 
+use axum::Extension;
 use axum::http::StatusCode;
 use fasti_core::command::{EventsQuery, Object, Version};
 use fasti_core::query::Reader;
 use fasti_core::{CommandError, policy};
 
+use crate::guard::audit::{self, Did};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::Binary;
@@ -19,7 +21,7 @@ pub(crate) const POLICIES: Doc = Doc::new("exportPolicies", "Export policies as 
     .details("Returns an xlsx file with each policy's working copy, to edit and import again. Without policies it is a template.")
     .errors(&[413]);
 
-pub(crate) async fn policies(app: AppState) -> Result<Binary, Problem> {
+pub(crate) async fn policies(app: AppState) -> Result<(Extension<Did>, Binary), Problem> {
     let _turn = app.whole_reports.lock().await;
     let payloads = app.handle.read_in(&app.node.long_reads, payloads).await?.ok_or_else(|| {
         let detail = format!(
@@ -28,7 +30,9 @@ pub(crate) async fn policies(app: AppState) -> Result<Binary, Problem> {
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
     })?;
     let workbook = app.handle.aside(move || fasti_import::policy_workbook(&payloads)).await?;
-    workbook.map(|bytes| Binary(bytes.into())).map_err(|_| Problem::unexpected())
+    workbook
+        .map(|bytes| (audit::did("exported the policies"), Binary(bytes.into())))
+        .map_err(|_| Problem::unexpected())
 }
 
 /// `None` if they exceed [`BYTES_MAX`].

@@ -17,9 +17,10 @@ use crate::http::problem::Problem;
 use crate::state::AppState;
 
 /// POST routes that return a secret which the node cannot show again: see [`at_most_once`].
-pub(crate) const SECRET_ROUTES: [&str; 8] = [
+pub(crate) const SECRET_ROUTES: [&str; 9] = [
     "/v1/automerge/urls",
     "/v1/invite",
+    "/v1/tokens",
     "/v1/users",
     "/v1/users/{name}/password",
     "/v1/feeds",

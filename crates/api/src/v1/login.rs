@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use crate::access::attempts::Source;
 use crate::access::sessions::{LINK_TTL, Whose};
-use crate::guard::audit::{self, Did};
+use crate::guard::audit::{self, Claimed, Did};
 use crate::guard::auth::{self, By, Caller, Known};
 use crate::guard::browser;
 use crate::guard::cookie::cookie_name;
@@ -129,7 +129,7 @@ pub(crate) struct Session {
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 enum LoginMethod {
-    /// The node's token.
+    /// The node's token or a named token.
     Token,
     /// An app password or a chosen password.
     Password,
@@ -175,8 +175,12 @@ pub(crate) async fn begin(
     ClientAddress(source): ClientAddress,
     headers: HeaderMap,
     credentials: Result<Credentials, Problem>,
-) -> (Directive, Result<LoggedIn, Problem>) {
-    (NO_STORE, async { log_in(&app, source, &headers, credentials?).await }.await)
+) -> (Directive, Option<Extension<Claimed>>, Result<LoggedIn, Problem>) {
+    let claimed = match &credentials {
+        Ok(Credentials::Password { name, .. }) => auth::claimed_user(&app, name).map(Extension),
+        _ => None,
+    };
+    (NO_STORE, claimed, async { log_in(&app, source, &headers, credentials?).await }.await)
 }
 
 async fn log_in(

@@ -2,7 +2,8 @@
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Reach, ReachView, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, PersonRole, Reach, ReachView,
+    StatusView,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -214,8 +215,15 @@ pub(crate) async fn status(
         None => None,
         Some(policy) => Some(app.handle.ask(Reach { policy }).await?),
     };
+    let mut core = app.handle.status().await?;
+    if app.handle.viewer.role() < PersonRole::Operator {
+        // A reason can name the subject of an investigation.
+        for rule in &mut core.kept {
+            rule.holds.fill("(operators can see the reason)".into());
+        }
+    }
     Ok(Json(NodeStatus {
-        core: app.handle.status().await?,
+        core,
         not_admitted: app.handle.services().health.not_admitted(),
         not_ready: app.handle.services().health.unready(),
         // Status must keep working when the disk does not.
@@ -282,10 +290,14 @@ pub(crate) async fn invite(
     };
     // A ticket's id depends on its secret alone, so it is known before the network is.
     let id = ticket(NetworkId([0; 32])).id();
+    let done = audit::did(format!(
+        "invited office {:?} with the roles {}",
+        asked.name,
+        serde_json::json!(roles)
+    ));
     let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };
     let warning = duplicate_warning(&app.handle.ask(Members).await?, &asked.name);
     let network = app.handle.ask(invite).await?;
-    let done = audit::did(format!("invited office {:?}", asked.name));
     Ok((
         done,
         Created(Json(Invitation {

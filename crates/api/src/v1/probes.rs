@@ -33,7 +33,7 @@ pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
-    let text = match status {
+    let mut text = match status {
         Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
                 "ready\n{entries} entries stored, {awaited} still to fetch; {unverified} events are unverified previews from \
@@ -42,6 +42,9 @@ pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
         }
         _ => "ready\n".into(),
     };
+    if app.handle.services().audit.failures().current.is_some() {
+        text.push_str("warning: the audit log cannot be written; run fasti doctor\n");
+    }
     Ok(PlainText(text.into()))
 }
 
@@ -49,6 +52,13 @@ pub(crate) const METRICS: Doc = Doc::new("readMetrics", "Get Prometheus metrics"
 
 pub(crate) async fn metrics(app: AppState) -> Prometheus {
     let mut metrics = app.handle.services().health.metrics();
+    metrics.push(Metric {
+        name: "fasti_audit_failures_total",
+        help: "Audit records that could not be written.",
+        kind: MetricKind::Counter,
+        labels: Vec::new(),
+        value: app.handle.services().audit.failures().count as f64,
+    });
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
     if let Ok(status) = app.handle.status().await {
         metrics.extend(of_network(&status));

@@ -4,6 +4,7 @@
 mod cloud_event;
 mod handshake;
 
+use axum::Extension;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
@@ -12,6 +13,7 @@ use fasti_core::policy::PolicyEvent;
 use serde_json::Value;
 
 pub(crate) use self::handshake::{HANDSHAKE, handshake};
+use crate::guard::audit::{self, Did};
 use crate::http::body::{self, ParseBudget};
 use crate::http::conditions::Precondition;
 use crate::http::json::JSON;
@@ -69,9 +71,12 @@ pub(crate) async fn publish(
     Precondition(condition): Precondition,
     header: KeyHeader,
     Publications { value, allows_batch }: Publications,
-) -> Result<PublishResponse, Problem> {
+) -> Result<(Option<Extension<Did>>, PublishResponse), Problem> {
     let key = header.key(&value);
     let mut budget = ParseBudget::new();
+    let done = |uids: &[String]| {
+        app.token_name().map(|_| audit::did(format!("sent publications for {}", audit::uids(uids))))
+    };
     match value {
         Value::Array(items) if allows_batch => {
             if condition != Condition::Always {
@@ -81,14 +86,19 @@ pub(crate) async fn publish(
             }
             let items =
                 items.into_iter().map(|item| publication(item, Condition::Always, &mut budget));
-            batch::write(&app, key, items.collect(), Problem::from)
+            let items: Vec<_> = items.collect();
+            let uids: Vec<_> = items.iter().flatten().map(|item| item.request.uid()).collect();
+            batch::write(&app, key, items, Problem::from)
                 .await
-                .map(PublishResponse::Batch)
+                .map(|results| (done(&uids), PublishResponse::Batch(results)))
         }
         value => {
             let request = publication(value, condition, &mut budget)?;
             let written = app.handle.ask(Once { key, request }).await?;
-            Ok(PublishResponse::One(Created(write_result(written)?)))
+            Ok((
+                done(std::slice::from_ref(&written.uid)),
+                PublishResponse::One(Created(write_result(written)?)),
+            ))
         }
     }
 }

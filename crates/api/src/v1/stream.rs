@@ -9,7 +9,7 @@
 //! whenever that has changed.
 //!
 //! When an app password is taken back, people's streams end: who still may comes again. So does a page's when
-//! its session ends.
+//! its session ends. A named token's streams end when it is revoked or expires.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
@@ -35,6 +35,7 @@ use tokio::time::Instant;
 
 use crate::Client;
 use crate::access::sessions::SessionId;
+use crate::access::tokens::Token;
 use crate::guard::auth::Caller;
 use crate::http::extract::Query;
 use crate::http::operation::{Doc, Input, Operation, Output, Success};
@@ -144,6 +145,7 @@ pub(crate) async fn stream(
     app: AppState,
     Extension(caller): Extension<Caller>,
     Extension(session): Extension<Option<SessionId>>,
+    Extension(token): Extension<Option<Token>>,
     LastEventId(last_received): LastEventId,
     Query(asked): Query<StreamQuery>,
 ) -> Result<EventStream, Problem> {
@@ -175,16 +177,18 @@ pub(crate) async fn stream(
     // the first change can resume as well.
     let first = Event::default().id(known.to_string()).retry(RETRY);
     let (mut stopping, sessions) = (app.stopping.clone(), Arc::clone(&app.sessions));
+    let (tokens, is_user) = (app.tokens.clone(), token.is_none() && !caller.name.is_empty());
     let session_over = async move {
-        match session {
-            Some(session) => sessions.over(session).await,
-            None => std::future::pending().await,
+        match (session, token) {
+            (Some(session), _) => sessions.over(session).await,
+            (None, Some(token)) => tokens.ended(&token).await,
+            (None, None) => std::future::pending().await,
         }
     };
     let end = async move {
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => {}
-            _ = removals.changed(), if !caller.name.is_empty() => {}
+            _ = removals.changed(), if is_user => {}
             () = session_over => {}
         }
     };

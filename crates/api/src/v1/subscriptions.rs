@@ -2,6 +2,7 @@
 
 pub(super) mod filter;
 mod kind;
+mod ownership;
 mod preview;
 pub(super) mod redact;
 
@@ -203,7 +204,7 @@ fn shown(app: &AppState, mut view: SubscriptionView) -> Subscription {
     let target = Target { url: view.url.clone(), options: view.options.clone() };
     let targets = &app.handle.services().targets;
     view.problem = view.problem.or_else(|| targets.read_problem(view.id));
-    if redact::applies_to(&app.handle.viewer, &view.url) {
+    if redact::applies_to(&app.handle.viewer, &view.url) && !ownership::is_own(app, &target) {
         view.url = redact::url(&view.url);
         view.problem = view.problem.as_deref().map(redact::problem);
     }
@@ -237,11 +238,12 @@ pub(crate) async fn add(
     Idempotent(key, wanted): Idempotent<SubscribeBody>,
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
     let new = parse(&app, wanted).await?;
-    let done = audit::did(format!("added system {:?}", new.name));
+    let done = audit::did(format!("added system {:?} {}", new.name, destination(&new.target)));
     let warnings = FilterNames::load(&app).await?.warnings(&new.filter);
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
+    ownership::check(&app, &stored.target)?;
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
     Ok((done, Created(Json(Subscription { secret: text, warnings, ..shown(&app, view) }))))
 }
@@ -289,6 +291,12 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
     })
 }
 
+/// Describes a target for the audit log. The rest of its URL can be a credential.
+fn destination(target: &Target) -> String {
+    let token = target.token().map(|name| format!(", token={name:?}")).unwrap_or_default();
+    format!("({}, private={}{token})", redact::url(&target.url), target.gets_private_details())
+}
+
 /// Whether the target gets no deliveries.
 fn is_read_only(app: &AppState, target: &Target) -> bool {
     target.direction() == Direction::Receive || app.handle.services().targets.is_read_only(target)
@@ -326,11 +334,19 @@ fn target(
     options.extend(format.map(|format| ("format".to_owned(), json!(format))));
     // Only webhooks have this option, so the default is not stored.
     options.retain(|name, value| name != "format" || *value != json!(Format::default()));
-    let target = Target { url, options: Value::Object(options).to_string() };
-    match app.handle.services().targets.validate(&target) {
-        Err(error) => Err(invalid(&error.field, error.problem)),
-        Ok(()) => Ok(target),
+    if let Some(name) = app.token_name() {
+        options.entry("token").or_insert_with(|| name.into());
     }
+    let target = Target { url, options: Value::Object(options).to_string() };
+    // Validating another kind of target can touch this machine's files.
+    ownership::check_kind(app, &target)?;
+    app.handle
+        .services()
+        .targets
+        .validate(&target)
+        .map_err(|error| invalid(&error.field, error.problem))?;
+    ownership::check(app, &target)?;
+    Ok(target)
 }
 
 /// Sets `NAME` or `NAME/KEY`, or removes it if the value is null.
@@ -385,7 +401,8 @@ pub(crate) async fn edit(
     app: AppState,
     Id(system): Id,
     JsonObject(asked): JsonObject<EditSubscriptionBody>,
-) -> Result<Json<Subscription>, Problem> {
+) -> Result<(Extension<Did>, Json<Subscription>), Problem> {
+    let system = ownership::managed(&app, system).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
     let old_kind = Kind::of(&before.target);
     let target = match (asked.callback_url, asked.options, asked.set_options) {
@@ -399,8 +416,8 @@ pub(crate) async fn edit(
             stored
                 .retain(|name, _| name != "kind" && (name != "direction" || kind::is_synced(&url)));
             if let Some(options) = options {
-                // New options must not silently change the format, or make a one-way sync two-way.
-                stored.retain(|name, _| name == "format" || name == "direction");
+                // New options must not silently change the format or the owner, or make a one-way sync two-way.
+                stored.retain(|name, _| name == "format" || name == "direction" || name == "token");
                 stored.extend(options);
             }
             for (path, value) in changes.unwrap_or_default() {
@@ -432,6 +449,17 @@ pub(crate) async fn edit(
     };
     let names = FilterNames::load(&app).await?;
     let filter = names.resolve(filter, &before.filter);
+    let changes = [
+        target.as_ref().map(|target| {
+            let subject = if target.url == before.target.url { "options" } else { "URL" };
+            format!("; new {subject} {}", destination(target))
+        }),
+        asked.name.as_ref().map(|name| format!("; new name {name:?}")),
+        (filter != before.filter).then(|| "; new filter".to_owned()),
+        asked.paused.map(|paused| format!("; paused={paused}")),
+    ];
+    let changes: String = changes.into_iter().flatten().collect();
+    let done = audit::did(format!("edited system {:?}{changes}", before.name));
     let edit = SubscriptionEdit {
         name: asked.name,
         target,
@@ -440,7 +468,7 @@ pub(crate) async fn edit(
         secret: None,
     };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
-    Ok(Json(Subscription { warnings: names.warnings(&view.filter), ..shown(&app, view) }))
+    Ok((done, Json(Subscription { warnings: names.warnings(&view.filter), ..shown(&app, view) })))
 }
 
 pub(crate) const REMOVE: Doc =
@@ -449,6 +477,7 @@ pub(crate) const REMOVE: Doc =
         .errors(&[404]);
 
 pub(crate) async fn remove(app: AppState, Id(system): Id) -> Result<NoContent, Problem> {
+    let system = ownership::managed(&app, system).await?;
     app.handle.ask(Unsubscribe { system }).await?;
     Ok(NoContent)
 }
@@ -457,6 +486,7 @@ pub(crate) const ROTATE: Doc = Doc::new("rotateSecret", "Rotate a subscription's
     .details("The new secret is shown only in this response. For one day, deliveries are signed with both secrets.").path(NAME).errors(&[404]);
 
 pub(crate) async fn rotate(app: AppState, Id(system): Id) -> Result<Json<Subscription>, Problem> {
+    let system = ownership::managed(&app, system).await?;
     let secret = new_secret()?;
     let text = secret.to_text();
     let until = (Timestamp::now() + ROTATION).as_millisecond();
@@ -489,6 +519,7 @@ pub(crate) const TEST: Doc = Doc::new("testSubscription", "Send a test message")
     .errors(&[404]);
 
 pub(crate) async fn test(app: AppState, Id(system): Id) -> Result<Json<TestResult>, Problem> {
+    let system = ownership::managed(&app, system).await?;
     let subscription = app.handle.ask(command::Target { system }).await?;
     let result = app.handle.services().targets.test(subscription).await;
     let problem = result.as_ref().err().map(ToString::to_string);
@@ -516,6 +547,7 @@ pub(crate) const CHECK: Doc =
         .errors(&[404]);
 
 pub(crate) async fn check(app: AppState, Id(system): Id) -> Result<Json<CheckResult>, Problem> {
+    let system = ownership::managed(&app, system).await?;
     let subscription = app.handle.ask(command::Target { system }).await?;
     let steps = app.handle.services().targets.check(subscription).await;
     let passed = steps.iter().all(|(_, result)| result.is_ok());
@@ -533,6 +565,7 @@ pub(crate) async fn replay(
     Id(system): Id,
     JsonObject(ReplayBody { uid, since, from, to }): JsonObject<ReplayBody>,
 ) -> Result<Accepted<Json<ReplayResult>>, Problem> {
+    let system = ownership::managed(&app, system).await?;
     let time = |name: &str, text: Option<String>, other: i64| {
         text.map_or(Ok(other), |text| moment(name, &text))
     };

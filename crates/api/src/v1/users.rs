@@ -79,7 +79,7 @@ pub(crate) async fn add(
     app: AppState,
     JsonBody(AddUserBody { name, role }): JsonBody<AddUserBody>,
 ) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
-    let done = audit::did(format!("added user {name:?}"));
+    let done = audit::did(format!("added user {name:?} with the role {}", json!(role)));
     let added = app.people.change(move |people| {
         let password = people.add(&name, role)?;
         Ok(AddedUser { name, role, password })

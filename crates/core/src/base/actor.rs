@@ -50,6 +50,10 @@ impl Actor {
         self.name().filter(|name| is_user_name(name))
     }
 
+    pub(crate) fn is_named_token(&self) -> bool {
+        self.name().and_then(Person::token_name).is_some()
+    }
+
     pub(crate) fn is_node(&self) -> bool {
         self.0.is_none()
     }

@@ -40,6 +40,24 @@ pub struct Person {
     pub role: PersonRole,
 }
 
+impl Person {
+    /// A named API token. The publications of a publisher are adopted without a second user.
+    pub fn token(name: &str, role: PersonRole, is_publisher: bool) -> Self {
+        let prefix = if is_publisher { PUBLISHER_PREFIX } else { TOKEN_PREFIX };
+        Self { name: format!("{prefix}{name}"), role }
+    }
+
+    /// The token's own name, if an author is a named API token.
+    pub fn token_name(author: &str) -> Option<&str> {
+        author.strip_prefix(TOKEN_PREFIX).or_else(|| Self::publisher_name(author))
+    }
+
+    /// The token's own name, if an author is a publisher token.
+    pub fn publisher_name(author: &str) -> Option<&str> {
+        author.strip_prefix(PUBLISHER_PREFIX)
+    }
+}
+
 /// A hash that stands for a name, an address or a UID in local indexes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Tag(pub(crate) [u8; 12]);
@@ -100,10 +118,14 @@ pub struct Viewer {
 
 /// Marks an author as an external system. User names cannot contain a colon.
 pub(crate) const SYSTEM_PREFIX: &str = "system:";
+const TOKEN_PREFIX: &str = "token:";
+const PUBLISHER_PREFIX: &str = "publisher:";
 
-/// Whether an entry's author is `name`. The empty name covers the node's token and its systems.
+/// Whether an entry's author is `name`. The empty name covers all of the node's tokens and systems.
 pub(crate) fn is_author(author: &str, name: &str) -> bool {
-    author == name || name.is_empty() && author.starts_with(SYSTEM_PREFIX)
+    author == name
+        || name.is_empty()
+            && (author.starts_with(SYSTEM_PREFIX) || Person::token_name(author).is_some())
 }
 
 /// Longest name of a person in bytes.

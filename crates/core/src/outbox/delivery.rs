@@ -196,7 +196,8 @@ impl<'a> Current<'a> {
     pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>, decided: bool) -> Facts<'_> {
         let interest = interest.into();
         // A stand-in does not name its calendar.
-        let event = if self.restricted.is_some() { &self.event } else { self.event_for(interest) };
+        let is_private = self.restricted.is_some() || self.is_kept_from_token(interest);
+        let event = if is_private { &self.event } else { self.event_for(interest) };
         // Nor does a tombstone, which must not count as part of the default calendar.
         let calendar = (*event.object() != tombstone(&self.uid)).then(|| event.calendar());
         // A part changes only when its policy's effective version does.
@@ -519,6 +520,15 @@ impl<'a> Current<'a> {
         })
     }
 
+    /// A token's subscription gets no private event, whatever its options and the office's settings.
+    fn is_kept_from_token(&self, interest: Interest<'_>) -> bool {
+        !interest.filter.approved
+            && self.calendars.private().contains(&self.uid)
+            && interest
+                .subscription
+                .is_some_and(|subscription| subscription.target.token().is_some())
+    }
+
     /// Whether the subscription may not read a user's private event.
     fn is_masked(&self, interest: Interest<'_>) -> bool {
         let both = self.restricted.as_ref().zip(interest.subscription);
@@ -530,7 +540,7 @@ impl<'a> Current<'a> {
 
     fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
         let Interest { filter, shows_effective, .. } = interest;
-        if self.is_withheld(interest) {
+        if self.is_withheld(interest) || self.is_kept_from_token(interest) {
             return None;
         }
         if self.is_masked(interest) {

@@ -81,7 +81,8 @@ impl Context<'_> {
     /// Tests whether a list may name an event, by UID.
     pub(crate) fn listable(self) -> impl Fn(&str) -> bool {
         let people = self.calendars.people();
-        let is_per_user = people.visibility() == PrivateVisibility::User;
+        let is_per_user =
+            people.visibility() == PrivateVisibility::User || self.actor.is_named_token();
         let user = meetings::viewer(self.log, self.actor).filter(|_| is_per_user);
         move |uid| {
             !meetings::hides_draft(self.calendars, self.actor, uid)

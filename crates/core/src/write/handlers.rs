@@ -16,6 +16,7 @@ pub(crate) mod levels;
 mod meeting_rooms;
 pub(crate) mod members;
 pub(crate) mod plan;
+mod publisher;
 mod reconcile;
 pub(crate) mod resources;
 pub(crate) mod retention;

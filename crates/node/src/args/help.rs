@@ -27,7 +27,7 @@ const HEADINGS: [(&str, &[&str]); 3] = [
             "report",
         ],
     ),
-    ("Users and integrations", &["login", "user", "audit", "feed", "system"]),
+    ("Users and integrations", &["login", "user", "token", "audit", "feed", "system"]),
     (
         "Network and node",
         &[

@@ -27,6 +27,7 @@ pub(crate) mod restore;
 pub(crate) mod sign_off;
 pub(crate) mod status;
 pub(crate) mod system;
+pub(crate) mod token;
 pub(crate) mod undo;
 pub(crate) mod user;
 pub(crate) mod verify;

@@ -3,10 +3,11 @@
 use std::fs::{self, OpenOptions};
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context as _;
 use fasti_api::Record;
-use fasti_api::services::AuditSink;
+use fasti_api::services::{AuditFailures, AuditSink};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -25,17 +26,22 @@ pub(crate) struct AuditLog {
     folder: PathBuf,
     /// This machine's syslog, if it is to have them as well.
     syslog: Option<PathBuf>,
+    failures: Mutex<AuditFailures>,
 }
 
 impl AuditSink for AuditLog {
     fn append(&self, record: &Record) -> io::Result<()> {
         self.write(record)
     }
+
+    fn failures(&self) -> AuditFailures {
+        self.failures.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
 }
 
 impl AuditLog {
     pub(crate) fn new(dir: &Path, syslog: Option<PathBuf>) -> Self {
-        Self { folder: dir.join(FOLDER), syslog }
+        Self { folder: dir.join(FOLDER), syslog, failures: Mutex::default() }
     }
 
     /// The monthly files, oldest first.
@@ -71,6 +77,19 @@ impl AuditLog {
     /// Adds a record: it is on the disk then.
     pub(crate) fn write(&self, record: &Record) -> io::Result<()> {
         let line = serde_json::to_string(record)?;
+        let stored = self.store(record, &line);
+        let sent = self.syslog.as_ref().map_or(Ok(()), |socket| tell(socket, record, &line));
+        let result = stored.and(sent);
+        let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+        failures.current = result.as_ref().err().map(ToString::to_string);
+        if result.is_err() {
+            failures.count += 1;
+            tracing::error!(record = %line, "unwritten audit record");
+        }
+        result
+    }
+
+    fn store(&self, record: &Record, line: &str) -> io::Result<()> {
         let month = record.time.get(..7).unwrap_or("unknown");
         let mut file = self.open(&format!("{month}.jsonl"))?;
         // What broke off in the last line is no part of this one.
@@ -81,11 +100,7 @@ impl AuditLog {
         let begin = if last == [b'\n'] { "" } else { "\n" };
         // At once, so that no line gets into another.
         file.write_all(format!("{begin}{line}\n").as_bytes())?;
-        file.sync_data()?;
-        match &self.syslog {
-            Some(socket) => tell(socket, record, &line),
-            None => Ok(()),
-        }
+        file.sync_data()
     }
 }
 

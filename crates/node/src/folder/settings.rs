@@ -21,6 +21,9 @@ pub(crate) const PREDECESSOR: &str = "predecessor";
 /// The people with an app password.
 pub(crate) const USERS: &str = "users";
 
+/// Named API tokens.
+pub(crate) const TOKENS: &str = "tokens";
+
 /// Read-only addresses of calendars.
 pub(crate) const FEEDS: &str = "feeds";
 

@@ -85,6 +85,14 @@ impl Node for Services {
         self.access.save_users(users)
     }
 
+    fn tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        self.access.load_tokens()
+    }
+
+    fn keep_tokens(&self, tokens: &[u8]) -> io::Result<()> {
+        self.access.save_tokens(tokens)
+    }
+
     fn feeds(&self) -> io::Result<Option<Vec<u8>>> {
         self.access.load_feeds()
     }
@@ -201,6 +209,14 @@ impl AccessStore for Adapter {
 
     fn save_users(&self, users: &[u8]) -> io::Result<()> {
         self.0.keep_users(users)
+    }
+
+    fn load_tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        self.0.tokens()
+    }
+
+    fn save_tokens(&self, tokens: &[u8]) -> io::Result<()> {
+        self.0.keep_tokens(tokens)
     }
 
     fn load_feeds(&self) -> io::Result<Option<Vec<u8>>> {

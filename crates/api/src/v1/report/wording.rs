@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use fasti_core::command::{
-    AsOf, Compliance, ErasedView, HolderView, Object, PolicyReport, RejectionView, ReportView,
-    SignatureView,
+    AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyReport, RejectionView,
+    ReportView, SignatureView,
 };
 use fasti_core::policy::differences;
 use jiff::Timestamp;
@@ -135,7 +135,10 @@ pub(super) fn changes(policy: &PolicyReport) -> Vec<String> {
 /// An office, and who of its people.
 pub(super) fn signer(by: &SignatureView) -> String {
     match &by.person {
-        Some(person) => format!("{} ({person})", by.name),
+        Some(person) => match Person::publisher_name(person) {
+            Some(token) => format!("{} (publisher token {token}, exempt from four eyes)", by.name),
+            None => format!("{} ({person})", by.name),
+        },
         None => by.name.clone(),
     }
 }

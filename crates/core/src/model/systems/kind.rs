@@ -65,10 +65,10 @@ impl TargetKind {
         use Direction::{Both, Receive, Send};
         let (direction, is_calendar, has_secret_url, options): (_, _, _, &[&str]) = match self {
             Self::Webhook => {
-                (Send, false, true, &["private", "effective", "format", "kind", "two_way"])
+                (Send, false, true, &["private", "effective", "format", "kind", "two_way", "token"])
             }
             Self::RabbitMq | Self::Nats | Self::Kafka => {
-                (Send, false, false, &["private", "two_way"])
+                (Send, false, false, &["private", "two_way", "token"])
             }
             Self::CalDav | Self::Microsoft | Self::Google => {
                 (Both, true, false, &["private", "direction"])

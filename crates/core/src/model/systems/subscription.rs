@@ -70,6 +70,7 @@ pub struct CommonOptions {
     direction: Option<Direction>,
     /// For an HTTP URL: `webhook` or `feed`.
     kind: Option<String>,
+    token: Option<String>,
 }
 
 /// An external system's URL and options, as they are stored.
@@ -101,6 +102,11 @@ impl Target {
     pub fn direction(&self) -> Direction {
         let default = self.kind().map_or(Direction::Send, |kind| kind.capabilities().direction);
         self.common().direction.unwrap_or(default)
+    }
+
+    /// The `token` option: the name of the API token that manages the subscription.
+    pub fn token(&self) -> Option<String> {
+        self.common().token
     }
 
     /// The `format` option.

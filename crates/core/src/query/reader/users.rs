@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::Reader;
 use crate::base::disk::{Disk, DiskError, Viewer};
 use crate::base::error::Object;
-use crate::base::person::{PUBLIC, PersonRole, Tag, User};
+use crate::base::person::{PUBLIC, Person, PersonRole, Tag, User};
 use crate::events::address;
 use crate::events::place::CALENDAR_UIDS;
 use crate::events::policy_terms::Policy;
@@ -47,12 +47,13 @@ impl<'a> Snapshot<'a> {
         name: &str,
         is_editor: bool,
     ) -> Result<Self, DiskError> {
+        let is_token = Person::token_name(name).is_some();
         let user = match name {
             "" => return Ok(Self { disk, viewer: None }),
-            PUBLIC => User::public(),
+            _ if is_token || name == PUBLIC => User::public(),
             _ => User::new(name, address::of_person(name, &Reader::office(disk).office_name()?)),
         };
-        let hides_private = is_private_per_user(disk)?;
+        let hides_private = is_token || is_private_per_user(disk)?;
         Ok(Self {
             disk,
             viewer: Some(Viewer {
@@ -169,6 +170,14 @@ impl<'a> Reader<'a> {
     /// [`DiskError`]
     pub fn hides(&self, uid: &str) -> Result<bool, DiskError> {
         self.hides_tag(Tag::of(uid))
+    }
+
+    /// Whether an event is private to a user or a synced calendar at this office.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn is_restricted(&self, uid: &str) -> Result<bool, DiskError> {
+        Ok(read_people(self.disk, Tag::of(uid))?.is_restricted())
     }
 
     pub(super) fn hides_tag(&self, event: Tag) -> Result<bool, DiskError> {

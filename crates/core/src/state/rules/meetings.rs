@@ -156,6 +156,10 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
     if hides_draft(calendars, actor, uid) {
         return Access::None;
     }
+    // Sharing private events among an office's users does not share them with its programs.
+    if actor.is_named_token() && calendars.private().contains(uid) {
+        return calendars.people().of(uid).access(&User::public());
+    }
     let access = || Some(restricted(calendars, uid)?.access(&viewer(log, actor)?));
     is_limited(actor).then(access).flatten().unwrap_or(Access::Full)
 }
@@ -167,7 +171,7 @@ pub(crate) fn hides_draft(calendars: &CalendarState, actor: &Actor, uid: &str) -
 
 /// Whether other users' private events are hidden from an actor.
 pub(crate) fn is_limited(actor: &Actor) -> bool {
-    actor.user_name().is_some() || actor.name() == Some(PUBLIC)
+    actor.user_name().is_some() || actor.name() == Some(PUBLIC) || actor.is_named_token()
 }
 
 /// The user whose access an actor has. `None` if the actor sees everything.

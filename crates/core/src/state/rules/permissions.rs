@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::adoption::{Basis, Scope};
+use super::adoption::{Basis, Scope, approvals_in};
 use super::conflicts::Conflict;
 use super::{bookings, history, holds, policies};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
-use crate::base::person::{PersonRole, is_author};
+use crate::base::person::{Person, PersonRole, is_author};
 use crate::booking::Key;
 use crate::model::Act;
 use crate::replication::log::graph::Index;
@@ -71,10 +71,26 @@ pub(crate) fn check_four_eyes(
     let Some(user) = actor.name() else { return Ok(()) };
     let (graph, none) = (log.graph(), Policy::default());
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
-    let mut reviews = policies::reviews(log, policy);
+    // A publisher adopts only its own edit, so it reviews no other edit or proposal.
+    let is_by_publisher =
+        |at: &Index| log.person_of(*at).is_some_and(|name| Person::publisher_name(&name).is_some());
+    let adoptions: BTreeSet<Index> = approvals_in(policy).filter(is_by_publisher).collect();
+    let without_adoptions = (!adoptions.is_empty()).then(|| {
+        let mut rest = Policy::default();
+        for (at, said) in policy.said.iter().filter(|(at, _)| !adoptions.contains(*at)) {
+            rest.add(graph, said.clone(), *at);
+        }
+        rest
+    });
+    let reviewed = without_adoptions.as_ref().unwrap_or(policy);
+    let is_adopted = |edit: &Index| {
+        adoptions.iter().any(|at| graph.node(*at).parents.contains(edit)) && is_by_publisher(edit)
+    };
+    let mut reviews = policies::reviews(log, reviewed);
     for review in &mut reviews {
         *review = policies::original_approval(log, calendars, uid, policy, *review);
     }
+    reviews.retain(|at| !adoptions.contains(at));
     let keys = log.roster().keys(&log.origin());
     // Rejecting a change to a published policy writes an edit, but no new content.
     let adoption = Scope::now(log, calendars).adoption(uid);
@@ -97,8 +113,11 @@ pub(crate) fn check_four_eyes(
             && keys.contains(&graph.author(*at))
             && is_author(&log.person_of(*at).unwrap_or_default(), user)
     };
-    let is_involved =
-        policy.proposals.iter().chain(&history::edits(log, calendars, uid)).any(is_by_user);
+    let is_involved = reviewed
+        .proposals
+        .iter()
+        .chain(history::edits(log, calendars, uid).iter().filter(|at| !is_adopted(at)))
+        .any(is_by_user);
     if is_involved && calendars.approvals().take_four_eyes(graph) {
         return Err(only(Who::Others, "approve a change that you wrote or proposed"));
     }

@@ -25,7 +25,7 @@ use crate::write::interpret::{Change, check_condition, check_not_part};
 use crate::write::transaction::Transaction;
 
 /// An upper bound on the bytes that an entry's body needs for its user, salt and lengths.
-const ENTRY_OVERHEAD: usize = 512;
+pub(super) const ENTRY_OVERHEAD: usize = 512;
 
 pub(crate) fn propose(
     tx: &mut Transaction<'_>,

@@ -1,6 +1,6 @@
 //! Commands that write one event or calendar.
 
-use super::{claims, submission};
+use super::{claims, publisher, submission};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
 use crate::events::place::{CALENDAR_UIDS, Place};
@@ -41,7 +41,16 @@ pub(super) fn publish_as(
     if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
         warnings.extend(advice::on_publication(publication, before.event.object()));
     }
-    let written = write(tx, &uid, change, &publication.condition).map_err(|error| match error {
+    let written = match change {
+        Change::Publish(fields) if publisher::adopts(tx, publication) => {
+            publisher::adopt(tx, publication, || Change::Publish(fields))
+        }
+        Change::WriteBack(fields) if publisher::adopts(tx, publication) => {
+            publisher::adopt(tx, publication, || Change::WriteBack(fields))
+        }
+        change => write(tx, &uid, change, &publication.condition),
+    };
+    let written = written.map_err(|error| match error {
         CommandError::Invalid { path, problem } => {
             CommandError::Invalid { path: name_in_payload(&path).unwrap_or(path), problem }
         }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use fasti_api::Record;
+use fasti_core::command::Person;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 
@@ -53,8 +54,10 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
 
 fn who(record: &Record) -> String {
     match (&record.person, record.role) {
-        (Some(name), Some(role)) => format!("{name} ({})", word(role)),
-        (Some(name), None) => name.clone(),
+        (Some(name), Some(role)) if Person::token_name(name).is_none() => {
+            format!("{name} ({})", word(role))
+        }
+        (Some(name), _) => name.clone(),
         (None, Some(_)) => "the node's token".into(),
         (None, None) if record.request == audit::INTERNAL => "the node".into(),
         (None, None) => "unauthenticated".into(),

@@ -57,6 +57,14 @@ impl AccessStore for Database {
         self.store.set(settings::USERS, users).map_err(io::Error::other)
     }
 
+    fn load_tokens(&self) -> io::Result<Option<Vec<u8>>> {
+        self.store.setting(settings::TOKENS).map_err(io::Error::other)
+    }
+
+    fn save_tokens(&self, tokens: &[u8]) -> io::Result<()> {
+        self.store.set(settings::TOKENS, tokens).map_err(io::Error::other)
+    }
+
     fn load_feeds(&self) -> io::Result<Option<Vec<u8>>> {
         self.store.setting(settings::FEEDS).map_err(io::Error::other)
     }

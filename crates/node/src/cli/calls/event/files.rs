@@ -15,7 +15,8 @@ use crate::cli::print;
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
-    let all = super::all(client, None, None)?.into_iter();
+    let path = format!("/v1/events?limit={}&export=true", super::PAGE);
+    let all = client.all::<Value>(&path, "events")?.into_iter();
     let events: Vec<Object> = all
         .filter_map(|mut view| match view["event"].take() {
             Value::Object(event) if is_wanted(event.get("fasti:calendar")) => Some(event),

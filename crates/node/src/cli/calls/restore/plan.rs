@@ -20,8 +20,8 @@ struct Group {
     items: Vec<[String; 2]>,
 }
 
-/// The users, feeds and subscriptions in a backup.
-pub(super) struct Plan([Group; 3]);
+/// The users, tokens, feeds and subscriptions in a backup.
+pub(super) struct Plan([Group; 4]);
 
 impl Plan {
     pub(super) fn of(store: &Store) -> anyhow::Result<Self> {
@@ -29,6 +29,7 @@ impl Plan {
         let items = subscriptions.map(|system| [system.name, system.target.scheme().to_owned()]);
         Ok(Self([
             Group::of_setting(store, settings::USERS, ["name", "role"])?,
+            Group::of_setting(store, settings::TOKENS, ["name", "scope"])?,
             Group::of_setting(store, settings::FEEDS, ["id", "calendar"])?,
             Group { label: "subscriptions", fields: ["name", "scheme"], items: items.collect() },
         ]))

@@ -1,0 +1,49 @@
+//! Audits the use of the node's token on users' private events, all of which it can read and change.
+
+use axum::extract::Request;
+use axum::middleware::Next;
+use axum::response::Response;
+use fasti_core::CommandError;
+use fasti_core::query::Reader;
+
+use crate::guard::audit;
+use crate::http::extract::Id;
+use crate::state::AppState;
+
+/// Whether a request can reach private events without naming their UIDs, so that the request itself is recorded.
+pub(super) fn is_bulk(path: &str) -> bool {
+    ["/dav", "/v1/stream", "/v1/import/"].iter().any(|prefix| path.starts_with(prefix))
+}
+
+/// Middleware for the routes of one event. It looks first, because the request may destroy the event.
+pub(crate) async fn of_event(app: AppState, Id(uid): Id, request: Request, next: Next) -> Response {
+    let verb = match request.method().as_str() {
+        "GET" | "HEAD" => "read",
+        "DELETE" => "deleted",
+        _ => "changed",
+    };
+    let describe = move |reader: Reader<'_>| describe(&reader, verb, [&uid]);
+    // The handler reports an unreadable database.
+    let action =
+        if app.has_node_token() { app.handle.read(describe).await.ok().flatten() } else { None };
+    let mut response = next.run(request).await;
+    if let Some(action) = action {
+        response.extensions_mut().insert(audit::did(action).0);
+    }
+    response
+}
+
+/// The action to record, if any of these events is private.
+pub(crate) fn describe<'a>(
+    reader: &Reader<'_>,
+    verb: &str,
+    uids: impl IntoIterator<Item = &'a String>,
+) -> Result<Option<String>, CommandError> {
+    let mut private = Vec::new();
+    for uid in uids {
+        if reader.is_restricted(uid)? {
+            private.push(uid.clone());
+        }
+    }
+    Ok((!private.is_empty()).then(|| format!("{verb} private events {}", audit::uids(&private))))
+}

@@ -1,0 +1,112 @@
+//! Publications by a publisher token, which edit a policy and approve that edit in one transaction.
+
+use serde_json::Value;
+
+use super::approvals::ENTRY_OVERHEAD;
+use super::claims;
+use crate::base::error::{CommandError, Who, Written, only};
+use crate::base::level::Feature;
+use crate::base::person::Person;
+use crate::events::parsed::Event;
+use crate::policy::fields::REVIEW;
+use crate::policy::{PolicyEvent, TIMELINES};
+use crate::replication::statement::Role;
+use crate::state::approvals::{Approval, Approve, Ignoring, content, is_same_substance, object};
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::permissions::{check_admin, check_public};
+use crate::state::rules::{effective, history};
+use crate::write::interpret::{Change, Interpretation};
+use crate::write::transaction::Transaction;
+
+const ACTION: &str = "adopt policies with a publisher token";
+
+/// Whether a publication is to be adopted. A publisher neither overrules a withdrawal nor releases another author's draft.
+pub(super) fn adopts(tx: &Transaction<'_>, publication: &PolicyEvent) -> bool {
+    let (log, name) = (tx.log(), tx.actor().name());
+    if name.and_then(Person::publisher_name).is_none()
+        || !publication.terms.get(REVIEW.member).is_none_or(Value::is_null)
+    {
+        return false;
+    }
+    let (scope, uid) = (Scope::now(log, tx.calendars()), publication.uid());
+    let adoption = scope.adoption(&uid);
+    let is_own = |at| log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == name;
+    !adoption.is_revoked
+        && (matches!(adoption.basis, Basis::Approved | Basis::Published)
+            || scope.edits(&uid).into_iter().all(is_own))
+}
+
+/// Applies a change to the working copy, and approves the result of applying it to the adopted content.
+pub(super) fn adopt<'a>(
+    tx: &mut Transaction<'_>,
+    publication: &PolicyEvent,
+    change: impl Fn() -> Change<'a>,
+) -> Result<Written, CommandError> {
+    let (log, calendars, uid) = (tx.log(), tx.calendars(), publication.uid());
+    check_admin(log, ACTION)?;
+    if !log.has_role(Role::Approver) {
+        return Err(only(Who::ApprovingOffices, ACTION));
+    }
+    log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
+    let interpretation = tx.interpret(&uid, change(), &publication.condition)?;
+    check_public(calendars, &uid)?;
+
+    let adoption = Scope::now(log, calendars).adoption(&uid);
+    let working = tx.event(&uid).ok().map(|copy| content(copy.event.object()));
+    let edited = result(&uid, &interpretation)?;
+    let adopted = match adoption.content.as_ref().zip(working.as_ref()) {
+        Some((previous, working)) if !is_same(&content(previous), working) => {
+            result(&uid, &tx.predict(&uid, change(), previous)?)?
+        }
+        _ => edited.clone(),
+    };
+    // The edit cannot be taken back, so the approval must be known to fit first.
+    let (size, max) = (adopted.len() + uid.len() + ENTRY_OVERHEAD, log.capacity().bytes);
+    if size > max {
+        return Err(CommandError::TooLarge { size, max });
+    }
+    // Approving the same version again would end its supersession.
+    let is_repeat = adoption.basis == Basis::Approved
+        && adoption.content.is_some_and(|previous| is_same(&content(&previous), &adopted));
+    let before = effective::scheduled(log, calendars, &uid);
+
+    let (entry, mut warnings) = match interpretation {
+        Interpretation::Edit(edit) => {
+            let (entry, effect) = tx.commit(*edit)?;
+            (entry, effect.warnings)
+        }
+        _ => (history::last_entry(log, calendars, &uid), Vec::new()),
+    };
+    if !is_same(&adopted, &edited) {
+        warnings.push(
+            "this publication is adopted; other changes to the policy still await approval".into(),
+        );
+    }
+    if !is_repeat {
+        // A new policy takes the privacy of its calendar.
+        check_public(tx.calendars(), &uid)?;
+        let after = Event::new(object(&adopted));
+        tx.append(Approval::Approve(Approve {
+            uid: uid.clone(),
+            content: adopted,
+            supersedes: Vec::new(),
+        }))?;
+        claims::follow_change(tx, &uid, before.as_ref(), &after)?;
+    }
+    Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })
+}
+
+/// The content that a change leaves.
+fn result(uid: &str, interpretation: &Interpretation) -> Result<Vec<u8>, CommandError> {
+    match interpretation {
+        Interpretation::Edit(edit) => Ok(content(edit.effect().after.object())),
+        Interpretation::Unchanged(Some(copy)) => Ok(content(copy.event.object())),
+        Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
+            Err(CommandError::UnknownEvent(uid.to_owned()))
+        }
+    }
+}
+
+fn is_same(one: &[u8], other: &[u8]) -> bool {
+    is_same_substance(one, other, Ignoring::ResponsesAndForm)
+}

@@ -1,0 +1,147 @@
+//! Named tokens and the audit log on real nodes.
+
+use std::fs;
+
+use fasti_tests::{Cluster, Node, System, fasti, tests_dir, wait_for};
+use serde_json::{Value, json};
+
+fn run(node: &Node, line: &str) -> String {
+    node.call(&line.split(' ').collect::<Vec<_>>()).unwrap().trim().to_owned()
+}
+
+fn status(node: &Node, token: &str, request: &str, body: &Value) -> u16 {
+    let (method, path) = request.split_once(' ').unwrap();
+    let request = ureq::http::Request::builder()
+        .method(method)
+        .uri(format!("{}{path}", node.api().address().0))
+        .header("authorization", format!("Bearer {token}"))
+        .header("content-type", "application/json");
+    let agent: ureq::Agent =
+        ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
+    agent.run(request.body(body.to_string()).unwrap()).unwrap().status().as_u16()
+}
+
+#[test]
+fn an_integration_manages_only_its_own_subscriptions_which_get_no_private_events() {
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (own, other) = (System::start(0).unwrap(), System::start(0).unwrap());
+    let folder = format!("file://{}", cluster.root().display());
+    let node = &mut cluster.nodes[0];
+    let token = run(node, "token add crm --scope integration --ttl 90d");
+    node.stop().unwrap();
+    node.start().unwrap();
+    let node = &*node;
+    let send = |request: &str, body: Value| status(node, &token, request, &body);
+    let subscription = |name: &str, system: &System| json!({ "name": name, "callback_url": system.url, "secret": system.secret(), "kind": "webhook" });
+    node.api().send("POST", "/v1/subscriptions", &subscription("Other", &other)).unwrap();
+    assert_eq!(send("POST /v1/subscriptions", subscription("Own", &own)), 201);
+    assert_eq!(
+        send("POST /v1/subscriptions", json!({ "name": "Files", "callback_url": folder })),
+        403
+    );
+    for edit in [
+        json!({ "kind": "feed" }),
+        json!({ "options": { "private": true } }),
+        json!({ "set_options": { "token": "erp" } }),
+    ] {
+        assert_eq!(send("PATCH /v1/subscriptions/Own", edit), 403);
+    }
+    assert_eq!(
+        send("PATCH /v1/subscriptions/Own", json!({ "set_options": { "token": null } })),
+        200
+    );
+    for (method, action) in [
+        ("PATCH", ""),
+        ("DELETE", ""),
+        ("POST", "/rotate"),
+        ("POST", "/test"),
+        ("POST", "/check"),
+        ("POST", "/replay"),
+    ] {
+        assert_eq!(send(&format!("{method} /v1/subscriptions/Other{action}"), json!({})), 403);
+    }
+
+    run(node, "user privacy office");
+    for privacy in ["private", "secret", "public"] {
+        let event = json!({ "uid": privacy, "title": "Interview", "start": "2090-01-02T09:00:00", "privacy": privacy });
+        node.api().send("POST", "/v1/events", &event).unwrap();
+    }
+    wait_for("all deliveries", || {
+        Ok(own.has("public")
+            && other.has("private")
+            && node.api().get("/v1/status")?["deliveries"]["pending"] == 0)
+    })
+    .unwrap();
+    assert!(!own.has("private") && !own.has("secret"));
+
+    assert!(run(node, "token list").contains("integration"));
+    assert!(run(node, "token remove crm").contains("paused subscription Own"));
+    assert_eq!(node.api().get("/v1/subscriptions/Own").unwrap()["state"], "paused");
+    assert_eq!(send("PATCH /v1/subscriptions/Own", json!({ "paused": false })), 401);
+
+    let edit = json!({ "callback_url": format!("{}/s3cret", other.url), "kind": "webhook", "options": { "private": true } });
+    node.api().send("PATCH", "/v1/subscriptions/Other", &edit).unwrap();
+    run(node, "event export");
+    let audit = run(node, "audit --json");
+    for words in ["token:crm", "new URL (http://127.0.0.1:", "private=true", "exported 3 events"] {
+        assert!(audit.contains(words), "{words}: {audit}");
+    }
+    assert!(!audit.contains(&token) && !audit.contains("s3cret"));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_python_client_adopts_with_a_publisher_token_of_an_approving_admin() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let (denver, boston, system) =
+        (&cluster.nodes[0], &cluster.nodes[1], System::start(0).unwrap());
+    let refusal = boston.call(&["token", "add", "core", "--scope", "publisher"]).unwrap_err();
+    assert!(format!("{refusal:#}").contains("admin and approver"), "{refusal:#}");
+    let token = run(denver, "token add core --scope publisher");
+    let script = "import sys, sync_engine
+engine = sync_engine.SyncEngine()
+assert len({engine.subscribe('Core', sys.argv[1], kind='webhook').id for _ in range(2)}) == 1
+engine.publish_event('policy_start', {'policy_id': 'P', 'start_date': '2024-04-01'})
+for call in engine.sign_off, engine.terms, engine.report, engine.delivery_status, engine.effective_version:
+    call('P')";
+    let mut python = std::process::Command::new("python3");
+    python
+        .args(["-B", "-c", script, &system.url])
+        .current_dir(tests_dir().join("../examples/python"));
+    python.env("FASTI_URL", denver.api().address().0).env("FASTI_TOKEN", &token);
+    assert!(python.status().unwrap().success());
+    wait_for("the adoption", || {
+        Ok(boston.api().get("/v1/policies/P").is_ok_and(|policy| policy["state"] == "approved"))
+    })
+    .unwrap();
+
+    let office = denver.api().get("/v1/status").unwrap()["office"].as_str().unwrap().to_owned();
+    denver
+        .api()
+        .send("PATCH", &format!("/v1/members/{office}"), &json!({ "approver": false }))
+        .unwrap();
+    let update = json!({ "type": "policy_update", "payload": { "policy_id": "P", "limit": 2 } });
+    assert_eq!(status(denver, &token, "POST /v1/publish", &update), 403);
+}
+
+#[test]
+fn a_failure_to_write_the_audit_log_is_visible() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let check = || {
+        let all = node.api().get("/v1/doctor").unwrap();
+        all["checks"].as_array().unwrap().iter().find(|check| check["id"] == "audit_log").unwrap()["status"].clone()
+    };
+    assert_eq!(check(), "ok");
+    let folder = node.dir().join("audit");
+    fs::remove_dir_all(&folder).unwrap();
+    fs::write(&folder, "").unwrap();
+    run(node, "user add ann --role operator");
+    assert!(node.api().text("/metrics").unwrap().contains("\nfasti_audit_failures_total 1\n"));
+    assert!(node.api().text("/readyz").unwrap().contains("audit log"));
+    assert_eq!(check(), "error");
+    assert!(fs::read_to_string(node.log()).unwrap().contains("unwritten audit record"));
+    fs::remove_file(&folder).unwrap();
+    run(node, "user remove ann");
+    assert_eq!(check(), "warning");
+}
