@@ -363,6 +363,19 @@ fn an_attendees_clicks_in_thunderbird_change_only_their_own_part() {
     bob.does(&["delete", "meeting"]);
     assert_eq!(responses(), ["declined", "declined", "null"]);
 
+    // RFC 5546, section 2.1.5: accepting the mailed invitation after a cancellation changes nothing.
+    let late = meeting.replace("UID:meeting", "UID:late");
+    ann.does(&["add", &late]);
+    ann.does(&["delete", "late"]);
+    cluster.wait_until_equal().unwrap();
+    let invitation = late.replace("VERSION:2.0", "VERSION:2.0\nMETHOD:REQUEST");
+    let accepted = bob.try_to(&["receive", &invitation, "mailto:bob@boston.fasti.invalid"]);
+    assert!(
+        accepted.as_ref().is_err_and(|error| !error.contains("nothing can be done")),
+        "{accepted:?}"
+    );
+    assert_eq!(cluster.nodes[1].api().get("/v1/events/late").unwrap()["status"], "cancelled");
+
     let room = "ORGANIZER:mailto:ann@denver.fasti.invalid\nATTENDEE:mailto:room-1@fasti.invalid";
     let talk = MEETING.replace("202404", "203604").replace("RRULE:FREQ=WEEKLY", room);
     ann.does(&["add", &talk.replace("UID:meeting", "UID:talk")]);
@@ -508,8 +521,8 @@ fn thunderbird_and_evolution_invite_one_room_apart_and_see_who_has_it() {
 
     cluster.divide(&[&[0, 1]]).unwrap();
     bob.wait_for_answer("talk", room, "DECLINED Room 1 (taken, next available 2036-04-01 16:00");
-    bob.does(&["edit", "talk", "SUMMARY:Talk", "SUMMARY:Walk"]);
-    ann.wait_to_read("talk", &["SUMMARY:Walk"]);
+    bob.does(&["edit", "talk", "[Room taken] Talk", "[Room taken] Walk"]);
+    ann.wait_to_read("talk", &["SUMMARY:[Room taken] Walk"]);
     ann.does(&["edit", "meeting", "20360401T090000", "20360401T083000"]);
     ann.does(&["edit", "meeting", "20360401T100000", "20360401T090000"]);
     bob.wait_for_answer("talk", room, "ACCEPTED Room 1");

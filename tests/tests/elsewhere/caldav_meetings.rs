@@ -108,7 +108,7 @@ fn a_rooms_calendar_frees_an_occurrence_or_declines() {
     node.call(&["resource", "add", "Hall"]).unwrap();
     let hall = Calendar::new(node, "Hall", &["--room", "Hall"], None);
     let lines =
-        PEOPLE.replace("bob@example.org", "hall@fasti.invalid") + "RRULE:FREQ=DAILY;COUNT=3\n";
+        PEOPLE.replace("bob@example.org", "hall@fasti.invalid") + "RRULE:FREQ=DAILY;COUNT=6\n";
     let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines));
     let booked = || {
         let page = node.api().get("/v1/bookings?uid=m").unwrap();
@@ -120,13 +120,15 @@ fn a_rooms_calendar_frees_an_occurrence_or_declines() {
             .count()
     };
     hall.shows("Budget");
-    assert_eq!(booked(), 3);
+    ann.shows("ACCEPTED");
+    assert_eq!(booked(), 6);
     hall.replace("END:VEVENT", &format!("EXDATE:{}090000Z\nEND:VEVENT", date(1)));
     ann.shows("[Room not booked on");
-    assert_eq!(booked(), 2);
+    assert_eq!(booked(), 5);
     hall.replace("NEEDS-ACTION", "DECLINED");
     becomes(node, booked, 0);
-    assert_eq!(node.see("m").starts.len(), 3);
+    assert_eq!(node.see("m").starts.len(), 6);
+    ann.shows("DECLINED");
 }
 
 #[test]

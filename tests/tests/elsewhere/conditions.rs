@@ -198,3 +198,23 @@ fn slow_acknowledgment_of_mail_causes_no_duplicate() {
     delivers_all(node);
     assert_eq!(sink.count(), 1);
 }
+
+#[test]
+#[ignore = "benchmark"]
+fn measure_time_from_a_remote_edit_to_another_office() {
+    for service in [Service::Google, Service::Microsoft] {
+        let [ann] = calendars(service, ["ann"]);
+        let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+        let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+        ann.add_to(denver, &[]).unwrap();
+        let (id, uid) = organize(&ann, &body(service, "Course", hour(0, 9), false));
+        becomes(denver, || boston.titles().len(), 1);
+        // Each edit just misses a poll.
+        for title in ["One", "Two", "Three"] {
+            assert!(ann.edit(&id, &Edit::Title(title.into())));
+            let start = std::time::Instant::now();
+            becomes(denver, || event(boston, &uid)["title"].take(), title);
+            assert!(start.elapsed() < Duration::from_secs(3), "{service:?}: {:?}", start.elapsed());
+        }
+    }
+}

@@ -18,7 +18,9 @@ use crate::events::parsed::Event;
 use crate::events::privacy::Privacy;
 use crate::model::PolicyState;
 use crate::model::systems::subscription::Facts;
-use crate::model::systems::{Delivery, DeliveryState, Filter, Format, Owed, Subscription};
+use crate::model::systems::{
+    Delivery, DeliveryState, Filter, Format, Owed, Subscription, TargetKind,
+};
 use crate::policy::timeline::Timeline;
 use crate::policy::write_back::Delivered;
 use crate::policy::{self, PolicyKind, STATUS, amendments, parts, readable, text};
@@ -31,7 +33,7 @@ use crate::state::calendars::dated::Notable;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Audience, Presented, RoomNotes, Versions, present, tombstone};
-use crate::state::rules::{conflicts, effective, history, meetings, room_status};
+use crate::state::rules::{conflicts, effective, history, invitations, meetings, room_status};
 
 /// An event's current state, for any subscription.
 pub(super) struct Current<'a> {
@@ -430,6 +432,10 @@ impl<'a> Current<'a> {
             event.extend(description.map(|text| ("description".to_owned(), json!(text))));
         }
         self.room_notes(interest).apply(&mut event);
+        // A room's own calendar responds itself.
+        if subscription.target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
+            invitations::show_responses(calendars, uid, self.event_for(interest), &mut event);
+        }
         // An event can be private through its calendar alone, which the mail code cannot see.
         if subscription.target.is_mail()
             && Privacy::of(&event) == Privacy::Public

@@ -8,10 +8,11 @@ use fasti_calendar::{Occurrence, Zone};
 use jiff::Timestamp;
 
 use super::bookings::{is_live, state, timestamp};
+use crate::base::error::Object;
 use crate::base::ids::ResourceId;
 use crate::booking::{Key, ResourceBookings};
 use crate::events::parsed::Event;
-use crate::events::participant::Participant;
+use crate::events::participant::{PARTICIPANTS, Participant, Response};
 use crate::events::{address, overrides};
 use crate::model::{Attendance, BookingState, Rsvp};
 use crate::replication::bodies::resource::CLAIMS_MAX;
@@ -126,6 +127,33 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
         }
     }
     responses
+}
+
+/// Writes each resource's response to the whole event into a copy of it. The title's label lists single days.
+pub(crate) fn show_responses(
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+    copy: &mut Object,
+) {
+    for rsvp in responses(calendars, uid, event).iter().filter(|rsvp| rsvp.occurrence.is_empty()) {
+        let response = match rsvp.attendance {
+            Attendance::Accepted => Response::Accepted,
+            Attendance::Waiting => Response::NeedsAction,
+            Attendance::Partly => Response::Tentative,
+            Attendance::Declined => Response::Declined,
+        };
+        for resource in
+            event.participants().iter().filter(|one| one.address() == Some(rsvp.address.as_str()))
+        {
+            if let Some(fields) = copy
+                .get_mut(PARTICIPANTS)
+                .and_then(|all| all.get_mut(resource.id())?.as_object_mut())
+            {
+                fields.insert("participationStatus".into(), response.as_str().into());
+            }
+        }
+    }
 }
 
 /// Whether a series still needs a resource after an occurrence.

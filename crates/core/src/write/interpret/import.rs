@@ -20,7 +20,7 @@ use crate::events::origin::{INVITE, is_external_meeting, is_invited_elsewhere};
 use crate::events::parsed::Event;
 use crate::events::place::CALENDAR;
 use crate::events::privacy::Privacy;
-use crate::events::responses::is_response;
+use crate::events::responses::{Slot, is_response};
 use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::model::{CopyOwner, ImportEdit};
@@ -63,6 +63,11 @@ pub(super) fn compare(
     let effective = target.effective(log, calendars);
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
+    // A resource's response comes from its bookings. Another office may have written it to this calendar.
+    let is_derived = |slot: Slot| {
+        shown.participants().iter().any(|one| one.is_resource() && one.id() == slot.participant)
+    };
+    wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_derived));
     // The system's copy may have labels and notes from before the latest decision.
     if let Some(after) = &import.event
         && (effective.is_some() || calendars.approvals().knows(uid))
