@@ -27,7 +27,7 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use self::loops::{Loops, Subject};
-use self::unconfirmed::{FailedWrite, Unconfirmed};
+use self::unconfirmed::{FailedWrite, Unconfirmed, Unwritten};
 use crate::envelope;
 use crate::error::{CalendarError, DeliveryError};
 use crate::import::Obstacle;
@@ -55,6 +55,7 @@ pub(crate) struct Mirror {
     unsent: Mutex<BTreeMap<String, &'static str>>,
     loops: Mutex<Loops>,
     unconfirmed: Mutex<Unconfirmed>,
+    unwritten: Mutex<Unwritten>,
     /// Invitations to single occurrences, as the UID of the series and the href.
     occurrences: Mutex<BTreeSet<(String, String)>>,
     /// Why it can't be read, or what of it.
@@ -166,6 +167,7 @@ impl Mirror {
             unsent: Mutex::default(),
             loops: Mutex::default(),
             unconfirmed: Mutex::default(),
+            unwritten: Mutex::default(),
             occurrences: Mutex::default(),
             obstacle: Obstacle::default(),
         }
@@ -248,9 +250,13 @@ impl Mirror {
             }
             None => is_cancelled,
         };
+        let has_new_edits = heads != attempt.heads;
+        if has_new_edits && before.etag.is_some() {
+            lock(&self.unwritten).note(uid, heads);
+        }
         if nothing_to_do {
             self.check_no_late_write(uid)?;
-            if heads != attempt.heads {
+            if has_new_edits {
                 self.check_unchanged(&before).await?;
             }
             if before.etag.is_none() {
@@ -300,6 +306,11 @@ impl Mirror {
         self.set_known(&current.href, uid, current.etag.as_deref());
         lock(&self.unconfirmed).note_applied(uid);
         Ok(Some((current, Vec::new())))
+    }
+
+    fn note_change(&self, uid: &str, exists: bool) {
+        lock(&self.unconfirmed).outdate(uid, exists);
+        lock(&self.unwritten).forget(uid);
     }
 
     fn check_no_late_write(&self, uid: &str) -> Result<(), DeliveryError> {
@@ -391,7 +402,7 @@ impl Mirror {
             Written::There(_, there) if etag == Some(there.etag.as_str()) => {
                 self.check_no_late_write(uid)?
             }
-            _ => lock(&self.unconfirmed).outdate(uid, matches!(written, Written::There(..))),
+            _ => self.note_change(uid, matches!(written, Written::There(..))),
         }
         if let Some(href) = href {
             self.known().remove(href);

@@ -147,3 +147,52 @@ fn a_resumed_sync_does_not_repeat_a_corrected_edit() {
     node.call(&["system", "resume", "Shared"]).unwrap();
     shared.shows("Budget");
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_response_during_an_outage_does_not_count_for_a_new_time() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let bob = Calendar::new(node, "Bob", &["--option", "address=bob@example.org"], None);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(PEOPLE));
+    bob.shows("Budget");
+    for (day, paused) in [(0, "Bob"), (1, "Ann")] {
+        let before = event(node, "m");
+        node.call(&["system", "pause", paused]).unwrap();
+        bob.replace("NEEDS-ACTION", "ACCEPTED");
+        ann.replace(&date(day), &date(day + 1));
+        becomes(node, || event(node, "m") == before, false);
+        node.call(&["system", "resume", paused]).unwrap();
+        bob.shows(&date(day + 1));
+        assert!(!ann.text().contains("ACCEPTED") && !bob.text().contains("ACCEPTED"), "{paused}");
+    }
+    bob.replace("END:VEVENT", "DESCRIPTION:My note\nEND:VEVENT");
+    becomes(node, || bob.text().contains("My note"), false);
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_placeholder_cannot_change_another_offices_private_meeting() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let cy = Calendar::new(boston, "Cy", &["--option", "address=cy@example.org"], None);
+    let text = text_of("m", "Budget", hour(0, 9), &format!("CLASS:PRIVATE\n{PEOPLE}"));
+    fasti_tests::Dav::of(denver, "ann@example.org").unwrap().write("m.ics", &text).unwrap();
+    cy.shows("Busy");
+    cy.replace(&date(0), &date(1));
+    cy.shows(&date(0));
+    cy.server.delete("m.ics").unwrap();
+    cy.shows("Busy");
+    assert_eq!(boston.titles().len(), 1);
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_room_declines_a_confidential_meeting() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    let lines = PEOPLE.replace("bob@example.org", "hall@fasti.invalid") + "CLASS:CONFIDENTIAL\n";
+    Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines))
+        .shows("DECLINED");
+}

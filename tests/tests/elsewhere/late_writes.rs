@@ -10,6 +10,7 @@ use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp, writ
 
 for_both_services! {
     a_late_write_does_not_reverse_an_undo
+    another_office_does_not_import_a_late_write
     a_late_creation_does_not_outlive_its_event
     a_copy_of_unknown_origin_cannot_delete_the_original
     a_cancellation_reaches_a_copy_outside_the_filter
@@ -102,4 +103,27 @@ fn a_cancellation_reaches_a_copy_outside_the_filter(service: Service) {
     write(node, "PATCH", "e", json!({ "fasti:calendar": "other" }));
     node.call(&["event", "cancel", "e"]).unwrap();
     becomes(node, || there.titles().len(), 0);
+}
+
+fn another_office_does_not_import_a_late_write(service: Service) {
+    for mistake in [json!({ "title": "Wrong" }), json!({ "status": "cancelled" })] {
+        let (cluster, there) = connected(service, &[]);
+        let (node, name) = (&cluster.nodes[0], format!("{service:?}"));
+        add(node, "public");
+        delivers_all(node);
+        node.call(&["system", "pause", &name]).unwrap();
+        write(node, "PATCH", "e", mistake.clone());
+        write(node, "PATCH", "e", json!({ "title": "Right", "status": null }));
+        node.call(&["system", "resume", &name]).unwrap();
+        delivers_all(node);
+        // This node never tried the write, so the test can make it in the other office's place.
+        let late =
+            mistake["title"].as_str().map_or(Edit::Delete, |title| Edit::Title(title.into()));
+        assert!(there.edit(&there.find("Right").unwrap(), &late));
+        becomes(node, || there.find("Right").is_some(), true);
+        delivers_all(node);
+        // A second time, it is a user's edit.
+        assert!(there.edit(&there.find("Right").unwrap(), &late));
+        becomes(node, || node.find("Right"), None);
+    }
 }

@@ -17,6 +17,10 @@ pub const ORGANIZER_CONNECTED: &str = "fasti:organizerConnected";
 pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
 /// A connector sets this in an import's earlier version to have the event delivered again. It is never stored.
 pub const REDELIVER: &str = "fasti:redeliver";
+/// A connector sets this in both versions of an import if its server may keep responses when a meeting moves.
+pub const KEEPS_RESPONSES: &str = "fasti:keepsResponses";
+/// A connector sets this in both versions of an import to its earlier heads, if the edits since then needed no write.
+pub const UNWRITTEN_SINCE: &str = "fasti:unwrittenSince";
 
 /// Whether Fasti knows the meeting only from attendees' or rooms' copies. Such a version must never
 /// be written to the organizer's calendar.

@@ -153,17 +153,6 @@ pub(crate) fn reset(
     }
 }
 
-/// Resets the responses in a copy that was rescheduled on a server that keeps them.
-pub fn reset_responses(before: &Object, after: &mut Object) {
-    let (Ok(old), Ok(new)) = (event::flatten(before), event::flatten(after)) else { return };
-    let written = event::replace(&old, &new);
-    let mut edits = written.clone();
-    reset(&old, &mut edits, None, false);
-    if edits != written {
-        *after = event::unflatten(&event::edited(old, &edits));
-    }
-}
-
 /// The changes to stamps that go with an edit. `stored` has the stamps, and `after` is the visible result.
 pub(crate) fn stamps(stored: &Flat, after: &Flat, edits: &FieldEdits, level: Level) -> FieldEdits {
     let event = event::unflatten(after);

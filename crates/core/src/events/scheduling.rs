@@ -3,10 +3,11 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
-pub use super::origin::{INVITE, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER};
+pub use super::origin::{
+    INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNWRITTEN_SINCE,
+};
 use super::personal::Aspect;
 pub use super::personal::keep_personal;
-pub use super::responses::reset_responses;
 pub use super::room_label::remove_room_labels;
 use super::{address, event};
 use crate::base::error::Object;

@@ -8,10 +8,12 @@ use std::time::Duration;
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit, Version};
-use fasti_core::domain::{Status, is_external_meeting};
+use fasti_core::domain::{Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Direction, Subscription, all_agreed};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{ONLY_A_COPY, REDELIVER, remove_room_labels, reset_responses};
+use fasti_core::scheduling::{
+    KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNWRITTEN_SINCE, remove_room_labels,
+};
 use futures::future::join_all;
 use serde_json::json;
 use tokio::sync::mpsc;
@@ -720,9 +722,6 @@ impl Importer {
             remove_room_labels(&mut here.event);
             if let Some((before, _)) = &mut before {
                 mirror.remote.align(&here.event, before, &mut event);
-                if mirror.resets_responses(&receipt, &here.event) {
-                    reset_responses(before, &mut event);
-                }
             } else if receipt.owner == CopyOwner::Shared
                 && mirror.remote.is_unfinished(&here.event, &event)
             {
@@ -782,7 +781,7 @@ impl Importer {
     async fn import(
         &self,
         uid: &str,
-        event: Option<Object>,
+        mut event: Option<Object>,
         mut before: Option<(Object, Vec<EntryHash>)>,
         mut receipt: Receipt,
     ) -> Result<bool, Refusal> {
@@ -803,7 +802,10 @@ impl Importer {
             let is_moved = is_moved_from(before) && is_moved_from(&ical::as_read(&here));
             let is_copy = self.mirror.has_only_a_copy(&receipt, &here);
             before.extend(is_copy.map(|is_sure| (ONLY_A_COPY.to_owned(), json!(is_sure))));
-            if is_moved
+            let is_reworded = event.as_ref().is_some_and(|event| {
+                ["title", "description"].iter().any(|name| before.get(*name) != event.get(*name))
+            });
+            if (is_moved || is_reworded)
                 && receipt.owner.invitee().is_some()
                 && self.mirror.may_write(&receipt.owner, &here)
             {
@@ -813,6 +815,15 @@ impl Importer {
                 .as_ref()
                 .is_none_or(|event| roles::cancels(before, event) && roles::cancels(&here, event))
                 && !Status::has_cancellation(&here);
+            let keeps_responses =
+                self.mirror.remote.takes_invitations() && is_invited_elsewhere(&here);
+            let unwritten = lock(&self.mirror.unwritten).since(uid);
+            for version in event.iter_mut().chain([before]) {
+                version.extend(keeps_responses.then(|| (KEEPS_RESPONSES.to_owned(), json!(true))));
+                version.extend(
+                    unwritten.as_ref().map(|heads| (UNWRITTEN_SINCE.to_owned(), json!(heads))),
+                );
+            }
             unchanged = (is_copy == Some(false) && (is_moved || is_deleted)).then_some(here);
         }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
@@ -840,7 +851,7 @@ impl Importer {
         let is_taken = import(&self.reports, said).await?;
         if is_taken {
             self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
-            lock(&self.mirror.unconfirmed).outdate(uid, receipt.etag.is_some());
+            self.mirror.note_change(uid, receipt.etag.is_some());
             lock(&self.mirror.unsent).remove(uid);
             if unchanged.is_some() && unchanged == here()? {
                 lock(&self.mirror.unsent).insert(uid.to_owned(), roles::MAY_BE_A_COPY);

@@ -48,13 +48,6 @@ impl Mirror {
             && receipt.owner.invitee().is_some_and(|own| !is_asked(own))
     }
 
-    /// Whether a change of time in this copy must reset the responses, which not all CalDAV servers do.
-    pub(super) fn resets_responses(&self, receipt: &Receipt, here: &Object) -> bool {
-        self.remote.takes_invitations()
-            && is_invited_elsewhere(here)
-            && self.has_only_a_copy(receipt, here).is_none()
-    }
-
     /// Whether the calendar gets this meeting from its organizer, so that Fasti's copy would be a duplicate.
     pub(super) fn awaits_invitation(&self, event: &Object) -> bool {
         let is_owner = |participant: &Participant| {

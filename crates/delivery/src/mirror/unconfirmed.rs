@@ -11,6 +11,7 @@ use crate::error::DeliveryError;
 /// How long a service is expected to take, at most, to apply a failed write.
 const COMMIT_DELAY_MAX: Duration = Duration::from_secs(120);
 const PER_EVENT_MAX: usize = 8;
+const UNWRITTEN_MAX: usize = 1000;
 /// Beyond this, further writes are not remembered.
 const BYTES_MAX: usize = 16 * 1024 * 1024;
 
@@ -76,6 +77,32 @@ impl Unconfirmed {
         if writes.is_empty() {
             self.0.remove(uid);
         }
+    }
+}
+
+/// The heads that events had before a recent delivery that changed nothing. Another office may have tried to write a version in between.
+#[derive(Default)]
+pub(super) struct Unwritten(BTreeMap<String, (Instant, Vec<EntryHash>)>);
+
+impl Unwritten {
+    pub(super) fn note(&mut self, uid: &str, heads: Vec<EntryHash>) {
+        let now = Instant::now();
+        self.0.retain(|_, (expires, _)| *expires > now);
+        if self.0.len() < UNWRITTEN_MAX {
+            self.0.entry(uid.to_owned()).or_insert((now + COMMIT_DELAY_MAX, heads));
+        }
+    }
+
+    pub(super) fn since(&self, uid: &str) -> Option<Vec<EntryHash>> {
+        self.0
+            .get(uid)
+            .filter(|(expires, _)| *expires > Instant::now())
+            .map(|(_, heads)| heads.clone())
+    }
+
+    /// Call when the item has changed.
+    pub(super) fn forget(&mut self, uid: &str) {
+        self.0.remove(uid);
     }
 }
 

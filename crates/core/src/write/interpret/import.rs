@@ -16,13 +16,16 @@ use super::{privacy, seen};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::{EntryHash, Incarnation, LogId};
 use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::origin::{INVITE, is_external_meeting, is_invited_elsewhere};
+use crate::events::origin::{
+    INVITE, KEEPS_RESPONSES, UNWRITTEN_SINCE, is_external_meeting, is_invited_elsewhere,
+};
 use crate::events::parsed::Event;
 use crate::events::place::CALENDAR;
 use crate::events::privacy::Privacy;
-use crate::events::responses::{Slot, is_response};
+use crate::events::responses::{Slot, is_response, reset};
 use crate::events::series_edit;
 use crate::events::status::Status;
+use crate::events::timing;
 use crate::model::{CopyOwner, ImportEdit};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::erasures::is_erased;
@@ -43,6 +46,9 @@ pub(super) fn compare(
     check_uid(uid)?;
     let Some(current) = target.current() else { return create(log, calendars, target, import) };
     if let Some(address) = import.owner.invitee() {
+        if answers_earlier_time(log, calendars, current.event.object(), import) {
+            return Ok(Resolved::Current(FieldEdits::new()));
+        }
         let edits = invitee::edits(calendars, target, current.event.object(), import, address)?;
         return Ok(Resolved::Current(edits));
     }
@@ -87,6 +93,9 @@ pub(super) fn compare(
     if !seen.is_empty() && is_erased(graph, calendars, &calendars.documents().about(uid), &seen) {
         return Ok(Resolved::Outdated(seen_hashes));
     }
+    if let Some(heads) = late_write(log, calendars, target, import, &wanted) {
+        return Ok(Resolved::Outdated(heads));
+    }
     privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
     let heads = history::heads(log, calendars, uid);
     let was_seen = |at: Index| graph.is_ancestor(at, &seen);
@@ -108,9 +117,11 @@ pub(super) fn compare(
     }
     // Private details have no history, and so no concurrent values.
     if is_sequential || has_private_part(calendars, uid, target.fields(), &wanted) {
-        return target
-            .complete(event::carried_over(target.fields(), &wanted))
-            .map(Resolved::Current);
+        let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
+        if import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES)) {
+            reset(target.fields(), &mut edits, None, false);
+        }
+        return Ok(Resolved::Current(edits));
     }
     let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
     let mut edits = event::carried_over(&base, &wanted);
@@ -137,6 +148,55 @@ pub(super) fn compare(
     })
 }
 
+/// Whether the meeting has moved since an invitee's copy was last synced, and the copy does not have the new time.
+fn answers_earlier_time(
+    log: &Replica,
+    calendars: &CalendarState,
+    current: &Object,
+    import: &ImportEdit,
+) -> bool {
+    let Some((before, heads)) = &import.before else { return false };
+    // Another system may have updated a copy before it was deleted.
+    let copy = import.event.as_ref().or_else(|| (!is_invited_elsewhere(current)).then_some(before));
+    let is_outdated = |version: &Object| !timing::is_same_time(current, version, None);
+    let seen: Vec<Index> = heads.iter().filter_map(|hash| log.graph().index(hash)).collect();
+    !is_external_meeting(current)
+        && copy.is_some_and(is_outdated)
+        && history::fields_at(log, calendars, &import.uid, |at: Index| {
+            log.graph().is_ancestor(at, &seen)
+        })
+        .is_some_and(|fields| is_outdated(&event::unflatten(&fields)))
+}
+
+/// The heads to return to if a change only repeats edits that were just undone. Another office's write of them took effect late.
+fn late_write(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    import: &ImportEdit,
+    wanted: &FieldEdits,
+) -> Option<Vec<EntryHash>> {
+    let heads = import.before.as_ref()?.0.get(UNWRITTEN_SINCE)?;
+    let (heads, graph) =
+        (serde_json::from_value::<Vec<EntryHash>>(heads.clone()).ok()?, log.graph());
+    let written: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
+    let mut changes = wanted.clone();
+    changes
+        .retain(|path, leaf| !event::is_kept(path) && target.fields().get(path) != leaf.as_ref());
+    if written.is_empty() || changes.keys().all(|path| is_response(path)) {
+        return None;
+    }
+    let unwritten = history::edits(log, calendars, target.uid())
+        .into_iter()
+        .filter(|at| !graph.is_ancestor(*at, &written));
+    for (path, leaf) in unwritten.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields) {
+        if changes.get(&path) == Some(&leaf) {
+            changes.remove(&path);
+        }
+    }
+    changes.is_empty().then_some(heads)
+}
+
 /// Whether this is Fasti's plain copy of a meeting that another calendar organizes. Deleting or
 /// editing such a copy must not cancel or change the real meeting.
 pub(crate) fn is_bystander(current: &Object, import: &ImportEdit) -> bool {
@@ -160,6 +220,7 @@ fn create(
         event = event.and_then(|copy| invitee::external_meeting(copy, address));
     }
     let Some(mut event) = event else { return Ok(Resolved::Absent) };
+    event.retain(|name, _| name != KEEPS_RESPONSES && name != UNWRITTEN_SINCE);
     if event.contains_key("participants") {
         event.insert(INVITE.into(), json!(false));
     }

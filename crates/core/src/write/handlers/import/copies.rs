@@ -6,6 +6,7 @@ use crate::events::event;
 use crate::events::meeting::Meeting;
 use crate::events::origin::{ONLY_A_COPY, ORGANIZER_CONNECTED};
 use crate::events::overrides;
+use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
 use crate::model::ImportEdit;
@@ -30,6 +31,10 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let Some(current) = current.filter(|copy| copy.event.policy().is_none()) else {
         return Scope::All;
     };
+    // Another office's private event may have attendees that this office cannot see.
+    if current.event.privacy() != Privacy::Public && !calendars.private().contains(uid) {
+        return Scope::Responses;
+    }
     let first = history::edits(log, calendars, uid).first().copied();
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
         && Meeting::of(current.event.object()).attendees().next().is_some();
