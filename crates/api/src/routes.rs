@@ -358,49 +358,6 @@ mod tests {
         }
     }
 
-    /// The guide's table states the intent. A route that it does not name must be closed.
-    #[test]
-    fn every_scope_opens_exactly_its_documented_routes() {
-        let config = ureq::config::Config::builder()
-            .http_status_as_error(false)
-            .allow_non_standard_methods(true);
-        let asking = Asking { node: TestNode::start(), agent: config.build().into() };
-        let operator = format!("Bearer {}", TestNode::TOKEN);
-        asking.ask("PUT", "/v1/level", &operator, r#"{"level": 3, "force": true}"#);
-        let (_, table) = include_str!("../../../docs/tokens.md").split_once("## Routes").unwrap();
-        for scope in ["read", "metrics", "integration", "publisher"] {
-            let request = asking.agent.post(format!("http://{}/v1/tokens", asking.node.address));
-            let request = request
-                .header("authorization", &operator)
-                .header("content-type", "application/json");
-            let added = json_of(
-                &mut request.send(json!({ "name": scope, "scope": scope }).to_string()).unwrap(),
-            );
-            let token = format!("Bearer {}", added["token"].as_str().unwrap());
-            let rows: String =
-                table.lines().filter(|row| row.contains(&format!("`{scope}`"))).collect();
-            for Endpoint { method, path, .. } in endpoints().filter(|route| route.role.is_some()) {
-                let (status, problem) = asking.ask(&method, path, &token, "");
-                let context = format!("{scope}: {method} {path}: {status} {problem}");
-                if rows.contains(&format!("`{method} {path}`")) {
-                    assert!(![401, 403].contains(&status), "{context}");
-                } else {
-                    assert!(status == 403 && problem.ends_with(":out-of-scope"), "{context}");
-                }
-            }
-            for (method, _) in caldav::METHODS {
-                for path in ["/dav/", "/dav/calendars/default/a.ics", "/principals/"] {
-                    assert_eq!(
-                        asking.ask(method, path, &token, "").0,
-                        403,
-                        "{scope}: {method} {path}"
-                    );
-                }
-            }
-        }
-        assert!(scopes::of_route("GET", "/v1/a-future-route").is_empty());
-    }
-
     /// What operators may besides, as the documentation has it.
     fn table_of_operators() -> String {
         let routes = endpoints().filter(|it| it.role == Some(PersonRole::Operator));

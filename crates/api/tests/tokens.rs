@@ -228,3 +228,51 @@ fn records_name_roles_and_accounts_and_only_operators_see_hold_reasons() {
         [true, false]
     );
 }
+
+/// The description lists the whole route table, and the guide states the intent. A route that the guide omits must be closed.
+#[test]
+fn every_scope_opens_exactly_its_documented_routes() {
+    let node = TestNode::start();
+    let operator = Caller::operator(&node);
+    let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
+    let (_, table) = include_str!("../../../docs/tokens.md").split_once("## Routes").unwrap();
+    let mut routes: Vec<(String, &str)> = Vec::new();
+    for (path, operations) in description["paths"].as_object().unwrap() {
+        for (method, operation) in operations.as_object().unwrap() {
+            if operation["security"][0]["token"].is_array() {
+                routes.push((method.to_uppercase(), path));
+            }
+        }
+    }
+    for method in
+        ["OPTIONS", "GET", "PUT", "DELETE", "MOVE", "POST", "PROPFIND", "REPORT", "MKCALENDAR"]
+    {
+        routes.extend(
+            ["/dav/calendars/default/a.ics", "/principals/"].map(|path| (method.to_owned(), path)),
+        );
+    }
+    for scope in ["read", "metrics", "integration", "publisher"] {
+        let token = operator.token(scope, scope, None);
+        let rows: String =
+            table.lines().filter(|row| row.contains(&format!("`{scope}`"))).collect();
+        let mut opened = 0;
+        for (method, path) in &routes {
+            let request = ureq::http::Request::builder()
+                .method(method.as_str())
+                .uri(format!("http://{}{}", node.address, path.replace(['{', '}'], "")))
+                .header("authorization", &token.1);
+            let status = common::agent()
+                .run(request.body(String::new()).unwrap())
+                .unwrap()
+                .status()
+                .as_u16();
+            let is_open = rows.contains(&format!("`{method} {path}`"));
+            assert!(
+                status != 401 && (status != 403) == is_open,
+                "{scope}: {method} {path}: {status}"
+            );
+            opened += usize::from(is_open);
+        }
+        assert_eq!(opened, rows.matches(" /").count(), "{scope}");
+    }
+}

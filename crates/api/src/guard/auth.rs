@@ -397,7 +397,7 @@ pub(crate) fn source(app: &ServerState, request: &Request) -> Source {
 
 fn refused(why: &str) -> Problem {
     let detail = format!(
-        "{why}: send the header \"Authorization: Bearer TOKEN\" (from fasti token add, or node.json in the data directory), or use Basic \
+        "{why}: send the header \"Authorization: Bearer TOKEN\" (the token is in node.json in the data directory), or use Basic \
          authentication with a user name and an app password (fasti user add NAME)"
     );
     Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail)
