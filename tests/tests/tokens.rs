@@ -1,7 +1,10 @@
 //! Named tokens and the audit log on real nodes.
 
 use std::fs;
+use std::sync::mpsc;
+use std::time::Duration;
 
+use fasti_tests::mocks::Responder;
 use fasti_tests::{Cluster, Node, System, fasti, tests_dir, wait_for};
 use serde_json::{Value, json};
 
@@ -144,4 +147,31 @@ fn a_failure_to_write_the_audit_log_is_visible() {
     fs::remove_file(&folder).unwrap();
     run(node, "user remove ann");
     assert_eq!(check(), "warning");
+}
+
+#[test]
+fn a_publishers_write_back_does_not_adopt_the_pending_fields_that_it_returns() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, (sender, deliveries)) = (&cluster.nodes[0], mpsc::channel());
+    let receiver = Responder::start(move |_, body| {
+        let _ = sender.send(serde_json::from_str::<Value>(body).unwrap());
+        (200, String::new())
+    })
+    .unwrap();
+    let token = run(node, "token add core --scope publisher");
+    let publish = |body: &Value| assert_eq!(status(node, &token, "POST /v1/publish", body), 201);
+    let payload = json!({ "policy_id": "P", "start_date": "2090-04-01", "fee": 1, "limit": 1 });
+    publish(&json!({ "type": "policy_start", "payload": payload }));
+    let pending = json!({ "type": "policy_update", "payload": { "policy_id": "P", "fee": 2 } });
+    node.api().send("POST", "/v1/publish", &pending).unwrap();
+    run(node, &format!("system add Core {} --kind webhook --format plain", receiver.url()));
+    run(node, "system replay Core --since beginning");
+    let mut delivery = deliveries.recv_timeout(Duration::from_secs(60)).unwrap();
+    assert_eq!(delivery["payload"]["fee"], 2);
+    delivery["payload"]["limit"] = json!(2);
+    publish(&delivery);
+    let policy = node.api().get("/v1/policies/P").unwrap();
+    let fields = |version: &Value| version["content"]["fasti:policy"]["payload"].clone();
+    assert_eq!(fields(&policy["approved"][0]), json!({ "fee": 1, "limit": 2 }));
+    assert_eq!(fields(&policy), json!({ "fee": 2, "limit": 2 }));
 }
