@@ -69,7 +69,7 @@ impl DocumentKeeper {
             };
             // Jobs only read the document, so it stays valid.
             let _ = catch_unwind(AssertUnwindSafe(|| {
-                work(self.content.as_mut().map_err(|error| error.clone()))
+                work(self.content.as_mut().map_err(|error| error.clone()));
             }));
         }
     }

@@ -122,6 +122,8 @@ fn a_secret_opens_only_its_own_kind_of_url() {
     assert_eq!(Client::join(&node, &as_socket).err(), Some(404));
     let socket = path(add_url(&node));
     assert_eq!(ask(&node, &format!("GET /feeds/%2F{}", &socket[1..]), &[], "").status, 404);
+    // These are not failed logins, which would soon get 429.
+    assert!((0..8).all(|_| ask(&node, "GET /automerge", &[], "").status == 400));
     let plain = ask(&node, &format!("GET {socket}"), &[], "");
     assert!(plain.status == 400 && plain.text.contains("WebSocket"), "{}", plain.text);
 }

@@ -94,12 +94,12 @@ pub(crate) async fn connect(
     app: AppState,
     ClientAddress(source): ClientAddress,
     Query(query): Query<FeedQuery>,
-    upgrade: Result<Upgrade, Problem>,
+    Upgrade { response, connection }: Upgrade,
 ) -> Result<Switching, Problem> {
     let secret = query.token.unwrap_or_default();
     let feed = feeds::find(&app, AUTOMERGE, &secret)
         .ok_or_else(|| auth::wrong(&app, source, unknown_url))?;
-    let (Upgrade { response, connection }, document) = (upgrade?, app.node.document()?.clone());
+    let document = app.node.document()?.clone();
     let slot = app.sockets.admit(&feed.hash)?;
     tokio::spawn(async move {
         let _slot = slot;
