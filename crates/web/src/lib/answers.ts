@@ -59,6 +59,16 @@ export interface components {
             /** @description The office that grants its bookings. */
             owner?: components["schemas"]["Id"] | null;
         };
+        AddTokenBody: {
+            /** @description ASCII letters, digits, `-` and `_`. All offices see it in the history of the token's edits. */
+            name: string;
+            scope: components["schemas"]["TokenScope"];
+            /**
+             * Format: int64
+             * @description The number of seconds until the token expires. By default it never does.
+             */
+            ttl_s?: number | null;
+        };
         AddUserBody: {
             name: string;
             /** @default editor */
@@ -74,6 +84,24 @@ export interface components {
         AddedPassword: {
             name: string;
             password: string;
+        };
+        /** @description A named API token. */
+        AddedToken: {
+            name: string;
+            scope: components["schemas"]["TokenScope"];
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
+            added: number;
+            /**
+             * Format: int64
+             * @description The expiration time (Unix milliseconds). Null if it never expires.
+             */
+            expires: number | null;
+            expired: boolean;
+            /** @description The secret for `Authorization: Bearer`. */
+            token: string;
         };
         AddedUser: {
             name: string;
@@ -1702,7 +1730,7 @@ export interface components {
         /**
          * @description How the caller was authenticated.
          *
-         *     - `token`: The node's token.
+         *     - `token`: The node's token or a named token.
          *     - `password`: An app password or a chosen password.
          *     - `sign-on`: An identity provider.
          *     - `proxy`: A trusted reverse proxy.
@@ -2469,6 +2497,11 @@ export interface components {
         RemovedPassword: {
             id: string;
         };
+        RemovedToken: {
+            name: string;
+            /** @description The names of the token's subscriptions, which are now paused. */
+            paused: string[];
+        };
         RemovedUser: {
             name: string;
         };
@@ -3088,6 +3121,39 @@ export interface components {
             /** @description The error, if it did not. */
             problem?: string;
         };
+        /** @description A named API token. */
+        Token: {
+            name: string;
+            scope: components["schemas"]["TokenScope"];
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
+            added: number;
+            /**
+             * Format: int64
+             * @description The expiration time (Unix milliseconds). Null if it never expires.
+             */
+            expires: number | null;
+            expired: boolean;
+        };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        TokenList: {
+            /** @description Sorted by name. */
+            tokens: components["schemas"]["Token"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
+        };
+        /**
+         * @description The purpose of a named token.
+         *
+         *     - `read`: Reads events, policies, reports and status.
+         *     - `metrics`: Reads only `/metrics`.
+         *     - `integration`: Reads, publishes, signs off, and manages its own webhook and broker subscriptions.
+         *     - `publisher`: An integration whose publications are adopted without a second user.
+         * @enum {string}
+         */
+        TokenScope: "read" | "metrics" | "integration" | "publisher";
         /** @description An unconfirmed delivery, as the delivering office reports it. */
         Unconfirmed: {
             /** @description The delivering office. */
@@ -3116,7 +3182,7 @@ export interface components {
         };
         UndoBody: {
             /**
-             * @description The user whose edits to undo. The default is the caller. An empty string means the node's token and this office's
+             * @description The user whose edits to undo. The default is the caller. An empty string means all API tokens and this office's
              *     external systems.
              */
             person?: string | null;
@@ -3256,9 +3322,11 @@ export type ActivateLevelBody = components['schemas']['ActivateLevelBody'];
 export type AddFeedBody = components['schemas']['AddFeedBody'];
 export type AddPasswordBody = components['schemas']['AddPasswordBody'];
 export type AddResourceBody = components['schemas']['AddResourceBody'];
+export type AddTokenBody = components['schemas']['AddTokenBody'];
 export type AddUserBody = components['schemas']['AddUserBody'];
 export type AddedFeed = components['schemas']['AddedFeed'];
 export type AddedPassword = components['schemas']['AddedPassword'];
+export type AddedToken = components['schemas']['AddedToken'];
 export type AddedUser = components['schemas']['AddedUser'];
 export type Agenda = components['schemas']['Agenda'];
 export type Approval = components['schemas']['Approval'];
@@ -3423,6 +3491,7 @@ export type RejectPolicyBody = components['schemas']['RejectPolicyBody'];
 export type Rejection = components['schemas']['Rejection'];
 export type RemovedFeed = components['schemas']['RemovedFeed'];
 export type RemovedPassword = components['schemas']['RemovedPassword'];
+export type RemovedToken = components['schemas']['RemovedToken'];
 export type RemovedUser = components['schemas']['RemovedUser'];
 export type ReplayBody = components['schemas']['ReplayBody'];
 export type ReplayResult = components['schemas']['ReplayResult'];
@@ -3463,6 +3532,9 @@ export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type Terms = components['schemas']['Terms'];
 export type TestResult = components['schemas']['TestResult'];
+export type Token = components['schemas']['Token'];
+export type TokenList = components['schemas']['TokenList'];
+export type TokenScope = components['schemas']['TokenScope'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type UnconfirmedList = components['schemas']['UnconfirmedList'];
 export type UndoBody = components['schemas']['UndoBody'];
