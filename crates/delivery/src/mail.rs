@@ -471,10 +471,10 @@ impl Mail {
             match server.command(Rcpt::new(to.email.clone(), Vec::new())).await {
                 Ok(_) => round.accepted.push(address),
                 Err(error) if error.is_permanent() => {
-                    drop(round.rejected.insert(address, Cause::of(&error)))
+                    drop(round.rejected.insert(address, Cause::of(&error)));
                 }
                 Err(error) if error.is_transient() => {
-                    drop(round.deferred.insert(address, Cause::of(&error)))
+                    drop(round.deferred.insert(address, Cause::of(&error)));
                 }
                 Err(error) => return Err(DeliveryError::transport(error)),
             }

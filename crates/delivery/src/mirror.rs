@@ -400,7 +400,7 @@ impl Mirror {
         let written = written?;
         match &written {
             Written::There(_, there) if etag == Some(there.etag.as_str()) => {
-                self.check_no_late_write(uid)?
+                self.check_no_late_write(uid)?;
             }
             _ => self.note_change(uid, matches!(written, Written::There(..))),
         }
