@@ -382,3 +382,15 @@ fn an_unknown_zone_from_a_synced_calendar_is_logged() {
     let [alarm] = offices.world.alarms(offices.denver) else { panic!("expected one alarm") };
     assert!(alarm.starts_with(r#"event "m": time zone "Berlim" was not recognized"#), "{alarm}");
 }
+
+#[test]
+fn a_response_from_a_private_copy_leaves_the_organizers_meeting_public() {
+    let mut offices = Offices::new();
+    let private = ("SUMMARY:Budget", "SUMMARY:Mine\nCLASS:PRIVATE");
+    offices.has("bob", &[private]);
+    offices.has("ann", &[]);
+    offices.has("bob", &[private, BOB_ACCEPTS]);
+    assert_eq!([offices.field("title"), offices.field("privacy")], [json!("Budget"), Value::Null]);
+    assert_eq!(offices.response("Bob"), Some(Response::Accepted));
+    assert_eq!(offices.world.event(offices.boston, UID).unwrap().event["title"], "Budget");
+}

@@ -49,7 +49,8 @@ pub(super) fn compare(
         if answers_earlier_time(log, calendars, current.event.object(), import) {
             return Ok(Resolved::Current(FieldEdits::new()));
         }
-        let edits = invitee::edits(calendars, target, current.event.object(), import, address)?;
+        let edits =
+            invitee::edits(log, calendars, target, current.event.object(), import, address)?;
         return Ok(Resolved::Current(edits));
     }
     // A guest who becomes the owner may be the only participant left.

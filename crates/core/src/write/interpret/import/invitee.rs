@@ -19,7 +19,9 @@ use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
 use crate::model::{CopyOwner, ImportEdit};
+use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::rules::history;
 use crate::write::interpret::target::Target;
 
 /// Members that each attendee sets for themselves.
@@ -38,6 +40,7 @@ pub(super) fn external_meeting(mut copy: Object, address: &str) -> Option<Object
 }
 
 pub(super) fn edits(
+    log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     current: &Object,
@@ -56,6 +59,15 @@ pub(super) fn edits(
         if !edits.is_empty() {
             edits.insert(EXTERNAL.into(), Some(Leaf::Bool(true)));
         }
+    } else if Privacy::of(current) == Privacy::Private
+        && current.contains_key(COPIES)
+        && !is_external_meeting(current)
+        && let Some(shared) = history::fields_at(log, calendars, uid, |_| true)
+        && Privacy::of_fields(&shared) == Privacy::Public
+    {
+        // Only an invitee's copy was private, and the organizer's has replaced it at another office.
+        // Keeping its details would make this edit hide the organizer's meeting again.
+        edits = event::replace(target.fields(), &shared);
     }
     let fields = event::edited(target.fields().clone(), &edits);
     // A copy that is marked as canceled carries the organizer's decision, not a response.
