@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use super::claims;
 use super::events::write;
+use super::submission::ENTRY_OVERHEAD;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
 use crate::policy::TIMELINES;
@@ -23,9 +24,6 @@ use crate::state::rules::permissions::{
 use crate::state::rules::{effective, policies};
 use crate::write::interpret::{Change, check_condition, check_not_part};
 use crate::write::transaction::Transaction;
-
-/// An upper bound on the bytes that an entry's body needs for its user, salt and lengths.
-pub(super) const ENTRY_OVERHEAD: usize = 512;
 
 pub(crate) fn propose(
     tx: &mut Transaction<'_>,

@@ -7,6 +7,9 @@ use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
 use crate::write::transaction::Transaction;
 
+/// An upper bound on the bytes that an entry's body needs for its user, salt and lengths.
+pub(super) const ENTRY_OVERHEAD: usize = 512;
+
 /// Proposes the working copy if it awaits approval, unless it is a draft or already proposed.
 pub(super) fn submit(
     tx: &mut Transaction<'_>,
