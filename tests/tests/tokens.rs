@@ -1,4 +1,5 @@
 //! Named tokens and the audit log on real nodes.
+#![allow(clippy::unwrap_used)]
 
 use std::fs;
 use std::sync::mpsc;
