@@ -11,6 +11,9 @@ use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp, writ
 for_both_services! {
     a_late_write_does_not_reverse_an_undo
     another_office_does_not_import_a_late_write
+    a_move_before_the_first_sync_keeps_the_duration
+    a_placeholder_does_not_replace_private_details
+    an_edit_on_top_of_a_late_write_counts_alone
     a_late_creation_does_not_outlive_its_event
     a_copy_of_unknown_origin_cannot_delete_the_original
     a_cancellation_reaches_a_copy_outside_the_filter
@@ -126,4 +129,44 @@ fn another_office_does_not_import_a_late_write(service: Service) {
         assert!(there.edit(&there.find("Right").unwrap(), &late));
         becomes(node, || node.find("Right"), None);
     }
+}
+
+fn a_move_before_the_first_sync_keeps_the_duration(service: Service) {
+    let (cluster, there) = connected(service, &[]);
+    let node = &cluster.nodes[0];
+    add(node, "public");
+    delivers_all(node);
+    node.api().send("DELETE", &format!("/v1/subscriptions/{service:?}"), &json!(null)).unwrap();
+    assert!(there.edit(&there.find("Right").unwrap(), &Edit::Move(hour(0, 14))));
+    there.add_to(node, &OFTEN).unwrap();
+    becomes(node, || conflicts(node).is_empty(), false);
+    let here = event(node, "e");
+    assert!(here["duration"] == "PT1H" && here["timeZone"].is_string(), "{here}");
+}
+
+fn a_placeholder_does_not_replace_private_details(service: Service) {
+    let (cluster, there) = connected(service, &[]);
+    let node = &cluster.nodes[0];
+    add(node, "private");
+    delivers_all(node);
+    assert!(there.edit(&there.find("Right").unwrap(), &Edit::Title("Busy".into())));
+    becomes(node, || there.find("Right").is_some(), true);
+}
+
+fn an_edit_on_top_of_a_late_write_counts_alone(service: Service) {
+    let (cluster, there) = connected(service, &[]);
+    let node = &cluster.nodes[0];
+    add(node, "public");
+    let move_to = |time| assert!(node.edit("e", &Edit::Move(hour(0, time))));
+    let undo = || {
+        move_to(9);
+        delivers_all(node);
+        there.control(&json!({ "over_quota": true })).unwrap();
+    };
+    commit_late(node, &there, || move_to(15), undo);
+    let id = there.find("Right").unwrap();
+    assert!(there.edit(&id, &Edit::Title("Renamed".into())));
+    there.control(&json!({ "over_quota": false })).unwrap();
+    becomes(node, || there.see(&id).starts.contains(&hour(0, 9)), true);
+    assert_eq!(node.see("e").title, "Renamed");
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit, Version};
-use fasti_core::domain::{Status, is_external_meeting, is_invited_elsewhere};
+use fasti_core::domain::{Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Direction, Subscription, all_agreed};
 use fasti_core::query::Reader;
 use fasti_core::scheduling::{
@@ -701,6 +701,17 @@ impl Importer {
                 .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
         let mut before =
             agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
+        // Another office that shares the calendar has written its placeholder over this office's details.
+        let echo = echo.or_else(|| {
+            let (last, heads) = before
+                .as_ref()
+                .filter(|_| receipt.owner == CopyOwner::Shared && roles::is_placeholder(&event))?;
+            let here = Reader::office(&*mirror.disk).event(&uid).ok()??.event;
+            (Privacy::of(&here) != Privacy::Public
+                && !roles::is_placeholder(&here)
+                && !roles::is_placeholder(last))
+            .then(|| heads.clone())
+        });
         if let Some(heads) = echo.filter(|_| !is_held) {
             let mut written = event.clone();
             // Fasti does not write these services' attendees, so their changes still count.

@@ -20,7 +20,7 @@ use crate::events::origin::{
     INVITE, KEEPS_RESPONSES, UNWRITTEN_SINCE, is_external_meeting, is_invited_elsewhere,
 };
 use crate::events::parsed::Event;
-use crate::events::place::CALENDAR;
+use crate::events::place::{CALENDAR, says_when};
 use crate::events::privacy::Privacy;
 use crate::events::responses::{Slot, is_response, reset};
 use crate::events::series_edit;
@@ -94,7 +94,7 @@ pub(super) fn compare(
     if !seen.is_empty() && is_erased(graph, calendars, &calendars.documents().about(uid), &seen) {
         return Ok(Resolved::Outdated(seen_hashes));
     }
-    if let Some(heads) = late_write(log, calendars, target, import, &wanted) {
+    if let Some(heads) = drop_late_write(log, calendars, target, import, &mut wanted) {
         return Ok(Resolved::Outdated(heads));
     }
     privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
@@ -142,6 +142,13 @@ pub(super) fn compare(
     if edits.is_empty() {
         return Ok(Resolved::Outdated(seen_hashes));
     }
+    // A conflict shows each side's whole schedule, and this edit has no ancestor that supplies the rest.
+    let is_schedule = |path: &str| path != "status" && says_when(path) && !is_response(path);
+    if base.is_empty() && edits.keys().any(|path| is_schedule(path)) {
+        for (path, leaf) in target.fields().iter().filter(|(path, _)| is_schedule(path)) {
+            edits.entry(path.clone()).or_insert_with(|| Some(leaf.clone()));
+        }
+    }
     Ok(Resolved::Concurrent {
         edits,
         branch: branch(log, calendars, uid, &seen, branch_log),
@@ -169,13 +176,14 @@ fn answers_earlier_time(
         .is_some_and(|fields| is_outdated(&event::unflatten(&fields)))
 }
 
-/// The heads to return to if a change only repeats edits that were just undone. Another office's write of them took effect late.
-fn late_write(
+/// Drops the changes that repeat edits that were just undone, because a write of those took effect late.
+/// If nothing else changed, returns the heads from before those edits.
+fn drop_late_write(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     import: &ImportEdit,
-    wanted: &FieldEdits,
+    wanted: &mut FieldEdits,
 ) -> Option<Vec<EntryHash>> {
     let heads = import.before.as_ref()?.0.get(UNWRITTEN_SINCE)?;
     let (heads, graph) =
@@ -193,6 +201,7 @@ fn late_write(
     for (path, leaf) in unwritten.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields) {
         if changes.get(&path) == Some(&leaf) {
             changes.remove(&path);
+            wanted.remove(&path);
         }
     }
     changes.is_empty().then_some(heads)
