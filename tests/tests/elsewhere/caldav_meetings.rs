@@ -196,3 +196,18 @@ fn a_room_declines_a_confidential_meeting() {
     Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines))
         .shows("DECLINED");
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_room_responds_to_a_single_occurrence() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    let lines = format!(
+        "{PEOPLE}RRULE:FREQ=DAILY;COUNT=3\nEND:VEVENT\nBEGIN:VEVENT\nUID:m\nDTSTAMP:20260101T000000Z\nSUMMARY:Budget\n\
+         RECURRENCE-ID:{0}090000Z\nDTSTART:{0}090000Z\nDURATION:PT1H\n{PEOPLE}ATTENDEE:mailto:hall@fasti.invalid\n",
+        date(1)
+    );
+    Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines))
+        .shows("ACCEPTED");
+}

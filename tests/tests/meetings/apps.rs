@@ -158,3 +158,28 @@ fn a_policys_meeting_is_busy_time_and_a_pending_change_is_fetched_again() {
     network.denver().call(&["booking", "cancel", "P"]).unwrap();
     assert!(!has_room());
 }
+
+#[test]
+fn a_declined_day_follows_its_series() {
+    let network = Network::start();
+    let Network { ann, bob, .. } = &network;
+    ann.save("series", &case("series"));
+    network.sync();
+    bob.edit("series", |text| with(text, "EXDATE:20360317T160000Z"));
+    network.sync();
+    ann.edit("series", |text| text.replacen("SUMMARY:", "LOCATION:Attic\nSUMMARY:New ", 1));
+    let text = ann.text("series");
+    assert_eq!(
+        ["SUMMARY:New", "Attic", "DECLINED"].map(|part| text.matches(part).count()),
+        [2, 2, 1],
+        "{text}"
+    );
+    // Thunderbird moves the exception's ID, but not its time.
+    ann.edit("series", |text| {
+        text.replace("20360310T16", "20360310T06")
+            .replace("20360310T17", "20360310T07")
+            .replace("ID:20360317T16", "ID:20360317T06")
+    });
+    let text = ann.text("series");
+    assert!(!text.contains("20360317T16") && !text.contains("DECLINED"), "{text}");
+}

@@ -4,6 +4,8 @@
 //! it knows. For those that it cannot know, each response has a *stamp* that names the time it was
 //! given for. Readers never see stamps, and see a response to another time as unanswered.
 
+use std::collections::BTreeMap;
+
 use super::event::{self, FieldEdits, Flat, Leaf};
 use super::meeting::Meeting;
 use super::overrides::{self, OVERRIDES};
@@ -148,6 +150,56 @@ pub(crate) fn reset(
                 || is_rescheduled && !after.contains_key(&path);
             if !keeps {
                 edits.extend(slot.set(&after, Response::NeedsAction));
+            }
+        }
+    }
+}
+
+/// Lets the occurrences that have only responses follow a change of their series.
+///
+/// iCalendar repeats all values in such an occurrence, so apps send it back with the series' old ones.
+pub(crate) fn follow_series(before: &Flat, edits: &mut FieldEdits) {
+    let has_only_responses = |id: &str| {
+        let prefix = overrides::prefix(id);
+        let mut own = before
+            .range(prefix.clone()..)
+            .take_while(|(path, _)| path.starts_with(&prefix))
+            .peekable();
+        own.peek().is_some()
+            && own.all(|(path, _)| is_response(path) || path.ends_with("/sequence"))
+    };
+    // By recurrence ID and member: each written path, and whether it has the series' old value.
+    let mut written: BTreeMap<(String, String), Vec<(String, bool)>> = BTreeMap::new();
+    for (path, leaf) in edits.iter().filter(|(path, _)| path.starts_with(OVERRIDES)) {
+        let keys: Vec<String> = event::keys(path).collect();
+        let ([_, id, pointer, rest @ ..], Some(leaf)) = (&keys[..], leaf) else { continue };
+        // An app that moves the series also moves the recurrence ID, and keeps the old one as the start.
+        let start = edits
+            .get(&(overrides::prefix(id) + "start"))
+            .and_then(|start| start.as_ref()?.as_str());
+        let has_shifted = edits.contains_key("start") && start.is_some_and(has_only_responses);
+        let member = event::keys(pointer).next().unwrap_or_default();
+        if member != PARTICIPANTS && (has_shifted || has_only_responses(id)) {
+            let in_series = rest
+                .iter()
+                .fold(pointer.clone(), |parent, key| format!("{parent}/{}", escape(key)));
+            let is_old = match before.get(&in_series) {
+                _ if member == "start" => has_shifted,
+                Some(old) => old == leaf,
+                None => {
+                    leaf.to_json().is_null()
+                        && !before.keys().any(|path| path.starts_with(&in_series))
+                }
+            };
+            written.entry((id.clone(), member)).or_default().push((path.clone(), is_old));
+        }
+    }
+    for paths in written.values().filter(|paths| paths.iter().all(|(_, is_old)| *is_old)) {
+        for (path, _) in paths {
+            if before.contains_key(path) {
+                edits.insert(path.clone(), None);
+            } else {
+                edits.remove(path);
             }
         }
     }

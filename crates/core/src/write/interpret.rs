@@ -290,6 +290,9 @@ fn edit_current_version(
         )));
     }
     schedule_input::normalize(target.fields(), &mut edits)?;
+    if writer.is_from_app {
+        responses::follow_series(target.fields(), &mut edits);
+    }
     let mut warnings =
         Vec::from_iter(privacy::protect_occurrences(log, calendars, &target, &mut edits)?);
     if let Some(user) = writer.user {

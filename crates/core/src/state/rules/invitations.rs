@@ -11,8 +11,11 @@ use super::bookings::{is_live, state, timestamp};
 use crate::base::error::Object;
 use crate::base::ids::ResourceId;
 use crate::booking::{Key, ResourceBookings};
+use crate::events::event::{edited, flatten, unflatten};
+use crate::events::meeting::Meeting;
 use crate::events::parsed::Event;
 use crate::events::participant::{PARTICIPANTS, Participant, Response};
+use crate::events::responses::Slot;
 use crate::events::{address, overrides};
 use crate::model::{Attendance, BookingState, Rsvp};
 use crate::replication::bodies::resource::CLAIMS_MAX;
@@ -129,31 +132,40 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
     responses
 }
 
-/// Writes each resource's response to the whole event into a copy of it. The title's label lists single days.
+/// Writes the resources' responses into a copy of the event.
 pub(crate) fn show_responses(
     calendars: &CalendarState,
     uid: &str,
     event: &Event,
     copy: &mut Object,
 ) {
-    for rsvp in responses(calendars, uid, event).iter().filter(|rsvp| rsvp.occurrence.is_empty()) {
-        let response = match rsvp.attendance {
-            Attendance::Accepted => Response::Accepted,
-            Attendance::Waiting => Response::NeedsAction,
-            Attendance::Partly => Response::Tentative,
-            Attendance::Declined => Response::Declined,
-        };
-        for resource in
-            event.participants().iter().filter(|one| one.address() == Some(rsvp.address.as_str()))
-        {
-            if let Some(fields) = copy
-                .get_mut(PARTICIPANTS)
-                .and_then(|all| all.get_mut(resource.id())?.as_object_mut())
-            {
-                fields.insert("participationStatus".into(), response.as_str().into());
-            }
+    let all = responses(calendars, uid, event);
+    let Some(Ok(mut fields)) = (!all.is_empty()).then(|| flatten(copy)) else { return };
+    let meeting = Meeting::of(copy);
+    for occurrence in meeting.occurrences().map(Some).chain([None]) {
+        for one in meeting.at(occurrence) {
+            let find = |id: &str| {
+                all.iter().find(|rsvp| {
+                    rsvp.occurrence == id && one.address() == Some(rsvp.address.as_str())
+                })
+            };
+            let response =
+                match occurrence.and_then(find).or_else(|| find("")).map(|rsvp| rsvp.attendance) {
+                    Some(Attendance::Accepted) => Response::Accepted,
+                    Some(Attendance::Waiting) => Response::NeedsAction,
+                    Some(Attendance::Partly) => Response::Tentative,
+                    Some(Attendance::Declined) => Response::Declined,
+                    None => continue,
+                };
+            let edits = Slot::new(occurrence, one.id()).set(&fields, response);
+            fields = edited(fields, &edits);
         }
     }
+    copy.extend(
+        unflatten(&fields)
+            .into_iter()
+            .filter(|(name, _)| name == PARTICIPANTS || name == overrides::OVERRIDES),
+    );
 }
 
 /// Whether a series still needs a resource after an occurrence.

@@ -16,13 +16,15 @@ use super::{privacy, seen};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::{EntryHash, Incarnation, LogId};
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::meeting::Meeting;
 use crate::events::origin::{
     INVITE, KEEPS_RESPONSES, UNWRITTEN_SINCE, is_external_meeting, is_invited_elsewhere,
 };
 use crate::events::parsed::Event;
+use crate::events::participant::Participant;
 use crate::events::place::{CALENDAR, says_when};
 use crate::events::privacy::Privacy;
-use crate::events::responses::{Slot, is_response, reset};
+use crate::events::responses::{Slot, follow_series, is_response, reset};
 use crate::events::series_edit;
 use crate::events::status::Status;
 use crate::events::timing;
@@ -71,8 +73,11 @@ pub(super) fn compare(
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
     // A resource's response comes from its bookings. Another office may have written it to this calendar.
+    let meeting = Meeting::of(shown.object());
     let is_derived = |slot: Slot| {
-        shown.participants().iter().any(|one| one.is_resource() && one.id() == slot.participant)
+        meeting
+            .get(slot.occurrence.as_deref(), &slot.participant)
+            .is_some_and(Participant::is_resource)
     };
     wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_derived));
     // The system's copy may have labels and notes from before the latest decision.
@@ -120,6 +125,7 @@ pub(super) fn compare(
     if is_sequential || has_private_part(calendars, uid, target.fields(), &wanted) {
         let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
         if import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES)) {
+            follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
         return Ok(Resolved::Current(edits));
