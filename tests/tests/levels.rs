@@ -201,6 +201,11 @@ fn previous_release_left_behind_shows_all_later_work_once_upgraded() {
     let expected = paths.map(|path| {
         let mut answer = denver.api().get(path).unwrap();
         crate::upgrade::forget_what_passes(&mut answer);
+        // Each node gives the terms for its own office.
+        for policy in answer.get_mut("policies").and_then(Value::as_array_mut).into_iter().flatten()
+        {
+            policy["terms"]["office"] = "Boston".into();
+        }
         answer
     });
     // Boston already holds the entries and needs no peer.
