@@ -64,7 +64,8 @@ impl Content {
             meeting: Meeting::parse(&terms["meetings"][0]),
             deadline: terms["deadlines"].as_object().and_then(|all| all.values().find_map(day)),
             audience,
-            canceled: event["status"] == "cancelled" || event["fasti:removed"] == true,
+            // The protocol ignores `fasti:removed` unless the event is canceled.
+            canceled: event["status"] == "cancelled",
         })
     }
 

@@ -7,7 +7,7 @@ use std::mem::discriminant;
 
 use anyhow::{bail, ensure};
 
-use super::content::Content;
+use super::content::{Content, Field};
 use super::model::{Decision, Model, Policy};
 use super::network::Network;
 use super::outputs;
@@ -48,7 +48,18 @@ pub(super) fn merge(base: &Model, sides: &[Model; 2], network: &Network) -> anyh
 }
 
 fn working_copy(id: PolicyId, sides: [&Policy; 2], actual: Content) -> anyhow::Result<Content> {
+    // If both sides moved the same day, one side's whole schedule shows.
+    let days = [Field::First(actual.first), Field::Last(actual.last)];
+    let both_wrote =
+        |day: &Field| sides.iter().all(|side| side.since_fork.written.contains(&discriminant(day)));
+    let has_one_schedule = days.iter().any(both_wrote)
+        && sides
+            .iter()
+            .any(|side| (side.working.first, side.working.last) == (actual.first, actual.last));
     for (index, field) in actual.fields().iter().enumerate() {
+        if has_one_schedule && days.contains(field) {
+            continue;
+        }
         let wrote = |side: &Policy| side.since_fork.written.contains(&discriminant(field));
         let eligible = sides.iter().filter(|side| wrote(side) || !sides.into_iter().any(wrote));
         let allowed: Vec<_> = eligible.map(|side| side.working.fields()[index].clone()).collect();
