@@ -124,8 +124,13 @@ fn what_an_owner_wrote_after_its_time_is_found_if_it_counts() {
 #[test]
 fn a_takeover_that_stands_as_it_came_first_is_found() {
     // Who shows another owner also shows others as settled: either may be seen first.
+    // The owner depends on the order of arrival, so a replay in another order finds it too.
     let found = found("bookings.toml", Mutation::FirstComes, 40).unwrap();
-    let either = [Invariant::EqualFrontiersShowTheSame, Invariant::SettledIsKept];
+    let either = [
+        Invariant::EqualFrontiersShowTheSame,
+        Invariant::SettledIsKept,
+        Invariant::AnyOrderShowsTheSame,
+    ];
     assert!(either.contains(&found), "{found}");
 }
 
