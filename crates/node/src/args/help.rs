@@ -74,7 +74,7 @@ pub fn command() -> Command {
         }
     }
     command.help_template(format!(
-        "{{about}}\n{{usage-heading}} {{usage}}\n{calls}\n{heading}Options:{heading:#}\n{{options}}\n\n\
+        "{{about}}\n{{usage-heading}} {{usage}}\n{calls}\n{heading}Options:{heading:#}\n{{options}}\n\
          Get started: {bold}fasti demo{bold:#}, or {bold}fasti init --office NAME && fasti run{bold:#}"
     ))
 }
