@@ -31,6 +31,7 @@ test('the demo’s week', async ({ browser }) => {
   await expect(core.page.getByRole('rowheader')).toHaveCount(7);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
   await core.go('policies/PARK');
+  await core.page.getByRole('list', { name: 'Timeline' }).locator('summary').last().click();
   await expect(core.page.getByText('Parks open at 5 AM and close at 11 PM.').first()).toBeVisible();
   await core.calendar('Week', dayFromToday(1));
   await core.event('is unavailable').waitFor();
