@@ -32,13 +32,22 @@ pub(super) fn was_held(
 /// A version is named by the first 8 bytes of the SHA-256 of its content, under any publication type.
 fn carries(delivery: &Delivery, version: &str) -> bool {
     let mut event = without_labels(delivery);
+    let mut statuses = vec![event.get("status").cloned()];
+    let note = delivery.event.get("description").and_then(|text| text.as_str());
     if delivery.state == DeliveryState::Cancelled {
-        event.insert("status".into(), json!("cancelled"));
+        statuses = vec![Some(json!("cancelled"))];
+    } else if note.is_some_and(|text| text.starts_with("[Fasti] Superseded")) {
+        // A superseded version is sent as canceled, which hides its own status.
+        statuses.extend([None, Some(json!("confirmed"))]);
     }
     event.contains_key("fasti:policy")
-        && TYPES.iter().any(|kind| {
-            event["fasti:policy"]["type"] = json!(kind);
-            hex::encode(&Sha256::digest(content(&event))[..8]) == version
+        && statuses.into_iter().any(|status| {
+            event.shift_remove("status");
+            event.extend(status.map(|status| ("status".to_owned(), status)));
+            TYPES.iter().any(|kind| {
+                event["fasti:policy"]["type"] = json!(kind);
+                hex::encode(&Sha256::digest(content(&event))[..8]) == version
+            })
         })
 }
 
