@@ -195,6 +195,7 @@ fn routes() -> Vec<Route> {
 
         READER   get    "/v1/erasures"                     erasures::{list, LIST};
         OPERATOR post   "/v1/erasures"                     erasures::{add, ADD};
+        READER   get    "/v1/erasures/people"              erasures::{people, PEOPLE};
         OPERATOR post   "/v1/erasures/people"              person_erasures::{add, ADD};
         OPERATOR put    "/v1/retention"                    retention::{edit, EDIT};
         OPERATOR get    "/v1/records"                      records::{read, READ};

@@ -352,6 +352,7 @@ fn members(tour: &mut Tour) {
         json!({ "start": "2024-04-02T09:00:00", "participants": { "1": { "name": "Pat" } } }),
     );
     tour.ask("POST /v1/erasures/people", json!({ "person": "Pat", "void_approvals": [] }));
+    tour.get("/v1/erasures/people");
     tour.get("/v1/erasures");
     let members = tour.get("/v1/members").json();
     let mut members = members["members"].as_array().unwrap().iter();

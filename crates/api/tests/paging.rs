@@ -22,7 +22,7 @@ const NOT_LISTS: [&str; 8] = [
 ];
 
 /// For each list: its route, a request that finds several items, and the field that has them.
-const LISTS: [(&str, &str, &str); 24] = [
+const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/import/source", "/v1/import/source?subject=events&source=plan&", "rows"),
     ("/v1/people", "/v1/people?", "people"),
     ("/v1/report/overview", "/v1/report/overview?", "policies"),
@@ -50,6 +50,7 @@ const LISTS: [(&str, &str, &str); 24] = [
     ("/v1/subscriptions", "/v1/subscriptions?", "subscriptions"),
     ("/v1/deliveries", "/v1/deliveries?system=system-0&", "deliveries"),
     ("/v1/erasures", "/v1/erasures?", "erasures"),
+    ("/v1/erasures/people", "/v1/erasures/people?", "people"),
     ("/v1/records", "/v1/records?person=pat@example.org&", "records"),
 ];
 
@@ -243,6 +244,7 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
             &json!({ "start": "2020-01-01T09:00:00" }),
         );
         write(&node, "POST /v1/erasures", &json!({ "events": [format!("old-{number}")] }));
+        write(&node, "POST /v1/erasures/people", &json!({ "person": format!("Guest {number}") }));
         let added = ask(&node, "POST /v1/passwords", &KIM, r#"{"label":"Phone"}"#);
         assert_eq!(added.status, 201, "{}", added.text);
     }
@@ -265,7 +267,7 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
     }
     // The previous test checks `LISTS` against the route table.
     let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
-    for (route, path, field) in LISTS {
+    for &(route, path, field) in LISTS {
         let role = &description["paths"][route]["get"]["security"][1]["password"][0];
         let user = if role == "reader" { &reader } else { &operator };
         assert_pages_cover(&node, user, &path.replace("DAY", &day), field);

@@ -27,6 +27,7 @@ const READS: &[&str] = &[
     "/v1/deliveries",
     "/v1/deliveries/{system}/{uid}",
     "/v1/erasures",
+    "/v1/erasures/people",
     "/v1/events",
     "/v1/events/{uid}",
     "/v1/events/{uid}/history",

@@ -14,7 +14,7 @@ use serde_json::json;
 use crate::guard::audit::{self, Did};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
-use crate::http::paging::{Next, Paging};
+use crate::http::paging::{Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
@@ -38,7 +38,14 @@ pub(crate) struct EraseEventsBody {
 pub(crate) struct ErasureList {
     /// Erasures of events, oldest first.
     erasures: Vec<ErasureView>,
-    /// Erasures of people. All of them are on the first page.
+    /// Erasures of people. All of them are on the first page; `/v1/erasures/people` pages them.
+    people: Vec<PersonErasureView>,
+    #[serde(flatten)]
+    next: Next,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PersonErasureList {
     people: Vec<PersonErasureView>,
     #[serde(flatten)]
     next: Next,
@@ -57,6 +64,17 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<ErasureLi
     let page = app.handle.page(ListErasures::new(paging.range()?)).await?;
     let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };
     Ok(Json(ErasureList { erasures: page.items, people, next: Next::after_key(page.next) }))
+}
+
+pub(crate) const PEOPLE: Doc = Doc::new("listPersonErasures", "List erasures of people");
+
+pub(crate) async fn people(
+    app: AppState,
+    paging: Paging,
+) -> Result<Json<PersonErasureList>, Problem> {
+    let all = app.handle.ask(PersonErasures).await?;
+    let (people, next) = paging.page(all, |item| time_key(item.by.time, item.by.entry))?;
+    Ok(Json(PersonErasureList { people, next }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every office")
