@@ -30,6 +30,11 @@ const KEYS: [(&str, &str); 6] = [
 /// Shows each office's page.
 pub(crate) fn show_pages(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     show.act("Open the web UIs of two offices side by side");
+    let late = &cluster.nodes.last().context("no nodes")?.name;
+    show.say(&format!(
+        "All offices are in sync. {late} is overdue on Background Checks for Coaches."
+    ));
+    show.say("An amendment to Park Hours awaits approval at the core platform.");
     say_links(show, cluster)
 }
 
@@ -46,11 +51,11 @@ fn say_links(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A link that logs in once.
+/// A link that logs in once, and opens the compliance table.
 fn page(node: &Node) -> anyhow::Result<String> {
     let answer = node.api().send("POST", "/v1/session/link", &json!({}))?;
     let path = answer["path"].as_str().context("the response has no login link")?;
-    Ok(format!("{}{path}", node.api().address().0))
+    Ok(format!("{}{path}/policies", node.api().address().0))
 }
 
 /// Asks what is to happen, until that is nothing more. All are linked in the end.

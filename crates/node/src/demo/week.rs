@@ -41,9 +41,26 @@ struct Policy {
     days: (i64, i64),
     sign_off_due: i64,
     deadline: (&'static str, i64),
-    /// How many nodes have not signed off. `None` while the policy awaits approval.
-    missing_sign_offs: Option<usize>,
+    /// How many nodes have not signed off.
+    missing_sign_offs: usize,
 }
+
+const PARK_HOURS: &str = "\
+# Purpose
+
+This policy sets when parks are open, and what staff do at closing time.
+
+# Hours
+
+Parks open at 6 AM and close at 9 PM.
+
+Lighted courts may stay open **one hour longer** for a booked league game.
+
+# Closing
+
+1. Announce the closing 15 minutes ahead.
+2. Check the restrooms and playgrounds.
+3. Lock the gates, and record the time.";
 
 const POLICIES: [Policy; 5] = [
     Policy {
@@ -53,7 +70,7 @@ const POLICIES: [Policy; 5] = [
         days: (-40, 60),
         sign_off_due: 14,
         deadline: ("Signs posted", -35),
-        missing_sign_offs: Some(0),
+        missing_sign_offs: 0,
     },
     Policy {
         id: "CHECK",
@@ -62,16 +79,16 @@ const POLICIES: [Policy; 5] = [
         days: (-21, 344),
         sign_off_due: -3,
         deadline: ("Rosters due", 25),
-        missing_sign_offs: Some(1),
+        missing_sign_offs: 1,
     },
     Policy {
         id: "PARK",
         title: "Park Hours",
-        text: "Parks open at 6 AM and close an hour after sunset.",
-        days: (2, 180),
+        text: PARK_HOURS,
+        days: (-14, 180),
         sign_off_due: 16,
         deadline: ("Website updated", 11),
-        missing_sign_offs: Some(2),
+        missing_sign_offs: 0,
     },
     Policy {
         id: "POOL",
@@ -80,7 +97,7 @@ const POLICIES: [Policy; 5] = [
         days: (45, 410),
         sign_off_due: 39,
         deadline: ("Training complete", 32),
-        missing_sign_offs: Some(usize::MAX),
+        missing_sign_offs: 2,
     },
     Policy {
         id: "GEAR",
@@ -89,11 +106,11 @@ const POLICIES: [Policy; 5] = [
         days: (21, 110),
         sign_off_due: 30,
         deadline: ("Applications due", 53),
-        missing_sign_offs: None,
+        missing_sign_offs: 0,
     },
 ];
 
-/// Writes it, at several offices. The core platform is left with a policy to approve, and a room that it has lost.
+/// Writes it, at several offices. The core platform is left with an amendment to approve, and a room that it has lost.
 pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
     let (core, office) = (&cluster.nodes[0], &cluster.nodes[1]);
     let zone = TimeZone::system();
@@ -125,11 +142,6 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
             "fasti:implement_by": date(sign_off_due), "fasti:deadlines": { deadline.0: date(deadline.1) },
         });
         post(office, "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))?;
-        if id == "PARK" {
-            let text = "Parks open at 5 AM and close at 11 PM.";
-            let payload = json!({ "policy_id": id, "fasti:from": date(28), "description": text });
-            post(office, "/v1/publish", &json!({ "type": "policy_update", "payload": payload }))?;
-        }
         post(office, &format!("/v1/policies/{id}/propose"), &json!({}))?;
     }
 
@@ -146,17 +158,20 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
     cluster.wait_until_equal()?;
 
     book(core, HARBOR, "13:30", "Budget review", "finance")?;
-    let approved =
-        || POLICIES.iter().filter_map(|policy| Some((policy.id, policy.missing_sign_offs?)));
-    for (id, _) in approved() {
+    for Policy { id, .. } in POLICIES {
         post(core, &format!("/v1/policies/{id}/approve"), &json!({}))?;
     }
     cluster.wait_until_equal()?;
-    for (id, missing) in approved() {
-        for node in cluster.nodes.iter().rev().skip(missing) {
+    for Policy { id, missing_sign_offs, .. } in POLICIES {
+        for node in cluster.nodes.iter().rev().skip(missing_sign_offs) {
             post(node, &format!("/v1/policies/{id}/sign-off"), &json!({}))?;
         }
     }
+    let amendment = json!({
+        "policy_id": "PARK", "fasti:from": date(28), "fasti:implement_by": date(25), "fasti:review": "proposal",
+        "description": PARK_HOURS.replace("9 PM", "11 PM"),
+    });
+    post(office, "/v1/publish", &json!({ "type": "policy_update", "payload": amendment }))?;
     cluster.wait_until_equal()?;
     Ok(())
 }
