@@ -115,6 +115,8 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/policies"                     policies::{list, LIST};
         READER   get    "/v1/policies/{id}"                policies::{read, READ};
         READER   get    "/v1/policies/{id}/terms"          timeline::{terms, TERMS};
+        READER   get    "/v1/policies/{id}/versions/{number}" timeline::{version, VERSION};
+        READER   get    "/v1/policies/{id}/review"         timeline::{review, REVIEW};
         EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
         APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
         APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};

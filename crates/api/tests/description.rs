@@ -216,6 +216,8 @@ fn timeline(tour: &mut Tour) {
     let payload = json!({ "policy_id": "YSP-2025", "fasti:from": "2090-01-01", "budget": 1, "fasti:review": "proposal" });
     tour.ask("POST /v1/publish", json!({ "type": "policy_update", "payload": payload }));
     tour.get("/v1/policies/YSP-2025/terms?on=2090-01-01&office=Boston");
+    tour.get("/v1/policies/YSP-2025/versions/1");
+    tour.get("/v1/policies/YSP-2025/review");
     tour.ask("POST /v1/policies/YSP-2025/retract", Value::Null);
     tour.ask("POST /v1/policies/YSP-2025/revoke", Value::Null);
 }

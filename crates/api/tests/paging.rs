@@ -10,13 +10,14 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 8] = [
+const NOT_LISTS: [&str; 9] = [
     "/v1/people/busy",
     "/v1/doctor",
     "/v1/status",
     "/v1/members/{office}/addresses",
     "/v1/me",
     "/v1/policies/{id}",
+    "/v1/policies/{id}/review",
     "/v1/policies/{id}/terms",
     "/v1/subscriptions/{name}",
 ];

@@ -281,3 +281,118 @@ fn a_policy_is_transparent_and_saving_it_changes_nothing() {
     let busy = common::send(&node, "REPORT /dav/calendars/policies/", &headers, query).text;
     assert!(busy.contains("BEGIN:VFREEBUSY") && !busy.contains("\nFREEBUSY"), "{busy}");
 }
+
+#[test]
+fn approving_a_replacement_supersedes_its_predecessor_once() {
+    let node = start();
+    let standing = || get(&node, "/v1/policies/OLD/terms").json()["standing"].clone();
+    publish(&node, "OLD", json!({ "start_date": "2020-01-01" }));
+    decide(&node, "OLD/approve");
+    for (replaces, review) in
+        [("TYPO", json!("draft")), ("NEW", json!("draft")), ("OLD", Value::Null)]
+    {
+        let payload = json!({ "policy_id": "NEW", "start_date": "2021-01-01", "fasti:replaces": replaces, "fasti:review": review });
+        let body = json!({ "type": "policy_start", "payload": payload }).to_string();
+        let refused = common::json(&node, "POST /v1/publish", &body);
+        assert!(
+            refused.status == 422 && refused.text.contains("fasti:replaces"),
+            "{}",
+            refused.text
+        );
+    }
+    publish(
+        &node,
+        "NEW",
+        json!({ "start_date": "2021-01-01", "fasti:replaces": "OLD", "fasti:review": "draft" }),
+    );
+    assert_eq!(standing(), "in_force");
+    decide(&node, "NEW/approve");
+    assert_eq!(standing(), "superseded");
+
+    decide(&node, "OLD/approve");
+    publish(&node, "NEW", json!({ "title": "Corrected" }));
+    decide(&node, "NEW/approve");
+    assert_eq!(standing(), "in_force", "an undone supersession stays undone");
+}
+
+#[test]
+fn a_version_keeps_its_number_when_others_are_omitted() {
+    let node = start();
+    publish(&node, "P", json!({ "start_date": "2020-01-01", "title": "1" }));
+    send(&node, "POST /v1/policies/P/sign-off", &json!({}));
+    for number in 2..=23 {
+        publish(&node, "P", json!({ "title": number.to_string() }));
+    }
+    publish(&node, "P", json!({ "title": "pending", "fasti:review": "proposal" }));
+    let report = get(&node, "/v1/report?policy=P").json();
+    let numbers = Vec::from_iter([1].into_iter().chain(4..=23));
+    assert_eq!(report["policies"][0]["compliance"]["version_numbers"], json!(numbers));
+    for number in ["1", "4", "23"] {
+        assert_eq!(
+            get(&node, &format!("/v1/policies/P/versions/{number}")).json()["content"]["title"],
+            number
+        );
+    }
+    for number in ["0", "2", "24", "first"] {
+        assert_eq!(
+            common::json(&node, &format!("GET /v1/policies/P/versions/{number}"), "").status,
+            404
+        );
+    }
+}
+
+#[test]
+fn a_review_lists_the_sign_offs_that_an_approval_would_request() {
+    let node = start();
+    let owed = |name| column(&get(&node, "/v1/policies/P/review").json()["sign_offs"], name);
+    publish(
+        &node,
+        "P",
+        json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01", "fasti:review": "draft" }),
+    );
+    assert_eq!([owed("due"), owed("overdue")], [json!(["2020-02-01"]), json!([true])]);
+    decide(&node, "P/approve");
+    send(&node, "POST /v1/policies/P/sign-off", &json!({}));
+    publish(&node, "P", json!({ "title": "Corrected" }));
+    assert_eq!(owed("due"), json!([]));
+    publish(
+        &node,
+        "P",
+        json!({ "fasti:from": "2090-01-01", "limit": 5, "fasti:implement_by": "2089-12-01" }),
+    );
+    assert_eq!([owed("request"), owed("overdue")], [json!(["2090-01-01"]), json!([false])]);
+}
+
+#[test]
+fn the_overview_searches_todays_text_and_pages_drafts() {
+    let node = start();
+    publish(
+        &node,
+        "A",
+        json!({ "start_date": "2020-01-01", "description": "Taxis", "fasti:review": "draft" }),
+    );
+    publish(
+        &node,
+        "B",
+        json!({ "start_date": "2020-01-01", "title": "Travel", "description": "Trains" }),
+    );
+    publish(&node, "B", json!({ "fasti:from": "2021-01-01", "description": "Taxis" }));
+    let overview = |query: &str| get(&node, &format!("/v1/report/overview?{query}")).json();
+    assert_eq!(column(&overview("words=TAXI+travel")["policies"], "policy"), json!(["B"]));
+    assert_eq!(overview("words=trains"), json!({ "offices": [], "policies": [], "next": null }));
+    let first = overview("words=taxi&limit=1");
+    assert_eq!(first["drafts"], json!([{ "policy": "A", "title": "A", "state": "draft" }]));
+    assert!(first["next"].is_string());
+}
+
+#[test]
+fn reports_call_a_policy_without_approval_published() {
+    let node = start();
+    publish(&node, "P", json!({ "start_date": "2020-01-01" }));
+    for (format, expected) in
+        [("text", "(published)"), ("html", ">published<"), ("csv", "draft"), ("json", "\"draft\"")]
+    {
+        let report = get(&node, &format!("/v1/report?format={format}")).text;
+        assert!(report.contains(expected), "{report}");
+    }
+}

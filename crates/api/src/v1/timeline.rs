@@ -1,8 +1,10 @@
 //! A policy's terms on a day, and the network's settings for policies.
 
+use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
-    AsOf, EditPolicySettings, PolicySettings, PolicySettingsView, ReadScope, TermsView,
+    AsOf, EditPolicySettings, NumberedVersion, PolicyReview, PolicySettings, PolicySettingsView,
+    ReadPlan, ReadScope, TermsView,
 };
 use jiff::civil::Date;
 use schemars::JsonSchema;
@@ -52,6 +54,33 @@ pub(crate) async fn terms(
         plan.terms(disk, on, office.as_deref(), as_of)
     });
     Ok(Json(reading.await?))
+}
+
+pub(crate) const VERSION: Doc = Doc::new("readPolicyVersion", "Get a numbered version of a policy")
+    .details("The policy's report lists the numbers, as `compliance.version_numbers`.")
+    .path("The policy ID, and the version's number.")
+    .errors(&[404, 422]);
+
+pub(crate) async fn version(
+    app: AppState,
+    Id((policy, number)): Id<(String, String)>,
+) -> Result<Json<NumberedVersion>, Problem> {
+    let detail = format!("policy {policy:?} lists no version {number:?}");
+    let unknown = || Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail.clone());
+    let number: u64 = number.parse().map_err(|_| unknown())?;
+    let reading = app
+        .handle
+        .read_planned(ReadScope::One(policy), move |plan, disk| plan.version(disk, number));
+    reading.await?.map(Json).ok_or_else(unknown)
+}
+
+pub(crate) const REVIEW: Doc =
+    Doc::new("reviewPolicy", "Preview the sign-offs that offices would owe after an approval")
+        .path(POLICY)
+        .errors(&[404, 422]);
+
+pub(crate) async fn review(app: AppState, Id(policy): Id) -> Result<Json<PolicyReview>, Problem> {
+    Ok(Json(app.handle.read_planned(ReadScope::One(policy), ReadPlan::review).await?))
 }
 
 pub(crate) const SETTINGS: Doc =

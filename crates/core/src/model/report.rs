@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{AsOf, Compliance, PolicyView, SignatureView, WrittenView};
+use super::{AsOf, Compliance, DraftSummary, PolicyView, SignatureView, WrittenView};
 use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 use crate::model::evidence::Evidence;
 
@@ -205,6 +205,8 @@ pub struct DatedReport {
     pub report: ReportView,
     /// One item for each of the report's policies. `None` in a bundle from release 0.1 or 0.2.
     pub compliance: Vec<Option<Compliance>>,
+    /// The drafts, which are no part of the report. Only in an editor's overview.
+    pub drafts: Vec<DraftSummary>,
 }
 
 impl DatedReport {

@@ -200,13 +200,15 @@ pub struct Compliance {
     pub title: String,
     /// The standing at the office that it binds most.
     pub standing: Standing,
-    /// The adopted content with that day's terms. An overview has only the original terms and the status.
+    /// The adopted content with that day's terms. An overview has only the original terms, the status and that day's text.
     #[serde(skip)]
     pub content: Object,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
     /// The periods, each with the most binding standing among the offices. Empty in an overview.
     pub timeline: Vec<PeriodView>,
+    /// The number of each of the policy's `versions`, in the same order. Empty in an overview.
+    pub version_numbers: Vec<u64>,
     /// The members that it applies to on any day, or that have signed it off, sorted by name.
     pub offices: Vec<OfficeDuties>,
     /// The edits that an auditor should review, oldest first.
@@ -280,4 +282,56 @@ pub struct FlagView {
     /// True if it is concurrent with the admin's decision to require approval. Otherwise, its office neither created the
     /// policy nor approves policies.
     pub concurrent: bool,
+}
+
+/// One version of a policy.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct NumberedVersion {
+    /// Its position in the policy's history, from 1.
+    pub number: u64,
+    /// A digest of `content`.
+    pub version: String,
+    /// The content, with its amendments and documents.
+    #[schemars(with = "super::EventText")]
+    pub content: Object,
+}
+
+/// The effect of approving a policy's working copy today.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PolicyReview {
+    /// A digest of the working copy.
+    pub version: String,
+    /// The sign-offs that offices would then owe, by request and office name.
+    pub sign_offs: Vec<OwedSignOff>,
+}
+
+/// A sign-off that an office would owe after an approval.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct OwedSignOff {
+    /// The office's name.
+    pub name: String,
+    /// `original`, or the day of the amendment that it is for.
+    pub request: String,
+    /// This office's last day for signing off.
+    pub due: String,
+    /// Whether that day has passed.
+    pub overdue: bool,
+}
+
+/// A policy that only editors see until it is approved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DraftSummary {
+    /// The policy ID.
+    pub policy: String,
+    /// The title.
+    pub title: String,
+    /// The approval state.
+    pub state: super::PolicyState,
+    /// The text, for searching.
+    #[serde(skip)]
+    pub text: String,
 }

@@ -114,6 +114,9 @@ terms! {
     MOVES: "fasti:moved_meetings", "movedMeetings", "Moved meetings", Moves, Undated, level 3,
         "",
         "New local start times, by the meeting's regular day. Null moves one or all back.";
+    REPLACES: "fasti:replaces", "replaces", "Replaces", Text, Undated, level 3,
+        "",
+        "The ID of the policy that this one supersedes once it is approved. Requires `fasti:review`.";
     REQUEST: "fasti:request", "request", "Sign-off request", Internal, Dated, level 3,
         "",
         "";

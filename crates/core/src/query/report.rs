@@ -14,6 +14,7 @@ mod offices;
 mod past;
 mod planned;
 pub mod proof;
+mod review;
 
 use std::collections::BTreeSet;
 
@@ -25,11 +26,12 @@ use crate::base::error::CommandError;
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::events::event;
 use crate::events::parsed::Event;
+use crate::events::status::Status;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
 use crate::model::{
-    AsOf, DatedReport, ErasedView, EventView, PolicyReport, PolicyState, PolicyView, ReportDetail,
-    ReportView, SignatureView,
+    AsOf, DatedReport, DraftSummary, ErasedView, EventView, PolicyReport, PolicyState, PolicyView,
+    ReportDetail, ReportView, SignatureView,
 };
 use crate::policy::{self, Standing};
 use crate::query::report::dates::{Bounds, Writers};
@@ -251,6 +253,7 @@ fn describe(
     let day = scope.day_at(cut.time(log.graph(), question));
     let audience = Offices::new(log, calendars, cut, day);
     let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
+    let mut drafts = Vec::new();
     let is_full = detail == ReportDetail::Full;
     let ignoring = match legacy {
         Some(_) => Ignoring::Nothing,
@@ -275,11 +278,19 @@ fn describe(
             continue;
         };
         let adopted = Adopted::of(scope, uid, event.object(), day);
-        if adopted.adoption.basis == Basis::Draft {
-            continue;
-        }
         let subject = Subject { uid, event: &event, etag: &etag, ignoring };
         let mut policy = policies::describe(scope, subject, &adopted.adoption);
+        if adopted.adoption.basis == Basis::Draft {
+            if !is_full
+                && !calendars.private().contains(uid)
+                && !Status::has_cancellation(&policy.content)
+            {
+                let text = policy::text::of(&policy.content).unwrap_or_default().to_owned();
+                let PolicyView { policy, title, state, .. } = policy;
+                drafts.push(DraftSummary { policy, title, state, text });
+            }
+            continue;
+        }
         // In a dispute, `written` and `holders` describe the first approved version.
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
@@ -345,7 +356,7 @@ fn describe(
         erased,
         next: None,
     };
-    Ok(DatedReport { report, compliance })
+    Ok(DatedReport { report, compliance, drafts })
 }
 
 /// Who erased something by then.

@@ -76,6 +76,8 @@ pub(crate) struct PolicyVersions {
     pub(crate) listed: Vec<PolicyVersion>,
     /// The number of edits whose results are not listed.
     pub(crate) omitted: u64,
+    /// Those edits.
+    unlisted: Vec<Index>,
     /// The position of the adopted version, unless it is canceled or withdrawn.
     pub(crate) adopted: Option<usize>,
     pub(crate) sign_offs: Vec<Signed>,
@@ -138,11 +140,8 @@ impl PolicyVersions {
                 }
             };
         let candidates: Vec<Candidate> = sources.into_iter().map(candidate).collect();
-        let omitted = edits.len()
-            - candidates
-                .iter()
-                .filter(|(source, _, is_approval)| source.len() == 1 && !is_approval)
-                .count();
+        let is_unlisted = |at: &Index| candidates.iter().all(|(source, ..)| source[..] != [*at]);
+        let unlisted = Vec::from_iter(edits.iter().copied().filter(is_unlisted));
 
         let version = |equal: &[Candidate]| {
             let approval = equal.iter().rfind(|(.., is_approval)| *is_approval);
@@ -196,7 +195,17 @@ impl PolicyVersions {
                 && version.sources.contains(&newest)
                 && !Status::has_cancellation(&version.content)
         });
-        Self { listed, omitted: omitted as u64, adopted, sign_offs }
+        Self { listed, omitted: unlisted.len() as u64, unlisted, adopted, sign_offs }
+    }
+
+    /// The number of each listed version, from 1. Omitted edits count, so a version keeps its number when older ones drop out.
+    pub(crate) fn numbers(&self, scope: Scope<'_>) -> Vec<u64> {
+        let number = |(position, version): (usize, &PolicyVersion)| {
+            let last = version.sources[0].iter().map(|at| scope.rank(*at)).max();
+            let earlier = self.unlisted.iter().filter(|at| Some(scope.rank(**at)) < last);
+            (position + earlier.count() + 1) as u64
+        };
+        self.listed.iter().enumerate().map(number).collect()
     }
 
     /// The position of the version that a sign-off is for.

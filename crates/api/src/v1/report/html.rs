@@ -9,8 +9,8 @@ use super::compliance::{
 };
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, sections, signer, state, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, displayed_state, erased,
+    field_names, missing, pending, proposals, rejections, sections, signer, utc,
 };
 
 /// What the page may load: nothing.
@@ -66,7 +66,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         "<section><h2>{} · {} <span class=\"state\">{}</span></h2>",
         escaped(&view.policy),
         escaped(content(section, "title")),
-        state(policy)
+        displayed_state(policy)
     );
     let (start, end) = (day(section, "start"), day(section, "end"));
     if !start.is_empty() {

@@ -7,8 +7,8 @@ use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
 use fasti_calendar::Zone;
 use fasti_core::command::{
-    AsOf, EvidenceView, OfficeDuties, OfficeEvidence, PolicyRange, PolicyState, ReadScope,
-    ReportDetail,
+    AsOf, DraftSummary, EvidenceView, OfficeDuties, OfficeEvidence, PolicyRange, PolicyState,
+    ReadScope, ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
 use fasti_core::policy::{DutyState, Standing};
@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::compliance::has_duty;
-use super::wording::{Section, reported, sections};
+use super::wording::{Section, content, reported, sections};
 use super::{ENTRIES_MAX, as_of};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
@@ -29,6 +29,7 @@ use crate::state::AppState;
 
 const PAGE_DEFAULT: usize = 500;
 const PAGE_MAX: usize = 1000;
+const WORDS_BYTES_MAX: usize = 200;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -41,6 +42,8 @@ pub(crate) struct OverviewQuery {
     /// Up to 1,000 policies (500 by default).
     #[schemars(range(min = 1, max = PAGE_MAX))]
     limit: Option<usize>,
+    /// Only policies with all these words in their ID, title or text on the report's day. At most 200 bytes.
+    words: Option<String>,
 }
 
 #[derive(Default, Serialize, JsonSchema)]
@@ -49,6 +52,9 @@ pub(crate) struct Overview {
     offices: Vec<OverviewOffice>,
     /// Sorted by UID.
     policies: Vec<OverviewPolicy>,
+    /// Only for editors. Drafts count toward the limit. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    drafts: Vec<DraftSummary>,
     /// The `after` value for the next page. Null on the last page.
     next: Option<String>,
 }
@@ -117,22 +123,31 @@ pub(crate) async fn overview(
     if !(1..=PAGE_MAX).contains(&limit) {
         return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
     }
+    let words = query.words.unwrap_or_default();
+    if words.len() > WORDS_BYTES_MAX {
+        return Err(Problem::malformed(format!("words must be at most {WORDS_BYTES_MAX} bytes")));
+    }
     let cursor = query.after.as_deref().map(decode_cursor).transpose()?;
     let (mut heads, mut after) = cursor.map(|(heads, uid)| (Some(heads), uid)).unwrap_or_default();
     let mut page = Overview::default();
     loop {
-        let range =
-            PolicyRange { after, limit: limit - page.policies.len(), ..PolicyRange::default() };
-        let as_of = as_of.clone();
+        let range = PolicyRange { after, limit: limit - page.count(), ..PolicyRange::default() };
+        let (as_of, words) = (as_of.clone(), words.to_lowercase());
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
             let batch = plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Overview)?;
-            sections(&batch.report, &batch.compliance).for_each(|section| page.push(section));
+            sections(&batch.report, &batch.compliance)
+                .for_each(|section| page.push(section, &words));
+            let drafts = batch.drafts.into_iter();
+            page.drafts.extend(
+                drafts
+                    .filter(|draft| has_words(&words, [&draft.policy, &draft.title, &draft.text])),
+            );
             Ok((page, batch.report.heads, batch.report.next))
         });
         let (report_heads, next);
         (page, report_heads, next) = reading.await?;
         match next {
-            Some(uid) if page.policies.len() < limit => (heads, after) = (Some(report_heads), uid),
+            Some(uid) if page.count() < limit => (heads, after) = (Some(report_heads), uid),
             next => {
                 page.next = next.map(|uid| encode_cursor(&report_heads, &uid));
                 return Ok(Json(page));
@@ -142,8 +157,18 @@ pub(crate) async fn overview(
 }
 
 impl Overview {
-    fn push(&mut self, section: Section<'_>) {
+    fn count(&self) -> usize {
+        self.policies.len() + self.drafts.len()
+    }
+
+    fn push(&mut self, section: Section<'_>, words: &str) {
         let Section { policy: report, compliance: Some(compliance) } = section else { return };
+        if !has_words(
+            words,
+            [&report.policy.policy, &compliance.title, content(section, "description")],
+        ) {
+            return;
+        }
         let versions = &report.versions;
         let version = versions.iter().find(|version| version.current).or(versions.last());
         let evidence: BTreeMap<OfficeId, &OfficeEvidence> = version
@@ -227,6 +252,14 @@ impl Overview {
             });
             self.offices.len() - 1
         })
+    }
+}
+
+/// `words` is in lowercase.
+fn has_words(words: &str, fields: [&str; 3]) -> bool {
+    words.is_empty() || {
+        let text = fields.join(" ").to_lowercase();
+        words.split_whitespace().all(|word| text.contains(word))
     }
 }
 

@@ -9,8 +9,8 @@ use super::compliance::{
 };
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, sections, signer, state, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, displayed_state, erased,
+    field_names, missing, pending, proposals, rejections, sections, signer, utc,
 };
 
 /// As wide as the narrowest terminal that people use.
@@ -38,7 +38,12 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
-        let title = format!("{}  {}  ({})", view.policy, content(section, "title"), state(policy));
+        let title = format!(
+            "{}  {}  ({})",
+            view.policy,
+            content(section, "title"),
+            displayed_state(policy)
+        );
         out.push('\n');
         wrap(&mut out, "", &title);
         let (start, end) = (day(section, "start"), day(section, "end"));

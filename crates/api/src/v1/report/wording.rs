@@ -67,6 +67,11 @@ pub(super) fn state(policy: &PolicyReport) -> String {
     words
 }
 
+/// [`state`] for readers. A report has no drafts, so the state `draft` means that the policy was simply published.
+pub(super) fn displayed_state(policy: &PolicyReport) -> String {
+    state(policy).replacen("draft", "published", 1)
+}
+
 /// A string member of the reported content.
 pub(super) fn content<'a>(section: Section<'a>, name: &str) -> &'a str {
     let content = reported(section);

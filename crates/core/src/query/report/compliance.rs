@@ -14,7 +14,7 @@ use crate::model::{
 };
 use crate::policy::duties::Request;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
-use crate::policy::{amendments, display, marks};
+use crate::policy::{amendments, display, marks, text};
 use crate::query::views::terms;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::Role;
@@ -102,13 +102,17 @@ impl Audit<'_> {
             standing: timeline.standing_among(&members, day),
             content: match detail {
                 ReportDetail::Full => amendments::on(adopted.content(), day),
-                ReportDetail::Overview => original_terms(adopted.content()),
+                ReportDetail::Overview => original_terms(adopted.content(), day),
             },
             fields: detailed
                 .as_ref()
                 .map(|_| terms::fields(&terms::payload(adopted, day)))
                 .unwrap_or_default(),
             timeline: detailed.map(|_| terms::timeline(adopted, &members)).unwrap_or_default(),
+            version_numbers: match detail {
+                ReportDetail::Full => self.versions.numbers(scope),
+                ReportDetail::Overview => Vec::new(),
+            },
             offices: rows,
             flags: self.flags(&edits),
             conflicts: self.conflicts(&edits),
@@ -176,8 +180,8 @@ impl Audit<'_> {
     }
 }
 
-/// The terms and the status, without the cost of copying amendments and documents.
-fn original_terms(content: &Object) -> Object {
+/// The terms, the status and a day's text, without the cost of copying amendments and documents.
+fn original_terms(content: &Object, day: Date) -> Object {
     let member = |(name, value): (&String, &Value)| (name.clone(), value.clone());
     let mut brief: Object = content
         .iter()
@@ -188,6 +192,14 @@ fn original_terms(content: &Object) -> Object {
         let terms = terms.iter().filter(|(name, _)| *name != AMENDMENTS.member).map(member);
         brief.insert(Policy::FIELD.into(), Value::Object(terms.collect()));
     }
+    let amended = amendments::begun(content, day)
+        .into_values()
+        .rev()
+        .find_map(|fields| fields.get(text::FIELD));
+    brief.insert(
+        text::FIELD.into(),
+        amended.map_or_else(|| text::of(content), Value::as_str).into(),
+    );
     brief
 }
 

@@ -14,6 +14,7 @@ use super::{Cut, describe, event_at, look, stands_alone, uid_candidates, uids};
 use crate::base::disk::Disk;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
+use crate::base::person::PersonRole;
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope};
@@ -208,6 +209,9 @@ impl ReadPlan {
                 describe(log, calendars, &cut, &question, (&uids, usize::MAX, detail), None)?;
             if heads.is_some() {
                 dated.report.erased.clear();
+            }
+            if !self.actor.has_role(PersonRole::Editor) {
+                dated.drafts.clear();
             }
             dated.report.next = next;
             Ok(dated)

@@ -530,7 +530,11 @@ impl Gathering {
 impl Verified {
     /// The report with standings and duties.
     pub fn dated_report(&self) -> DatedReport {
-        DatedReport { report: self.report.clone(), compliance: self.compliance.clone() }
+        DatedReport {
+            report: self.report.clone(),
+            compliance: self.compliance.clone(),
+            drafts: Vec::new(),
+        }
     }
 
     /// The report in pieces, as a bundle has it.

@@ -32,8 +32,19 @@ impl<'a> Additions<'a> {
 
     /// The day on which an office first joined or entered the audience, if that was after the first publication.
     pub(crate) fn day(&self, origin: &OfficeId) -> Option<Date> {
+        self.day_with(origin, None)
+    }
+
+    /// Like [`Self::day`], if a pending version were approved on the given day.
+    pub(crate) fn day_with(
+        &self,
+        origin: &OfficeId,
+        pending: Option<(Date, &Timeline)>,
+    ) -> Option<Date> {
         let (scope, versions) = (self.scope, self.versions.get_or_init(|| self.read()));
-        let first = versions.first()?.0;
+        let Some(&(first, _)) = versions.first() else {
+            return first_covered(pending?.1, origin, None).filter(|day| *day > Date::MIN);
+        };
         let admissions =
             scope.log.roster().known(origin)?.admissions().filter(|at| (scope.includes)(*at));
         let joined =
@@ -43,17 +54,14 @@ impl<'a> Additions<'a> {
             .and_then(|joined| versions.iter().rposition(|(at, _)| scope.precedes(*at, joined)));
         let joined = joined.map(|at| scope.day_of(at));
         let entered = versions[current.unwrap_or(0)..].iter().find_map(|(at, timeline)| {
-            let period = timeline.periods(origin).into_iter().find(|period| {
-                period.standing != Standing::NotApplicable
-                    && period.until.is_none_or(|until| Some(until) >= joined)
-            })?;
-            Some(
-                (*at != first)
-                    .then(|| scope.day_of(*at))
-                    .max(Some(period.from).filter(|from| *from > timeline.first)),
-            )
+            let adopted = if *at == first { Date::MIN } else { scope.day_of(*at) };
+            Some(first_covered(timeline, origin, joined)?.max(adopted))
         });
-        joined.max(entered.flatten())
+        let entered = entered.or_else(|| {
+            let (approved, timeline) = pending?;
+            Some(first_covered(timeline, origin, joined)?.max(approved))
+        });
+        joined.max(entered.filter(|day| *day > Date::MIN))
     }
 
     fn read(&self) -> Vec<(Index, Timeline)> {
@@ -96,4 +104,13 @@ impl<'a> Additions<'a> {
         versions.sort_by_key(|(at, _)| scope.rank(*at));
         versions
     }
+}
+
+/// The day on which an office enters a version's audience. `Date::MIN` if it is there from the policy's first day.
+fn first_covered(timeline: &Timeline, origin: &OfficeId, joined: Option<Date>) -> Option<Date> {
+    let period = timeline.periods(origin).into_iter().find(|period| {
+        period.standing != Standing::NotApplicable
+            && period.until.is_none_or(|until| Some(until) >= joined)
+    })?;
+    Some(if period.from > timeline.first { period.from } else { Date::MIN })
 }

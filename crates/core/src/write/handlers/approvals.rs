@@ -10,6 +10,7 @@ use super::submission::ENTRY_OVERHEAD;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
 use crate::policy::TIMELINES;
+use crate::policy::fields::REPLACES;
 use crate::replication::statement::Role;
 use crate::state::approvals::{
     Approval, Approve, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX,
@@ -43,7 +44,7 @@ pub(crate) fn approve(
     check_approver(tx.log(), tx.actor(), "approve policies")?;
     let policy = find_public(tx, id, condition)?;
     check_four_eyes(tx.log(), tx.calendars(), tx.actor(), &policy.uid)?;
-    let mut superseded = BTreeSet::new();
+    let mut superseded = BTreeSet::from_iter(predecessor(tx, &policy.uid, policy.event.object())?);
     for other in supersedes {
         let other = policies::find(tx.log(), tx.calendars(), other)?.uid;
         if other == policy.uid {
@@ -56,6 +57,20 @@ pub(crate) fn approve(
         return Err(invalid("supersedes", problem));
     }
     sign(tx, policy, superseded)
+}
+
+/// The UID of the policy that approving this content supersedes. Later approvals leave that supersession as it is.
+pub(super) fn predecessor(
+    tx: &Transaction<'_>,
+    uid: &str,
+    content: &Object,
+) -> Result<Option<String>, CommandError> {
+    let Some(named) = REPLACES.value(content) else { return Ok(None) };
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
+    let is_repeat = adoption.basis == Basis::Approved
+        && adoption.content.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
+    let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
+    Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
 }
 
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::approvals::predecessor;
 use super::claims;
 use super::submission::ENTRY_OVERHEAD;
 use crate::base::error::{CommandError, Who, Written, only};
@@ -68,6 +69,7 @@ pub(super) fn adopt<'a>(
     // Approving the same version again would end its supersession.
     let is_repeat = adoption.basis == Basis::Approved
         && adoption.content.is_some_and(|previous| is_same(&content(&previous), &adopted));
+    let supersedes = Vec::from_iter(predecessor(tx, &uid, &object(&adopted))?);
     let before = effective::scheduled(log, calendars, &uid);
 
     let (entry, mut warnings) = match interpretation {
@@ -86,11 +88,7 @@ pub(super) fn adopt<'a>(
         // A new policy takes the privacy of its calendar.
         check_public(tx.calendars(), &uid)?;
         let after = Event::new(object(&adopted));
-        tx.append(Approval::Approve(Approve {
-            uid: uid.clone(),
-            content: adopted,
-            supersedes: Vec::new(),
-        }))?;
+        tx.append(Approval::Approve(Approve { uid: uid.clone(), content: adopted, supersedes }))?;
         claims::follow_change(tx, &uid, before.as_ref(), &after)?;
     }
     Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })

@@ -10,12 +10,13 @@ use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::policy_terms::Policy;
 use crate::policy::amendments::{self, is_substantive, path_in};
 use crate::policy::dating::Dated;
-use crate::policy::fields::{AMENDMENTS, REVIEW, SUSPENDED};
+use crate::policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
 use crate::policy::marks::{DRAFT, REVIEW_PATH, under};
 use crate::policy::{PolicyEvent, TIMELINES, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::policies;
 
 /// `periods` is the policy with only the amendments that the publication may correct. The default is those begun by today.
 pub(super) fn edits(
@@ -81,6 +82,15 @@ pub(super) fn edits(
             REVIEW.name,
             "only a new policy can be a draft; submit the change as a \"proposal\"",
         ));
+    }
+    if let Some(Some(Leaf::Text(id))) = edits.get(&REPLACES.path()) {
+        if !policies::find(log, calendars, id).is_ok_and(|other| other.uid != target.uid()) {
+            return Err(invalid(REPLACES.name, format!("there is no other policy {id:?}")));
+        }
+        if review.is_none() && !is_draft() {
+            let problem = "only an approval replaces a policy; set fasti:review too";
+            return Err(invalid(REPLACES.name, problem));
+        }
     }
     if edits.keys().any(|path| is_substantive(path)) {
         target.open_requests(&mut edits);
