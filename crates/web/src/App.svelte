@@ -8,6 +8,7 @@
   import Unsent from './calendar/Unsent.svelte';
   import { explain } from './lib/api';
   import Boundary from './lib/Boundary.svelte';
+  import ConfirmDialog from './lib/ConfirmDialog.svelte';
   import Dialog from './lib/Dialog.svelte';
   import { directory } from './lib/directory.svelte';
   import Icon from './lib/Icon.svelte';
@@ -191,4 +192,5 @@
   {/if}
 {/if}
 
+<ConfirmDialog />
 <NoticeList />

@@ -1,0 +1,23 @@
+<!-- Shows the question of `confirm`. Leaving the view cancels it. -->
+<script lang="ts">
+  import { confirmation } from './confirm.svelte';
+  import Dialog from './Dialog.svelte';
+  import { t } from './texts';
+
+  const cancel = () => confirmation.open?.answer(false);
+  const id = $props.id();
+</script>
+
+<svelte:window onpopstate={cancel} />
+
+{#if confirmation.open}
+  {@const { title, text, action, isDanger, answer } = confirmation.open}
+  <Dialog {title} close={cancel}>
+    {#if text}<p {id}>{text}</p>{/if}
+    <div class="buttons">
+      <!-- The second click of a double-click was aimed at the page underneath. -->
+      <button type="button" class={isDanger ? 'destructive' : 'primary'} aria-describedby={text ? id : undefined} onclick={({ detail }) => detail < 2 && answer(true)}>{action}</button>
+      <button type="button" onclick={cancel}>{t.policies.cancel}</button>
+    </div>
+  </Dialog>
+{/if}
