@@ -113,7 +113,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "delivery",
         &[
-            "target report envelope",
+            "copy_mark target report envelope",
             "error",
             "reach outcome",
             "address tls import proxy attempt_log",

@@ -16,6 +16,7 @@ use libdav::dav::{
 use libdav::encoding::normalise_percent_encoded;
 use libdav::requests::DavRequest;
 
+use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, DeliveryError, ResponseSummary};
 use crate::http::{self, Answer};
 use crate::reach::Reach;
@@ -95,7 +96,7 @@ impl Remote for CalDav {
             for href in hrefs {
                 let at = found.iter().position(|it| it.href == *href);
                 let there = match at.map(|at| found.swap_remove(at).content) {
-                    Some(Ok(it)) => Ok(Some(Resource::new(it.etag, it.data))),
+                    Some(Ok(it)) => Ok(Some(resource(it.etag, &it.data))),
                     Some(Err(StatusCode::NOT_FOUND | StatusCode::GONE)) => Ok(None),
                     Some(Err(status)) => {
                         let response = ResponseSummary { status, detail: String::new() };
@@ -113,7 +114,9 @@ impl Remote for CalDav {
     fn write<'a>(&'a self, write: Write<'a>) -> Asked<'a, Written> {
         Box::pin(async move {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
-            let there = self.put(&href, write.etag, write.text).await?;
+            // An event has a mark of its own if it came from an exported copy.
+            let (text, _) = CopyMark::split(write.text);
+            let there = self.put(&href, write.etag, &text, write.mark).await?;
             Ok(Written::There(href, there))
         })
     }
@@ -262,6 +265,7 @@ impl CalDav {
         href: &str,
         etag: Option<&str>,
         text: &str,
+        mark: Option<&CopyMark>,
     ) -> Result<Resource, DeliveryError> {
         let ours = |there: Option<Resource>, status| {
             there.filter(|it| is_same(&it.text, text)).ok_or(DeliveryError::Conflict(status))
@@ -273,14 +277,16 @@ impl CalDav {
                 return ours(there, StatusCode::PRECONDITION_FAILED);
             }
         }
+        let marked = mark.map(|mark| mark.add_to(text));
+        let body = marked.as_deref().unwrap_or(text);
         let put = PutResource::new(href);
         let answer = match etag {
             Some(etag) => {
-                self.ask(&put.update(text, mime_types::CALENDAR, etag), SHORT_ANSWER_BYTES_MAX)
+                self.ask(&put.update(body, mime_types::CALENDAR, etag), SHORT_ANSWER_BYTES_MAX)
                     .await?
             }
             None => {
-                self.ask(&put.create(text, mime_types::CALENDAR), SHORT_ANSWER_BYTES_MAX).await?
+                self.ask(&put.create(body, mime_types::CALENDAR), SHORT_ANSWER_BYTES_MAX).await?
             }
         };
         if answer.status.is_success() {
@@ -333,7 +339,7 @@ impl CalDav {
             (StatusCode::OK, Some(etag))
                 if answer.body.trim_ascii_end().ends_with(b"END:VCALENDAR") =>
             {
-                Ok(Some(Resource::new(etag, String::from_utf8_lossy(&answer.body).into())))
+                Ok(Some(resource(etag, &String::from_utf8_lossy(&answer.body))))
             }
             (StatusCode::OK, _) => Err(CalendarError::IncompleteResource.into()),
             _ => Err(refusal(&answer)),
@@ -361,6 +367,13 @@ impl CalDav {
                 .map_err(DeliveryError::response)),
         }
     }
+}
+
+fn resource(etag: String, text: &str) -> Resource {
+    let (text, mark) = CopyMark::split(text);
+    let mut resource = Resource::new(etag, text);
+    resource.identity.mark = mark;
+    resource
 }
 
 fn as_collection(path: &str) -> Result<String, DeliveryError> {

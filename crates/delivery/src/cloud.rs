@@ -28,6 +28,7 @@ use self::event::{Event, Fields};
 pub(crate) use self::google::Google;
 use self::meeting::Meeting;
 pub(crate) use self::microsoft::Microsoft;
+use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, CheckError, DeliveryError, EventError, Retry};
 use crate::remote::{
     Asked, Changes, CreationId, Fetched, Identity, Options, Remote, Resource, Write, Written,
@@ -85,7 +86,7 @@ pub(crate) trait Service: Send + Sync {
         async { Ok(()) }
     }
 
-    /// Adds the UID to a new event's body, and returns the creation ID if the service stores one.
+    /// Adds the UID and the mark to a new event's body, and returns the creation ID if the service stores one.
     /// `previous` is the ID that the event last had, and `replaces` that of a series that still exists.
     fn identify(
         &self,
@@ -93,6 +94,7 @@ pub(crate) trait Service: Send + Sync {
         uid: &str,
         previous: Option<&str>,
         replaces: Option<&str>,
+        mark: Option<&CopyMark>,
     ) -> Option<CreationId>;
 
     /// See [`Remote::has_moved`].
@@ -409,7 +411,9 @@ impl<S: Service> Cloud<S> {
                 // A replacement must carry the UID that Fasti uses, which may be an older one.
                 Some(self.update(Stored { uid: write.uid.to_owned(), ..stored }, &wanted).await?)
             }
-            (Some(wanted), None) => Some(self.create(write.uid, write.href, None, &wanted).await?),
+            (Some(wanted), None) => {
+                Some(self.create(write.uid, write.href, None, write.mark, &wanted).await?)
+            }
             (None, Some(stored)) if !is_done => {
                 self.service.api().delete(&stored.id, Some(&stored.etag)).await?;
                 None
@@ -448,10 +452,11 @@ impl<S: Service> Cloud<S> {
         uid: &str,
         previous: Option<&str>,
         replaces: Option<&str>,
+        mark: Option<&CopyMark>,
         wanted: &Event,
     ) -> Result<Stored, DeliveryError> {
         let (api, mut body) = (self.service.api(), self.service.body(&wanted.main)?);
-        let creation = self.service.identify(&mut body, uid, previous, replaces);
+        let creation = self.service.identify(&mut body, uid, previous, replaces, mark);
         let made = api.write(Method::POST, api.url("/events", &[]), None, body).await?;
         let mut stored = Stored::new(self.service.item(&made, None)?, uid);
         (stored.identity.creation, stored.identity.is_new) = (creation, true);
@@ -514,7 +519,16 @@ impl<S: Service> Cloud<S> {
         let new = match self.with_uid(&old.uid, is_unfinished).await? {
             // Another office may already rely on it, and would take its deletion for a cancellation.
             Some(unfinished) => Box::pin(self.update(unfinished, wanted)).await?,
-            None => self.create(&old.uid, Some(&old.id), Some(&old.id), wanted).await?,
+            None => {
+                self.create(
+                    &old.uid,
+                    Some(&old.id),
+                    Some(&old.id),
+                    old.identity.mark.as_ref(),
+                    wanted,
+                )
+                .await?
+            }
         };
         // Graph ignores `If-Match` on DELETE, and the last read was several requests ago.
         if self.service.get(&old.id).await??.is_some_and(|now| now.etag != old.etag) {

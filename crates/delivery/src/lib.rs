@@ -25,6 +25,7 @@ mod brokers;
 mod caldav;
 mod cloud;
 mod compat;
+mod copy_mark;
 mod deliverer;
 mod envelope;
 pub mod error;

@@ -7,6 +7,7 @@ mod guard;
 mod identity;
 mod import;
 mod loops;
+mod originals;
 mod preview;
 mod roles;
 mod room;
@@ -28,6 +29,7 @@ use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use self::loops::{Loops, Subject};
 use self::unconfirmed::{FailedWrite, Unconfirmed, Unwritten};
+use crate::copy_mark::CopyMark;
 use crate::envelope;
 use crate::error::{CalendarError, DeliveryError};
 use crate::import::Obstacle;
@@ -230,6 +232,7 @@ impl Mirror {
         }
         if self.has_declined(&before, &delivery.event)
             || !self.may_write(&before.owner, &delivery.event)
+            || self.outranks(&before, uid, &delivery.event)
         {
             return Ok(skipped(self.withhold(before, delivery)));
         }
@@ -295,7 +298,7 @@ impl Mirror {
         }
         let last = agreed.as_ref().map(|(last, _)| last);
         let current = match self.locate(uid, last).await? {
-            Some((href, found)) => Some(self.new_receipt(&href, found)),
+            Some((href, found)) => Some(self.new_receipt(uid, &href, found)),
             None => last.cloned().map(Receipt::deleted),
         };
         let Some(current) =
@@ -365,11 +368,13 @@ impl Mirror {
             return Ok(skipped(None));
         }
         let current = match there {
-            Some((href, found)) => Some(self.new_receipt(&href, found)),
+            Some((href, found)) => Some(self.new_receipt(uid, &href, found)),
             None => before.map(|before| Receipt { etag: None, ..before }),
         };
-        if current.as_ref().is_some_and(|current| !self.may_write(&current.owner, &delivery.event))
-        {
+        if current.as_ref().is_some_and(|current| {
+            !self.may_write(&current.owner, &delivery.event)
+                || self.outranks(current, uid, &delivery.event)
+        }) {
             return Ok(skipped(None));
         }
         self.write_on(attempt, text, current).await.map(confirmed)
@@ -386,7 +391,10 @@ impl Mirror {
         let etag = before.as_ref().and_then(|it| it.etag.as_deref());
         let expected = before.as_ref().map(|before| (before.text.as_str(), &before.owner));
         let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
-        let written = self.remote.write(Write { uid, text, href, etag, expected, is_taken }).await;
+        let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Origin::Copy));
+        let mark = is_copy.then(|| CopyMark::new(uid, attempt.delivery.source.1));
+        let write = Write { uid, text, href, etag, expected, mark: mark.as_ref(), is_taken };
+        let written = self.remote.write(write).await;
         if written.as_ref().is_err_and(unconfirmed::is_ambiguous) {
             let write = FailedWrite {
                 text: text.to_owned(),
@@ -412,7 +420,7 @@ impl Mirror {
                 self.set_known(&href, uid, Some(&there.etag));
                 let sent = (there.text != text).then(|| hashed(text));
                 let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
-                let new = self.new_receipt(&href, there);
+                let new = self.new_receipt(uid, &href, there);
                 let origin = before.map_or(new.origin, |before| before.origin);
                 Some(Receipt { sent, trail, origin, ..new })
             }
@@ -463,10 +471,12 @@ impl Mirror {
 
     fn new_receipt(
         &self,
+        uid: &str,
         href: &str,
         Resource { etag, text, owner, identity }: Resource,
     ) -> Receipt {
         let calendar = self.name.get().cloned().unwrap_or_default();
+        let is_copy = identity.is_new || identity.writer(uid).is_some();
         Receipt {
             calendar,
             href: href.to_owned(),
@@ -476,7 +486,7 @@ impl Mirror {
             sent: None,
             creation: identity.creation,
             revision: identity.revision,
-            origin: identity.is_new.then_some(Origin::Copy),
+            origin: is_copy.then_some(Origin::Copy),
             trail: Trail::default(),
         }
     }

@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, DeliveryError, EventError, OAuthError};
 use crate::http::{self, Answer, Http};
 use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
@@ -186,6 +187,7 @@ pub(crate) struct Identity {
     pub(crate) created: Option<jiff::Timestamp>,
     /// Absent from items that users or Fasti 0.2 created.
     pub(crate) creation: Option<CreationId>,
+    pub(crate) mark: Option<CopyMark>,
     /// Whether the write that returned it created it.
     pub(crate) is_new: bool,
     /// Whether it is certain that Fasti did not create it.
@@ -196,6 +198,13 @@ pub(crate) struct Identity {
     pub(crate) is_ignored: bool,
     /// For an invitation to a single occurrence: the UID of its series.
     pub(crate) series: Option<String>,
+}
+
+impl Identity {
+    /// See [`CopyMark::writer`].
+    pub(crate) fn writer(&self, uid: &str) -> Option<&str> {
+        self.mark.as_ref()?.writer(uid)
+    }
 }
 
 /// Identifies the request that created an item, as `TRANSACTION.NONCE`. A user's copy inherits it.
@@ -229,6 +238,8 @@ pub(crate) struct Write<'a> {
     pub(crate) etag: Option<&'a str>,
     /// The text and the owner that go with that ETag.
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
+    /// Present if the item is Fasti's copy.
+    pub(crate) mark: Option<&'a CopyMark>,
     /// Whether an href belongs to another of Fasti's events.
     pub(crate) is_taken: &'a (dyn Fn(&str) -> bool + Sync),
 }

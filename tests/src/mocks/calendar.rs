@@ -65,6 +65,11 @@ impl CalendarServer {
         lock(&self.calendar).traffic
     }
 
+    /// Creates a resource, as a user of the server would.
+    pub fn add(&self, name: &str, text: String) {
+        lock(&self.calendar).store(&format!("{COLLECTION}{name}"), text);
+    }
+
     /// Edits a resource atomically, as a user of the server would. Returning `None` deletes it.
     ///
     /// # Errors

@@ -30,6 +30,7 @@ mod meetings;
 mod model;
 mod moves;
 mod one_way;
+mod originals;
 mod quirks;
 mod rooms;
 mod servers;

@@ -1,5 +1,8 @@
 //! The members that record that a meeting is organized in another calendar system.
 
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
 use crate::base::error::Object;
 
 /// `false` on a meeting whose invitations are sent by another program. Fasti mails nothing about it.
@@ -11,9 +14,13 @@ pub(crate) const EXTERNAL: &str = "fasti:external";
 pub(crate) const COPIES: &str = "fasti:copies";
 /// `true` once the organizer's calendar has a meeting that another calendar imported first.
 pub const ORGANIZER_CONNECTED: &str = "fasti:organizerConnected";
+/// The calendars that wrote a meeting's shared fields and are not known to be its organizer's, as a set of hashes.
+/// Every such edit writes its hash again, so it survives a concurrent import of the organizer's copy.
+/// A connector passes its own hash in both versions of an import.
+pub const UNVERIFIED: &str = "fasti:unverified";
 
-/// A connector sets this in an import's earlier version: `true` if its calendar has only a copy of the event, and `false` if
-/// it cannot tell. It is never stored.
+/// A connector sets this to [`CopyFacts`] if its item may be only a copy: in an import's earlier version, or else in its only one.
+/// It is never stored.
 pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
 /// A connector sets this in an import's earlier version to have the event delivered again. It is never stored.
 pub const REDELIVER: &str = "fasti:redeliver";
@@ -21,6 +28,25 @@ pub const REDELIVER: &str = "fasti:redeliver";
 pub const KEEPS_RESPONSES: &str = "fasti:keepsResponses";
 /// A connector sets this in both versions of an import to its earlier heads, if the edits since then needed no write.
 pub const UNWRITTEN_SINCE: &str = "fasti:unwrittenSince";
+
+/// A connector's knowledge of an item that is not known to be its event's original.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CopyFacts {
+    /// Whether Fasti is known to have created the item.
+    pub is_from_fasti: bool,
+    /// Whether it may be the original, whose changes another office imports. Restoring it would undo them.
+    pub may_be_original: bool,
+    /// Whether another of this office's calendars may have the original.
+    pub has_rival: bool,
+    /// The start of the ID of the office that marked the item as a copy.
+    pub writer: Option<String>,
+}
+
+/// The hashes in [`UNVERIFIED`].
+pub fn unverified_sources(event: &Object) -> impl Iterator<Item = &String> {
+    event.get(UNVERIFIED).and_then(Value::as_object).into_iter().flat_map(Object::keys)
+}
 
 /// Whether Fasti knows the meeting only from attendees' or rooms' copies. Such a version must never
 /// be written to the organizer's calendar.

@@ -4,7 +4,7 @@ use fasti_calendar::ADDED;
 use serde_json::Value;
 
 use super::event::{self, Flat, Leaf};
-use super::origin::{EXTERNAL, INVITE};
+use super::origin::{EXTERNAL, INVITE, UNVERIFIED};
 use super::overrides::{self, OVERRIDES};
 use super::place::says_when;
 use crate::base::error::Object;
@@ -98,7 +98,8 @@ pub(crate) fn is_shared(path: &str) -> bool {
     let is_of_occurrence = keys.first().is_some_and(|key| key == OVERRIDES);
     let is_detail = is_of_occurrence
         && keys.get(2).is_some_and(|key| !SHARED_OF_OCCURRENCE.contains(&key.as_str()));
-    (says_when(path) || SHARED.contains(&path)) && !is_detail
+    let is_source = keys.first().is_some_and(|key| key == UNVERIFIED);
+    (says_when(path) || SHARED.contains(&path) || is_source) && !is_detail
 }
 
 /// A private event as other offices see it.

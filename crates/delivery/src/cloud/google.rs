@@ -15,6 +15,7 @@ use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Event, Fields, Recurrence, object, tidy, zone};
 use super::meeting::{Meeting, Person};
 use super::{Item, Service, Stored, outlook_uid};
+use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::reach::Reach;
@@ -25,6 +26,8 @@ use crate::target::TargetError;
 
 pub(crate) const EXAMPLE: &str = "google://office@example.org";
 
+/// The extended property with the [`CopyMark`]. It is shared, because a private one is specific to one calendar, and copies can move.
+const MARK: &str = "fastiCopy";
 /// The lines of iCalendar that a series is said in.
 const LINES: [&str; 3] = ["RRULE", "RDATE", "EXDATE"];
 /// Changed occurrences of one series that are read: no entry holds more.
@@ -202,8 +205,12 @@ impl Service for Google {
         uid: &str,
         _: Option<&str>,
         _: Option<&str>,
+        mark: Option<&CopyMark>,
     ) -> Option<CreationId> {
         body.insert("iCalUID".into(), json!(uid));
+        if let Some(mark) = mark {
+            body.insert("extendedProperties".into(), json!({ "shared": { MARK: mark.0 } }));
+        }
         None
     }
 
@@ -305,6 +312,8 @@ impl Google {
     fn stored(&self, main: &Value, others: &[Value]) -> Result<Stored, EventError> {
         let uid = text(&main["iCalUID"]);
         let mut stored = Stored::new(self.item(main, None)?, uid);
+        stored.identity.mark =
+            main["extendedProperties"]["shared"][MARK].as_str().map(|mark| CopyMark(mark.into()));
         stored.identity.is_ignored =
             matches!(text(&main["eventType"]), "birthday" | "workingLocation");
         if outlook_uid::is_global_id(uid) {

@@ -17,6 +17,7 @@ use super::api::{Api, list, no_calendar, path_of, text};
 use super::event::{Fields, Recurrence, is_midnight, object, tidy, zone};
 use super::meeting::{Meeting, Person};
 use super::{Item, Service, Stored, outlook_uid, pattern, teams};
+use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, DeliveryError, EventError};
 use crate::http::escaped;
 use crate::oauth::Credentials;
@@ -35,6 +36,8 @@ const UID: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiUid";
 const REPLACES: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiReplaces";
 /// Holds a [`CreationId`], which tells Fasti's duplicates from users' copies.
 const CREATION: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCreation";
+/// Holds a [`CopyMark`].
+const MARK: &str = "String {6f1d3c52-8b0e-4a7c-9d45-fa571ca1e9d2} Name FastiCopy";
 const PROPERTIES: &str = "singleValueExtendedProperties";
 /// Times come in UTC, as no zone is asked for.
 const PREFER: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"text\"";
@@ -267,11 +270,13 @@ impl Service for Microsoft {
         uid: &str,
         previous: Option<&str>,
         replaces: Option<&str>,
+        mark: Option<&CopyMark>,
     ) -> Option<CreationId> {
         let creation = CreationId::new(&self.api.url("", &[]), uid, previous);
         let values = [(UID, uid), (CREATION, creation.0.as_str())]
             .into_iter()
-            .chain(replaces.map(|id| (REPLACES, id)));
+            .chain(replaces.map(|id| (REPLACES, id)))
+            .chain(mark.map(|mark| (MARK, mark.0.as_str())));
         let properties = values.map(|(id, value)| json!({ "id": id, "value": value })).collect();
         body.insert(PROPERTIES.into(), properties);
         body.insert("transactionId".into(), json!(creation.transaction()));
@@ -443,6 +448,7 @@ impl Microsoft {
                 if_copied: Some(own),
                 replaces: property(REPLACES).map(str::to_owned),
                 created: created(said),
+                mark: property(MARK).map(|mark| CopyMark(mark.into())),
                 creation: property(CREATION).map(|id| CreationId(id.to_owned())),
                 ..Identity::default()
             },
@@ -488,7 +494,9 @@ fn unknown_zone(event: &Value) -> Option<&str> {
 
 /// The `$expand` option for Fasti's extended properties.
 fn own_properties() -> String {
-    format!("{PROPERTIES}($filter=id eq '{UID}' or id eq '{REPLACES}' or id eq '{CREATION}')")
+    format!(
+        "{PROPERTIES}($filter=id eq '{UID}' or id eq '{REPLACES}' or id eq '{CREATION}' or id eq '{MARK}')"
+    )
 }
 
 fn created(item: &Value) -> Option<Timestamp> {

@@ -92,8 +92,15 @@ impl Check<'_> {
     async fn write(&mut self) -> Result<(), DeliveryError> {
         let text = ical::write(&[self.event.as_object().cloned().unwrap_or_default()]);
         let (href, etag) = self.there.as_ref().map(|it| (it.0.as_str(), it.1.as_str())).unzip();
-        let write =
-            Write { uid: &self.uid, text: &text, href, etag, expected: None, is_taken: &|_| false };
+        let write = Write {
+            uid: &self.uid,
+            text: &text,
+            href,
+            etag,
+            expected: None,
+            mark: None,
+            is_taken: &|_| false,
+        };
         let Written::There(href, written) = self.remote.write(write).await? else {
             return Err(CheckError::NotStored.into());
         };

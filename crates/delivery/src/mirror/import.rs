@@ -50,6 +50,14 @@ enum Removal {
     Cancel(Option<Deletion>),
 }
 
+/// The mark on an item, which still applies if an app drops it before the import.
+struct FoundCopy {
+    uid: String,
+    writer: String,
+    /// Whether the event has yet to reach this office.
+    is_early: bool,
+}
+
 /// Reads one calendar, until it is dropped.
 pub(crate) struct Importer {
     mirror: Arc<Mirror>,
@@ -74,6 +82,8 @@ pub(crate) struct Importer {
     listed: BTreeMap<String, Resource>,
     /// Pending hrefs to import even if they are unchanged.
     rereads: BTreeSet<String>,
+    /// Marked copies that are yet to be imported, by href.
+    found_copies: BTreeMap<String, FoundCopy>,
     burst: Burst,
     /// Whether only the burst's deletions are pending.
     is_waiting: bool,
@@ -100,6 +110,7 @@ impl Importer {
             unread: Vec::new(),
             listed: BTreeMap::new(),
             rereads: BTreeSet::new(),
+            found_copies: BTreeMap::new(),
             burst: Burst::default(),
             is_waiting: false,
         }
@@ -178,6 +189,12 @@ impl Importer {
             let _turn = mirror.turn.write().await;
             self.note(changes);
         }
+        for (href, copy) in &mut self.found_copies {
+            if copy.is_early && Reader::office(&*mirror.disk).event(&copy.uid)?.is_some() {
+                copy.is_early = false;
+                self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
+            }
+        }
         self.rereads.append(&mut lock(&mirror.rereads));
         for href in &self.rereads {
             self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
@@ -229,6 +246,9 @@ impl Importer {
         }
         let changed = changed.into_iter().map(|(href, etag)| (href, Some(etag)));
         for (href, etag) in changed.chain(deleted.into_iter().map(|href| (href, None))) {
+            if etag.is_none() {
+                self.found_copies.remove(&href);
+            }
             match etag_of(&href) == etag.as_ref() {
                 true => self.pending.remove(&href),
                 false => self.pending.insert(href, etag),
@@ -253,6 +273,7 @@ impl Importer {
             Ok(true) => {
                 self.pending.remove(&href);
                 self.refused.remove(&href);
+                self.found_copies.remove(&href);
                 self.holding.remove(&href);
                 self.rereads.remove(&href);
             }
@@ -264,6 +285,11 @@ impl Importer {
             Err(Refusal::Temporary(reason)) => return Err(reason),
         }
         Ok(())
+    }
+
+    /// The office that marked a pending item as its copy of this event.
+    fn writer_of(&self, href: &str, uid: &str) -> Option<&String> {
+        self.found_copies.get(href).filter(|copy| copy.uid == uid).map(|copy| &copy.writer)
     }
 
     fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {

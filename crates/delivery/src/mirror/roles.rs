@@ -7,7 +7,7 @@ use fasti_core::address;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
-use fasti_core::scheduling::{ORGANIZER_CONNECTED, keep_personal};
+use fasti_core::scheduling::keep_personal;
 use serde_json::Value;
 
 use super::{Mirror, Origin, Receipt, lock, written};
@@ -15,6 +15,7 @@ use crate::error::DeliveryError;
 use crate::remote::event_in;
 
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
+const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
 pub(super) const MAY_BE_A_COPY: &str = "was deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
 
@@ -70,28 +71,6 @@ impl Mirror {
         hrefs.count() > 0
     }
 
-    /// Whether the item is neither the event's original nor in its organizer's calendar, as the value of `ONLY_A_COPY`.
-    pub(super) fn has_only_a_copy(&self, receipt: &Receipt, here: &Object) -> Option<bool> {
-        let organizer =
-            here.get("replyTo").and_then(|uris| uris["imip"].as_str()).map(address::in_uri);
-        if receipt.owner != CopyOwner::Shared
-            || organizer.is_some_and(|organizer| Some(&*organizer) == self.remote.address())
-        {
-            return None;
-        }
-        let is_meeting = here.contains_key("participants");
-        match receipt.origin {
-            Some(Origin::Copy) => Some(true),
-            _ if is_meeting && !is_invited_elsewhere(here) => Some(true),
-            // These services report the owner's role in a meeting.
-            _ if is_meeting && !self.remote.takes_invitations() => None,
-            _ if is_meeting && here.contains_key(ORGANIZER_CONNECTED) => Some(false),
-            // A confidential event has no history that could tell.
-            None if Privacy::of(here) != Privacy::Secret => Some(false),
-            _ => None,
-        }
-    }
-
     /// Whether a missing copy went to another calendar. Only its owner can move an event.
     pub(super) async fn has_moved(&self, receipt: &Receipt) -> Result<bool, DeliveryError> {
         Ok(receipt.owner.invitee().is_none() && self.remote.has_moved(&receipt.href).await?)
@@ -132,7 +111,9 @@ impl Mirror {
             }
             return None;
         }
-        if is_external_meeting(&delivery.event) && differs_in_time(&receipt, delivery) {
+        if receipt.owner == CopyOwner::Shared && differs_in_time(&receipt, delivery) {
+            lock(&self.unsent).insert(delivery.uid.clone(), OWNER_UNKNOWN);
+        } else if is_external_meeting(&delivery.event) && differs_in_time(&receipt, delivery) {
             lock(&self.unsent).insert(delivery.uid.clone(), ONLY_INVITED);
         } else {
             lock(&self.unsent).remove(&delivery.uid);

@@ -36,10 +36,14 @@ pub(crate) fn import(
         return moved_away(tx, edit);
     }
     mark_earlier_import(tx, edit)?;
-    let permitted = copies::permitted(edit, copies::scope(tx, edit))?;
-    let is_limited = permitted.event.as_ref().is_some_and(|kept| {
-        Some(kept) != edit.event.as_ref() && looks_different(kept, edit.event.as_ref())
-    });
+    copies::check_arrived(tx, edit)?;
+    let Some(permitted) = copies::permitted(tx, edit)? else {
+        return Ok(history::heads(tx.log(), tx.calendars(), &edit.uid));
+    };
+    let is_limited = edit.before.is_some()
+        && permitted.event.as_ref().is_some_and(|kept| {
+            Some(kept) != edit.event.as_ref() && looks_different(kept, edit.event.as_ref())
+        });
     if is_limited && !copies::may_be_original(edit) || is_dragged_invitation(tx, edit) {
         tx.resend(&edit.uid);
     }

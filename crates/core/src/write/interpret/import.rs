@@ -15,10 +15,11 @@ use super::target::{Resolved, Target, check_uid};
 use super::{privacy, seen};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::{EntryHash, Incarnation, LogId};
-use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::meeting::Meeting;
 use crate::events::origin::{
-    INVITE, KEEPS_RESPONSES, UNWRITTEN_SINCE, is_external_meeting, is_invited_elsewhere,
+    INVITE, KEEPS_RESPONSES, UNVERIFIED, UNWRITTEN_SINCE, is_external_meeting,
+    is_invited_elsewhere, unverified_sources,
 };
 use crate::events::parsed::Event;
 use crate::events::participant::Participant;
@@ -44,6 +45,33 @@ pub(super) fn compare(
     import: &ImportEdit,
     branch_log: Incarnation,
 ) -> Result<Resolved, CommandError> {
+    let mut resolved = resolve(log, calendars, target, import, branch_log)?;
+    if let Resolved::Current(edits) | Resolved::Concurrent { edits, .. } = &mut resolved
+        && let Some(source) = source_of(import).filter(|_| import.owner == CopyOwner::Shared)
+        && edits.iter().any(|(path, leaf)| {
+            !is_response(path)
+                && !event::is_kept(path)
+                && target.fields().get(path) != leaf.as_ref()
+        })
+    {
+        edits.insert(format!("{UNVERIFIED}/{source}"), Some(Leaf::Bool(true)));
+    }
+    Ok(resolved)
+}
+
+/// The hash that the connector passed in [`UNVERIFIED`].
+fn source_of(import: &ImportEdit) -> Option<&String> {
+    let version = import.before.as_ref().map(|(before, _)| before).or(import.event.as_ref())?;
+    unverified_sources(version).next()
+}
+
+fn resolve(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    import: &ImportEdit,
+    branch_log: Incarnation,
+) -> Result<Resolved, CommandError> {
     let (uid, graph) = (target.uid(), log.graph());
     check_uid(uid)?;
     let Some(current) = target.current() else { return create(log, calendars, target, import) };
@@ -61,7 +89,10 @@ pub(super) fn compare(
         && import.before.as_ref().is_some_and(|(before, _)| {
             is_external_meeting(before) && !before.contains_key("replyTo")
         });
-    if is_owner && (has_returned || is_external_meeting(current.event.object())) {
+    let overrules = import.owner == CopyOwner::Organizer
+        && source_of(import).is_none()
+        && unverified_sources(current.event.object()).next().is_some();
+    if is_owner && (has_returned || overrules || is_external_meeting(current.event.object())) {
         let (current, copy) = (current.event.object(), import.event.as_ref());
         return organizer::replace_external(calendars, target, current, copy)
             .map(Resolved::Current);
@@ -72,6 +103,7 @@ pub(super) fn compare(
     let effective = target.effective(log, calendars);
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
+    wanted.retain(|path, _| !path.starts_with(UNVERIFIED));
     // A resource's response comes from its bookings. Another office may have written it to this calendar.
     let meeting = Meeting::of(shown.object());
     let is_derived = |slot: Slot| {

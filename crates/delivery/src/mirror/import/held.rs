@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use fasti_core::command::CopyOwner;
 use fasti_core::query::Reader;
 
 use super::{Importer, Removal, uid_of};
@@ -52,9 +53,14 @@ impl Importer {
         let here = Reader::office(&*self.mirror.disk)
             .event(uid)
             .map_err(|error| Refusal::Temporary(error.into()))?;
-        let is_writable =
-            here.is_none_or(|here| self.mirror.may_write(&receipt.owner, &here.event));
-        if is_writable || receipt.owner.invitee().is_none() {
+        let is_withheld = here.is_some_and(|here| match receipt.owner {
+            CopyOwner::Shared => self.mirror.outranks(&receipt, uid, &here.event),
+            _ => {
+                receipt.owner.invitee().is_some()
+                    && !self.mirror.may_write(&receipt.owner, &here.event)
+            }
+        });
+        if !is_withheld {
             return Ok(true);
         }
         let event = self.event_in(&receipt.text).map_err(Refusal::Permanent)?;

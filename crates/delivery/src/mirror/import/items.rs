@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use fasti_calendar::Object;
 use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
+use fasti_core::query::Reader;
 use futures::future::join_all;
 use serde_json::json;
 
-use super::{Importer, Suspects, uid_of};
+use super::{FoundCopy, Importer, Suspects, uid_of};
 use crate::error::{DeliveryError, ImportError};
 use crate::import::Refusal;
 use crate::mirror::identity::Claim;
@@ -49,6 +50,7 @@ impl Importer {
             match event {
                 // A second one with the same UID stays pending, until the first is known.
                 Ok(Some((found, event, claim))) if !uid_of(&event).starts_with(check::UIDS) => {
+                    self.note_mark(&href, uid_of(&event), &found)?;
                     match (self.reverted_by(uid_of(&event), &found)?, suspects.as_deref_mut()) {
                         (Some(receipt), Some(suspects)) => {
                             match receipt.is_canceled() {
@@ -79,6 +81,15 @@ impl Importer {
             self.settle(href, outcome)?;
         }
         Ok(gone)
+    }
+
+    fn note_mark(&mut self, href: &str, uid: &str, found: &Resource) -> Result<(), DeliveryError> {
+        if let Some(writer) = found.identity.writer(uid) {
+            let is_early = Reader::office(&*self.mirror.disk).event(uid)?.is_none();
+            let copy = FoundCopy { uid: uid.to_owned(), writer: writer.to_owned(), is_early };
+            self.found_copies.insert(href.to_owned(), copy);
+        }
+        Ok(())
     }
 
     /// Fetches what the list did not have. A listed event is current unless Fasti has ever written it.

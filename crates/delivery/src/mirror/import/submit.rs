@@ -5,10 +5,13 @@ use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit};
 use fasti_core::domain::{Status, is_invited_elsewhere};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNWRITTEN_SINCE};
+use fasti_core::scheduling::{
+    CopyFacts, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
+};
 use serde_json::json;
 
 use super::Importer;
+use crate::error::DeliveryError;
 use crate::import::{Refusal, import};
 use crate::mirror::loops::Subject;
 use crate::mirror::{Receipt, lock, roles};
@@ -28,16 +31,30 @@ impl Importer {
                 .map(|found| found.map(|here| here.event))
                 .map_err(|error| Refusal::Temporary(error.into()))
         };
+        let current = here()?;
+        let source = self.mirror.unverified_source(&receipt, uid, current.as_ref());
+        for version in event.iter_mut().chain(before.iter_mut().map(|(before, _)| before)) {
+            version.retain(|name, _| name != ONLY_A_COPY && name != UNVERIFIED);
+            version
+                .extend(source.as_ref().map(|hash| (UNVERIFIED.to_owned(), json!({ hash: true }))));
+        }
+        if let (None, Some(event)) = (&before, &mut event) {
+            let facts = self.first_facts(&receipt, uid, event, current.as_ref());
+            let facts = facts.map_err(Refusal::Temporary)?;
+            event.extend(facts.map(|facts| (ONLY_A_COPY.to_owned(), json!(facts))));
+        }
         // Fasti's version, if this import should change it but may lack the right to.
         let mut unchanged = None;
         if let Some((before, _)) = &mut before
-            && let Some(here) = here()?
+            && let Some(here) = current
         {
             let is_moved_from =
                 |other: &Object| event.as_ref().is_some_and(|event| roles::is_moved(other, event));
             let is_moved = is_moved_from(before) && is_moved_from(&ical::as_read(&here));
-            let is_copy = self.mirror.has_only_a_copy(&receipt, &here);
-            before.extend(is_copy.map(|is_sure| (ONLY_A_COPY.to_owned(), json!(is_sure))));
+            let facts = self.mirror.copy_facts(self.subscription.id, &receipt, uid, &here);
+            let facts = facts.map_err(Refusal::Temporary)?;
+            let may_be_original = facts.as_ref().is_some_and(|facts| facts.may_be_original);
+            before.extend(facts.map(|facts| (ONLY_A_COPY.to_owned(), json!(facts))));
             let is_reworded = event.as_ref().is_some_and(|event| {
                 ["title", "description"].iter().any(|name| before.get(*name) != event.get(*name))
             });
@@ -60,7 +77,7 @@ impl Importer {
                     unwritten.as_ref().map(|heads| (UNWRITTEN_SINCE.to_owned(), json!(heads))),
                 );
             }
-            unchanged = (is_copy == Some(false) && (is_moved || is_deleted)).then_some(here);
+            unchanged = (may_be_original && (is_moved || is_deleted)).then_some(here);
         }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {
@@ -94,5 +111,27 @@ impl Importer {
             }
         }
         Ok(is_taken)
+    }
+
+    /// The facts about an item that has no version in common with Fasti's event.
+    fn first_facts(
+        &self,
+        receipt: &Receipt,
+        uid: &str,
+        item: &Object,
+        here: Option<&Object>,
+    ) -> Result<Option<CopyFacts>, DeliveryError> {
+        let writer = self.writer_of(&receipt.href, uid);
+        let Some(here) = here else {
+            let mut facts = CopyFacts::default();
+            (facts.is_from_fasti, facts.writer) = (true, writer.cloned());
+            return Ok(writer.map(|_| facts));
+        };
+        // If these were ignored, this office would write its placeholder over them.
+        let has_details = roles::is_placeholder(here) && !roles::is_placeholder(item);
+        if has_details && !Status::has_cancellation(item) {
+            return Ok(None);
+        }
+        self.mirror.copy_facts(self.subscription.id, receipt, uid, here)
     }
 }

@@ -62,7 +62,9 @@ impl Importer {
             }
             None => found.owner == CopyOwner::Shared,
         });
+        let is_marked = self.writer_of(&href, &uid).is_some();
         let origin = match &agreed {
+            _ if is_marked && (has_arrived || agreed.is_none()) => Some(Origin::Copy),
             _ if has_arrived && echo.is_none() => Some(Origin::Moved),
             Some((last, _)) => last.origin,
             None => self.origin_of(&uid, &found.identity).map_err(Refusal::Temporary)?,
@@ -78,7 +80,7 @@ impl Importer {
                 && self.event_in(&last.text).is_ok_and(|last| roles::is_placeholder(&last));
             !(is_duplicate || replaces_placeholder) || is_same(&last.text, &found.text)
         });
-        let mut receipt = Receipt { origin, ..mirror.new_receipt(&href, found) };
+        let mut receipt = Receipt { origin, ..mirror.new_receipt(&uid, &href, found) };
         let is_held = self.holding.contains(&href);
         match &agreed {
             // Only the ETag advances, so that a delivery can overwrite the older version.
@@ -123,7 +125,8 @@ impl Importer {
             && receipt.owner.invitee().is_none()
             && let Ok(Some(mut here)) = Reader::office(&*mirror.disk).event_in(&uid, Version::Effective)
             // The organizer's copy replaces such a meeting as a whole.
-            && !(receipt.owner == CopyOwner::Organizer && is_external_meeting(&here.event))
+            && !(receipt.owner == CopyOwner::Organizer
+                && (is_external_meeting(&here.event) || mirror.outranks(&receipt, &uid, &here.event)))
         {
             remove_room_labels(&mut here.event);
             if let Some((before, _)) = &mut before {
@@ -145,7 +148,7 @@ impl Importer {
         Ok(is_taken)
     }
 
-    /// The origin of an item that this subscription sees for the first time.
+    /// The origin of an unmarked item that this subscription sees for the first time.
     fn origin_of(&self, uid: &str, identity: &Identity) -> Result<Option<Origin>, DeliveryError> {
         // Only Outlook's items tell whether Fasti created them.
         Ok(match &identity.if_copied {

@@ -1,15 +1,19 @@
 //! Limits what a synced calendar changes through its copy of another calendar's event.
 
-use crate::base::error::{CommandError, Object};
+use fasti_calendar::ical;
+
+use crate::base::error::{CommandError, Object, invalid};
+use crate::base::level::Level;
 use crate::base::person::SYSTEM_PREFIX;
 use crate::events::event;
 use crate::events::meeting::Meeting;
-use crate::events::origin::{ONLY_A_COPY, ORGANIZER_CONNECTED};
+use crate::events::origin::{CopyFacts, ONLY_A_COPY, ORGANIZER_CONNECTED, UNVERIFIED};
 use crate::events::overrides;
 use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
-use crate::model::ImportEdit;
+use crate::model::{CopyOwner, ImportEdit};
+use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
@@ -26,9 +30,9 @@ pub(super) enum Scope {
 
 pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
-    let is_copy = edit.before.as_ref().is_some_and(|(before, _)| before.contains_key(ONLY_A_COPY));
-    let current = is_copy.then(|| tx.event(uid).ok()).flatten();
-    let Some(current) = current.filter(|copy| copy.event.policy().is_none()) else {
+    let facts = facts(edit).filter(|_| edit.owner == CopyOwner::Shared);
+    let Some(facts) = facts else { return Scope::All };
+    let Some(current) = tx.event(uid).ok().filter(|copy| copy.event.policy().is_none()) else {
         return Scope::All;
     };
     // Another office's private event may have attendees that this office cannot see.
@@ -38,25 +42,76 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let first = history::edits(log, calendars, uid).first().copied();
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
         && Meeting::of(current.event.object()).attendees().next().is_some();
-    if is_meeting
-        && (current.event.object().contains_key(ORGANIZER_CONNECTED) || !is_inviter(tx, uid))
-    {
+    if is_meeting && current.event.object().contains_key(ORGANIZER_CONNECTED) {
         Scope::Responses
-    } else if first.is_some_and(|at| {
-        !is_own(tx, at) && log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX))
-    }) {
+    } else if is_meeting && !is_inviter(tx, uid) {
+        // Older releases did not record whether the first calendar was the organizer's, so this one may be.
+        // Its version counts as unverified.
+        let is_undecided = edit.before.is_none()
+            && facts.may_be_original
+            && first.is_some_and(|at| level_of(tx, at) < Level(3));
+        if is_undecided { Scope::All } else { Scope::Responses }
+    } else if may_have_original_elsewhere(tx, first, &facts) {
         Scope::AllButDeletion
     } else {
         Scope::All
     }
 }
 
-/// Whether the item may be the original, whose changes another office imports. Restoring it would undo them.
+/// False only if the event was created in Fasti, or came from this very item. `first` is its first edit.
+fn may_have_original_elsewhere(
+    tx: &Transaction<'_>,
+    first: Option<Index>,
+    facts: &CopyFacts,
+) -> bool {
+    // A confidential event has no history, and only this office's calendars have it.
+    let Some(first) = first else { return facts.has_rival };
+    let log = tx.log();
+    match log.person_of(first) {
+        Some(name) => {
+            name.starts_with(SYSTEM_PREFIX) && (facts.is_from_fasti || !is_own(tx, first))
+        }
+        // Fasti 0.1 recorded no author for an import.
+        None => {
+            level_of(tx, first) == Level::BASE
+                && (facts.has_rival || log.origin_of(first) != log.origin())
+        }
+    }
+}
+
+fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
+    tx.log().levels().at(tx.log().graph(), &[at])
+}
+
+fn facts(edit: &ImportEdit) -> Option<CopyFacts> {
+    let version = edit.before.as_ref().map(|(before, _)| before).or(edit.event.as_ref())?;
+    serde_json::from_value(version.get(ONLY_A_COPY)?.clone()).ok()
+}
+
+/// See [`CopyFacts::may_be_original`].
 pub(super) fn may_be_original(edit: &ImportEdit) -> bool {
-    edit.before
-        .as_ref()
-        .and_then(|(before, _)| before.get(ONLY_A_COPY))
-        .is_some_and(|is_sure| is_sure == false)
+    facts(edit).is_some_and(|facts| facts.may_be_original)
+}
+
+/// Refuses to create an event from another member's copy of it. The copy may be edited, outdated or without its
+/// attendees, and would merge into the real event.
+pub(super) fn check_arrived(tx: &Transaction<'_>, edit: &ImportEdit) -> Result<(), CommandError> {
+    let log = tx.log();
+    if let Some(writer) = facts(edit).and_then(|facts| facts.writer)
+        && edit.event.as_ref().is_some_and(|copy| !Status::has_cancellation(copy))
+        && !parts::is_part(&edit.uid)
+        && tx.event(&edit.uid).is_err()
+        && let Some(office) =
+            log.roster().members().keys().find(|office| office.to_string().starts_with(&writer))
+        && *office != log.office()
+    {
+        let name = log.name_of(office);
+        return Err(invalid(
+            "uid",
+            format!("{name} wrote this copy of an event that has not reached this office"),
+        ));
+    }
+    Ok(())
 }
 
 /// Whether the meeting came from the system that is being imported.
@@ -75,19 +130,30 @@ fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
     log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == tx.actor().name()
 }
 
-/// The edit without the changes that its calendar may not make.
-pub(super) fn permitted(edit: &ImportEdit, scope: Scope) -> Result<ImportEdit, CommandError> {
-    let mut edit = edit.clone();
-    let Some((before, _)) = &mut edit.before else { return Ok(edit) };
-    before.shift_remove(ONLY_A_COPY);
+/// The edit without the changes that its calendar may not make. `None` if nothing counts of a newly found item.
+pub(super) fn permitted(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+) -> Result<Option<ImportEdit>, CommandError> {
+    let (scope, mut edit) = (scope(tx, edit), edit.clone());
+    for version in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before)) {
+        version.shift_remove(ONLY_A_COPY);
+        if scope == Scope::Responses {
+            version.shift_remove(UNVERIFIED);
+        }
+    }
     if scope != Scope::All {
         let after = edit.event.take().filter(|after| !Status::has_cancellation(after));
-        edit.event = Some(match after {
-            Some(after) => limited(before, after, scope)?,
-            None => before.clone(),
+        edit.event = Some(match (&edit.before, after) {
+            (Some((before, _)), Some(after)) => limited(before, after, scope)?,
+            (Some((before, _)), None) => before.clone(),
+            (None, Some(after)) if scope == Scope::AllButDeletion => {
+                limited(&ical::as_read(tx.event(&edit.uid)?.event.object()), after, scope)?
+            }
+            (None, _) => return Ok(None),
         });
     }
-    Ok(edit)
+    Ok(Some(edit))
 }
 
 fn limited(before: &Object, after: Object, scope: Scope) -> Result<Object, CommandError> {

@@ -7,7 +7,7 @@ use fasti_calendar::ical;
 use super::responses::participant_of;
 use crate::base::error::{CommandError, Object};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::origin::{COPIES, EXTERNAL, INVITE};
+use crate::events::origin::{COPIES, EXTERNAL, INVITE, ORGANIZER_CONNECTED, UNVERIFIED};
 use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
@@ -15,7 +15,7 @@ use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
 use crate::write::interpret::target::Target;
 
-/// Replaces everything that invitees' copies wrote, except their responses.
+/// Replaces everything that other calendars wrote, except invitees' responses.
 pub(super) fn replace_external(
     calendars: &CalendarState,
     target: &Target<'_>,
@@ -55,7 +55,12 @@ pub(super) fn replace_external(
             written.clone_from(leaf);
         }
     }
-    let markers = fields.keys().filter(|path| *path == EXTERNAL || path.starts_with(COPIES));
+    if current.contains_key(UNVERIFIED) {
+        edits.insert(ORGANIZER_CONNECTED.into(), Some(Leaf::Bool(true)));
+    }
+    let markers = fields.keys().filter(|path| {
+        *path == EXTERNAL || path.starts_with(COPIES) || path.starts_with(UNVERIFIED)
+    });
     edits.extend(markers.map(|path| (path.clone(), None)));
     Ok(edits)
 }

@@ -1,0 +1,242 @@
+//! Copies cannot destroy originals, even if an office does not know which is which.
+
+use fasti_tests::mocks::CalendarServer;
+use fasti_tests::{Cluster, Node, Service, fasti, fasti_with_faults};
+
+use super::meetings::{calendars, meeting, organize};
+use super::sides::{Edit, Side, body};
+use super::{OFTEN, becomes, conflicts, delivers_all, event, hour, text_of};
+use crate::compat::Release;
+
+for_both_services! {
+    slow_cloud_copies_wait_for_their_events
+}
+
+const PEOPLE: &str = "ORGANIZER:mailto:ann@example.org\nATTENDEE:mailto:bob@example.org\n";
+const ANN: [&str; 2] = ["--option", "address=ann@example.org"];
+const EARLY: &str = "Denver wrote this copy";
+
+/// A calendar with the event `e`.
+fn with_event(lines: &str) -> CalendarServer {
+    let server = CalendarServer::start().unwrap();
+    server.add("e.ics", text_of("e", "Budget", hour(0, 9), lines));
+    server
+}
+
+/// Returns after the first sync.
+fn connect(node: &Node, name: &str, server: &CalendarServer, options: &[&str]) {
+    node.call(&[&["system", "add", name, &server.url()][..], &OFTEN, options].concat()).unwrap();
+    let polls = server.traffic().polls;
+    becomes(node, || server.traffic().polls >= polls + 2, true);
+    delivers_all(node);
+}
+
+fn has(server: &CalendarServer, part: &str) -> bool {
+    server.resources().concat().contains(part)
+}
+
+fn is_live(server: &CalendarServer) -> bool {
+    has(server, "Budget") && !has(server, "CANCELLED") && !has(server, "EXDATE")
+}
+
+fn replace(server: &CalendarServer, from: &str, to: &str) {
+    assert!(has(server, from), "{:?}", server.resources());
+    server.edit("e.ics", |text| Some(text.replace(from, to))).unwrap();
+}
+
+fn delete(server: &CalendarServer) {
+    server.edit("e.ics", |_| None).unwrap();
+}
+
+#[track_caller]
+fn warns(node: &Node, name: &str, part: &str, expected: bool) {
+    becomes(node, || node.call(&["system", "show", name]).unwrap().contains(part), expected);
+}
+
+fn partitioned() -> Cluster {
+    let cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston"]).unwrap();
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    cluster
+}
+
+fn heal(cluster: &Cluster) {
+    cluster.divide(&[&[0, 1]]).unwrap();
+    cluster.wait_until_equal().unwrap();
+}
+
+/// A user adds this line to a copy that Boston reads before its event arrives.
+fn copy_waits_for_its_event(line: &str) {
+    let cluster = partitioned();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let (ann, shared) =
+        (with_event("RRULE:FREQ=DAILY;COUNT=6\n"), CalendarServer::start().unwrap());
+    connect(denver, "Shared", &shared, &[]);
+    connect(denver, "Ann", &ann, &[]);
+    denver.call(&["system", "pause", "Shared"]).unwrap();
+    connect(boston, "Shared", &shared, &[]);
+    assert_eq!(boston.titles(), []);
+    warns(boston, "Shared", EARLY, true);
+    // The user's app also drops the mark.
+    replace(&shared, "X-FASTI-COPY", &format!("{line}\r\nX-OTHER"));
+    heal(&cluster);
+    becomes(boston, || is_live(&shared), true);
+    warns(boston, "Shared", EARLY, false);
+    delivers_all(boston);
+    delete(&shared);
+    becomes(boston, || is_live(&shared), true);
+    delivers_all(boston);
+    replace(&shared, "Budget", "Budget review");
+    becomes(denver, || has(&ann, "Budget review"), true);
+    assert!(is_live(&ann) && !has(&ann, "X-FASTI-COPY") && conflicts(denver).is_empty());
+}
+
+#[test]
+fn a_copy_read_during_a_partition_cannot_cancel_its_original() {
+    copy_waits_for_its_event("STATUS:CANCELLED");
+}
+
+#[test]
+fn slow_copy_read_during_a_partition_cannot_delete_an_occurrence() {
+    copy_waits_for_its_event(&hour(1, 9).strftime("EXDATE:%Y%m%dT%H%M%SZ").to_string());
+}
+
+fn slow_cloud_copies_wait_for_their_events(service: Service) {
+    let (cluster, [ann, shared, cy]) = (partitioned(), calendars(service, ["ann", "shared", "cy"]));
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    organize(&ann, &body(service, "Course", hour(0, 9), false));
+    organize(&ann, &meeting("Budget", hour(1, 9), false, &[&cy]));
+    shared.add_to(denver, &OFTEN).unwrap();
+    ann.add_to(denver, &OFTEN).unwrap();
+    becomes(denver, || shared.titles().len(), 2);
+    delivers_all(denver);
+    denver.call(&["system", "pause", "shared"]).unwrap();
+    assert!(shared.edit(&shared.find("Budget").unwrap(), &Edit::Title("Mine".into())));
+    shared.add_to(boston, &OFTEN).unwrap();
+    warns(boston, "shared", EARLY, true);
+    heal(&cluster);
+    becomes(boston, || shared.find("Budget").is_some(), true);
+    delivers_all(boston);
+    assert!(shared.edit(&shared.find("Course").unwrap(), &Edit::Delete));
+    becomes(boston, || shared.find("Course").is_some(), true);
+    assert!(ann.find("Course").is_some() && ann.find("Budget").is_some());
+    assert!(conflicts(boston).is_empty());
+}
+
+#[test]
+fn slow_duplicates_and_other_networks_copies_are_imported() {
+    let [first, second] = ["Denver", "Boston"].map(|name| Cluster::found(&fasti(), name).unwrap());
+    let (denver, boston) = (&first.nodes[0], &second.nodes[0]);
+    let shared = CalendarServer::start().unwrap();
+    connect(denver, "Shared", &shared, &[]);
+    denver.add("Budget", hour(0, 9), false);
+    becomes(denver, || has(&shared, "X-FASTI-COPY"), true);
+    shared.add("e.ics", shared.resources()[0].replace("UID:Budget", "UID:e"));
+    becomes(denver, || denver.titles().len(), 2);
+    delivers_all(denver);
+    delete(&shared);
+    becomes(denver, || denver.titles().len(), 1);
+    connect(boston, "Shared", &shared, &[]);
+    becomes(boston, || boston.titles().len(), 1);
+    let stored = event(boston, "Budget").to_string().to_lowercase();
+    assert!(!stored.contains("copy"), "{stored}");
+}
+
+#[test]
+fn slow_copy_of_a_confidential_event_cannot_delete_it() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let (ann, bob) = (with_event("CLASS:CONFIDENTIAL\n"), CalendarServer::start().unwrap());
+    connect(node, "Bob", &bob, &["--option", "private=true"]);
+    connect(node, "Ann", &ann, &[]);
+    delete(&bob);
+    becomes(node, || is_live(&bob), true);
+    assert!(is_live(&ann));
+    delete(&ann);
+    becomes(node, || is_live(&bob), false);
+}
+
+#[test]
+#[ignore = "needs the 0.1 binary; run .ci/compat"]
+fn previous_release_imports_survive_the_deletion_of_their_copies() {
+    let mut cluster = Cluster::of(&Release::first().binary(), &["Denver", "Boston"]).unwrap();
+    let (ann, [bob, cy]) = (with_event(""), [(); 2].map(|()| CalendarServer::start().unwrap()));
+    let copies = [(1, "Cy", &cy), (0, "Bob", &bob)];
+    for (office, name, server) in copies.into_iter().chain([(0, "Ann", &ann)]) {
+        connect(&cluster.nodes[office], name, server, &[]);
+    }
+    becomes(&cluster.nodes[1], || is_live(&bob) && is_live(&cy), true);
+    for node in &mut cluster.nodes {
+        delivers_all(node);
+        node.stop().unwrap();
+        node.upgrade_to(&fasti());
+        node.start().unwrap();
+    }
+    for (office, name, server) in copies {
+        delete(server);
+        warns(&cluster.nodes[office], name, "only a copy", true);
+        assert!(is_live(&ann) && cluster.nodes[office].titles().len() == 1);
+    }
+    delete(&ann);
+    becomes(&cluster.nodes[0], || cluster.nodes[0].titles().len(), 0);
+}
+
+#[test]
+fn a_guest_cannot_change_the_organizers_meeting_if_neither_has_an_address() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, ann, bob) = (&cluster.nodes[0], with_event(PEOPLE), with_event(PEOPLE));
+    connect(node, "Bob", &bob, &[]);
+    connect(node, "Ann", &ann, &[]);
+    delete(&bob);
+    warns(node, "Ann", "set the `address` option", true);
+    assert!(is_live(&ann));
+    node.call(&[&["system", "edit", "Ann"][..], &ANN].concat()).unwrap();
+    node.call(&["system", "replay", "Ann", "--event", "e"]).unwrap();
+    becomes(node, || node.titles().len() == 1 && is_live(&bob), true);
+    assert!(is_live(&ann) && conflicts(node).is_empty());
+}
+
+#[test]
+fn slow_guest_without_an_address_cannot_cancel_across_a_partition() {
+    for class in ["PUBLIC", "PRIVATE"] {
+        let cluster = partitioned();
+        let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+        let [ann, bob] = [(); 2].map(|()| with_event(&format!("CLASS:{class}\n{PEOPLE}")));
+        connect(denver, "Ann", &ann, &ANN);
+        connect(boston, "Bob", &bob, &[]);
+        delete(&bob);
+        becomes(boston, || boston.titles().len(), 0);
+        heal(&cluster);
+        becomes(denver, || boston.titles().len(), 1);
+        delivers_all(denver);
+        assert!(is_live(&ann) && conflicts(denver).is_empty(), "{class}");
+    }
+}
+
+#[test]
+fn slow_first_sync_of_a_guests_edited_copy_changes_nothing() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, ann, bob) = (&cluster.nodes[0], with_event(PEOPLE), with_event(PEOPLE));
+    replace(&bob, "Budget", "Mine");
+    connect(node, "Ann", &ann, &ANN);
+    connect(node, "Bob", &bob, &[]);
+    assert!(is_live(&ann) && event(node, "e")["title"] == "Budget" && conflicts(node).is_empty());
+}
+
+#[test]
+fn slow_only_calendar_of_a_meeting_syncs_both_ways_without_an_address() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, team, copy) =
+        (&cluster.nodes[0], with_event(PEOPLE), CalendarServer::start().unwrap());
+    connect(node, "Copy", &copy, &[]);
+    connect(node, "Team", &team, &[]);
+    replace(&team, "Budget", "Budget review");
+    becomes(node, || has(&copy, "Budget review"), true);
+    node.edit("e", &Edit::Location("Attic".into()));
+    becomes(node, || has(&team, "Attic"), true);
+    node.call(&[&["system", "edit", "Team"][..], &ANN].concat()).unwrap();
+    node.edit("e", &Edit::Location("Cellar".into()));
+    becomes(node, || has(&team, "Cellar"), true);
+    delivers_all(node);
+    delete(&team);
+    becomes(node, || is_live(&copy), false);
+}
