@@ -5,12 +5,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from itertools import pairwise
+from xml.etree import ElementTree
 from zoneinfo import ZoneInfo
 
 from history import DEADLINES, MEETING, STAY, WEEKDAYS, History
 from model import after
 from network import ZONE, Network
 
+CALDAV = "urn:ietf:params:xml:ns:caldav"
 EPOCH = "2090-02-01"
 DAYS = [after(EPOCH, offset) for offset in range(-30, 240)]
 # A name, the expected value and the actual value.
@@ -43,8 +45,23 @@ def agenda(network: Network, office: str) -> Iterator[Occurrence]:
 
 
 def feed(network: Network, office: str) -> Iterator[Occurrence]:
+    return icalendar(network.send(office, f"GET {network.feeds[office]}"))
+
+
+def caldav(network: Network, office: str) -> Iterator[Occurrence]:
+    """Sends a calendar-query (RFC 4791, section 7.8)."""
+    query = f"""<calendar-query xmlns="{CALDAV}" xmlns:D="DAV:"><D:prop><calendar-data/></D:prop>
+        <filter><comp-filter name="VCALENDAR"><comp-filter name="VEVENT">
+        <time-range start="{DAYS[0].replace("-", "")}T000000Z"/>
+        </comp-filter></comp-filter></filter></calendar-query>"""
+    response = ElementTree.fromstring(network.send(office, "REPORT /dav/calendars/policies/", query))
+    for data in response.iter(f"{{{CALDAV}}}calendar-data"):
+        yield from icalendar(data.text or "")
+
+
+def icalendar(text: str) -> Iterator[Occurrence]:
     """Reads all-day events and weekly series (RFC 5545)."""
-    text = network.send(office, f"GET {network.feeds[office]}").replace("\r", "").replace("\n ", "")
+    text = text.replace("\r", "").replace("\n ", "")
     for component in re.findall(r"BEGIN:VEVENT\n(.*?)END:VEVENT", text, re.DOTALL):
         event = dict(re.findall(r"^([A-Z-]+)[^:\n]*:(.*)$", component, re.MULTILINE))
         if event.get("STATUS") == "CANCELLED":

@@ -12,7 +12,7 @@ from calendars import EPOCH, Check
 from history import STRIDE, History
 from model import after
 from network import ZONE, Network
-from outputs import Outputs, delivery
+from outputs import Outputs, Past, delivery
 
 ROUNDS = 10
 JOIN_ROUND, OUTAGE_ROUND, PARTITION_ROUND = 3, 5, 7
@@ -27,6 +27,7 @@ def run(network: Network, random: Random, policies: int, histories: list[History
     network.advance(EPOCH)
     for office in network.offices:
         network.subscribe(office)
+    pasts = []
     for number in range(ROUNDS):
         if number == JOIN_ROUND:
             network.control("join Boston")
@@ -46,6 +47,7 @@ def run(network: Network, random: Random, policies: int, histories: list[History
             history.sign_or_retract(random.choice(sorted(network.offices)))
         network.control("sync")
         compare(network, histories, [random.choice(sorted(network.offices))])
+        pasts.append(Past(network, histories))
 
         # Only time changes before the next comparison.
         if number in (OUTAGE_ROUND, PARTITION_ROUND):
@@ -56,6 +58,9 @@ def run(network: Network, random: Random, policies: int, histories: list[History
         compare(network, histories, list(network.offices))
         if number == PARTITION_ROUND:
             network.control("heal")
+    for past in pasts:
+        for name, expected, actual in past.compare(random.choice(sorted(network.offices))):
+            assert expected == actual, f"{name} as of {past.day}\n  expected: {expected}\n  actual:   {actual}"
 
 
 def compare(network: Network, histories: list[History], offices: list[str]) -> None:

@@ -1,9 +1,9 @@
-"""The nodes that dated.rs runs, their clock, and one subscriber at each."""
+"""The nodes that dated.rs runs, their clock, and a subscriber of each kind at each node."""
 
 import json
 import threading
 import time
-from datetime import datetime
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -13,6 +13,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 OPENER = build_opener(ProxyHandler({}))
 # Its days begin seven or six hours after those of UTC.
 ZONE = "America/Denver"
+SUBSCRIPTIONS = {"effective": {"options": {"effective": True}}, "approved": {"approved": True}, "working": {}}
 
 
 class Network:
@@ -21,7 +22,7 @@ class Network:
         self.today = ""
         self.offices: dict[str, list[str]] = {}
         self.feeds: dict[str, str] = {}
-        self.deliveries: dict[tuple[str, str], Any] = {}  # The newest, by office and UID.
+        self.deliveries: dict[tuple[str, str], Any] = {}  # The newest, by "office/subscription" and UID.
         deliveries, lock = self.deliveries, threading.Lock()
 
         class Subscriber(BaseHTTPRequestHandler):
@@ -53,16 +54,23 @@ class Network:
         staged.replace(self.clock)
         self.today = day
 
+    def now(self) -> str:
+        moment = datetime.fromtimestamp(time.time() + int(self.clock.read_text()), UTC)
+        return moment.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+
     def subscribe(self, office: str) -> None:
-        url = f"http://127.0.0.1:{self.server.server_port}/{office}"
-        settings = {"kind": "webhook", "format": "plain", "start": "beginning", "options": {"effective": True}}
-        self.send(office, "POST /v1/subscriptions", {"name": "Payroll", "callback_url": url, **settings})
+        for name, version in SUBSCRIPTIONS.items():
+            url = f"http://127.0.0.1:{self.server.server_port}/{office}/{name}"
+            settings = {"kind": "webhook", "format": "plain", "start": "beginning", **version}
+            self.send(office, "POST /v1/subscriptions", {"name": name, "callback_url": url, **settings})
         self.feeds[office] = self.send(office, "POST /v1/feeds", {"calendar": "policies"})["path"]
 
     def send(self, office: str, request: str, body: object = None) -> Any:
         (method, path), (url, token) = request.split(), self.offices[office]
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
         data = None if body is None else json.dumps(body).encode()
+        if isinstance(body, str):
+            data, headers = body.encode(), headers | {"Content-Type": "application/xml", "Depth": "1"}
         try:
             with OPENER.open(Request(url + path, data, headers, method=method), timeout=60) as response:
                 text = response.read().decode()

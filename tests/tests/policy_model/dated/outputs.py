@@ -17,7 +17,8 @@ class Outputs:
     def __init__(self, network: Network, office: str) -> None:
         self.network, self.office, self.today = network, office, network.today
         self.get = cache(lambda path: network.send(office, f"GET {path}"))
-        self.calendars = {read.__name__: list(read(network, office)) for read in (calendars.agenda, calendars.feed)}
+        readers = calendars.agenda, calendars.feed, calendars.caldav
+        self.calendars = {read.__name__: list(read(network, office)) for read in readers}
 
     def compare(self, history: History) -> Iterator[Check]:
         for output in (self.terms, self.lists, self.report, self.overview):
@@ -80,10 +81,67 @@ class Outputs:
         return next((item for item in self.get(path)["policies"] if item["policy"] == history.id), None)
 
 
+class Past:
+    """The model's answers at one moment, which `as_of` must return after any later change."""
+
+    def __init__(self, network: Network, histories: list[History]) -> None:
+        self.network, self.moment, self.day = network, network.now(), network.today
+        days = {"": self.day, f"&on={after(self.day, 25)}": after(self.day, 25)}
+        self.terms = {
+            f"{history.id}/terms?office=Denver{query}": (history.standing("Denver", day), plain(history.model.terms(day)))
+            for history in histories
+            for query, day in days.items()
+        }
+        self.rows = {
+            (history.id, office): (history.standing(office, self.day), history.duties(office))
+            for history in histories
+            for office in history.audience()
+        }
+
+    def compare(self, office: str) -> Iterator[Check]:
+        for query, expected in self.terms.items():
+            found = self.network.send(office, f"GET /v1/policies/{query}&as_of={self.moment}")
+            yield query, expected, (found["standing"], plain(found["payload"]))
+        report = self.network.send(office, f"GET /v1/report?as_of={self.moment}")["policies"]
+        yield "policies", {policy for policy, _ in self.rows}, {item["policy"] for item in report}
+        rows = {
+            (item["policy"], row["name"]): (row["standing"], [duty["state"] for duty in row["duties"]])
+            for item in report
+            for row in item["compliance"]["offices"]
+        }
+        for key, row in self.rows.items():
+            yield f"report on {key}", row, rows.get(key)
+
+
 def delivery(history: History, office: str) -> Iterator[Check]:
-    """Checks the subscriber's last payload. It sends no request, which could wake the node."""
+    """Checks each subscriber's last payload. It sends no request, which could wake the node."""
+    for subscription, check in (("effective", effective), ("approved", approved), ("working", working_copy)):
+        last = history.network.deliveries.get((f"{office}/{subscription}", f"policy-{history.id}"))
+        for name, expected, actual in check(history, office, last):
+            yield f"{subscription} {name}", expected, actual
+
+
+def approved(history: History, office: str, last: Any) -> Iterator[Check]:
+    if history.is_approved:
+        yield from effective(history, office, last)
+    else:
+        yield "delivery", None, last
+
+
+def working_copy(history: History, office: str, last: Any) -> Iterator[Check]:
+    """It has today's terms, also during a stay and after a successor has started."""
     model, today = history.model, history.network.today
-    last = history.network.deliveries.get((office, f"policy-{history.id}"))
+    # A policy that has ended keeps the audience of its last day.
+    day = min(today, model.terms(today).get("end_date", today))
+    if model.is_canceled(today) or not model.covers(office, day):
+        yield "delivery", "policy_cancel", last["type"] if last else "policy_cancel"
+    else:
+        actual = last and (last["type"] == "policy_cancel", plain(last["payload"]))
+        yield "delivery", (False, plain(model.terms(today))), actual
+
+
+def effective(history: History, office: str, last: Any) -> Iterator[Check]:
+    model, today = history.model, history.network.today
     terms = model.terms(today)
     # A subscriber reads from the dates that a policy is upcoming or has ended.
     day = max(history.start, min(today, terms.get("end_date", today)))
