@@ -390,7 +390,7 @@ impl Core {
         effects: &mut Vec<Effect>,
     ) {
         let Self { log, calendars, gossip, outbox, .. } = self;
-        let version = Some(gossip.latest.version());
+        let version = Some(gossip.news_version());
         let has_new_notices = std::mem::replace(&mut self.notices_seen, version) != version;
         if has_new_notices {
             outbox.acknowledged(now);
@@ -422,6 +422,11 @@ impl Core {
             effects.push(Effect::Deliver(attempts));
         }
         self.announcer.announce_systems(log, gossip, outbox, now);
+        let edit = announcer::edit_to_poll(log, calendars, gossip, &appended);
+        gossip.poll(log, now, edit, has_new_notices || !appended.is_empty());
+        // Only now does the outbox cover this step's entries.
+        announcer::reply_to_polls(log, gossip, outbox, now);
+        effects.extend(gossip.take_effects().into_iter().map(Effect::send));
         if !appended.is_empty() {
             effects.push(Effect::Appended(appended));
         }

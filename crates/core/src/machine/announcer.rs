@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::base::disk::{Pages, Table};
 use crate::base::error::{CommandError, apart};
+use crate::base::ids::EntryHash;
 use crate::base::level::Level;
 use crate::base::time::{Instant, Now, SECOND};
 use crate::model::Appended;
 use crate::outbox::Outbox;
-use crate::replication::gossip::Gossip;
+use crate::query::views::levels;
 use crate::replication::gossip::clocks::ClockView;
+use crate::replication::gossip::{Gossip, polls};
 use crate::replication::notice::{SignedNotice, Topic};
 use crate::replication::replica::Replica;
 use crate::replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
@@ -133,6 +135,33 @@ impl Announcer {
     pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
         self.has_systems_news.then_some((self.systems_due, "tell of external systems"))
     }
+}
+
+/// This office's newest edit among these changes whose acknowledgments would otherwise wait for a round.
+pub(super) fn edit_to_poll(
+    log: &Replica,
+    calendars: &CalendarState,
+    gossip: &Gossip,
+    changes: &[Appended],
+) -> Option<EntryHash> {
+    if gossip.overlay.mesh || log.levels().active() < polls::LEVEL {
+        return None;
+    }
+    let edit = changes.iter().rfind(|change| {
+        change.author == log.office()
+            && log.graph().index(&change.hash).is_some_and(|at| log.graph().node(at).kind == EDIT)
+            && !change.uids.iter().any(|uid| calendars.needs_receipts(uid))
+    })?;
+    levels::below(log, gossip, polls::LEVEL).is_empty().then_some(edit.hash)
+}
+
+/// Tells the authors of recent edits the delivery status of this office's subscriptions.
+pub(super) fn reply_to_polls(log: &Replica, gossip: &mut Gossip, outbox: &Outbox, now: Now) {
+    gossip.reply_to_polls(log, now, || {
+        let status = outbox.systems(log);
+        let pending = status.systems.iter().map(|system| system.pending).sum();
+        (status, pending)
+    });
 }
 
 /// Whether the acknowledgment of a change can wait for a round: a booking, a receipt, or an edit of an ordinary event.

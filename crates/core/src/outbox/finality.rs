@@ -48,16 +48,13 @@ impl Finality {
         let was_held = |at: &Index| {
             place(log, *at).is_some_and(|(log, seq)| before.get(&log).is_some_and(|it| *it >= seq))
         };
-        let (mut held, mut open): (BTreeSet<_>, BTreeSet<_>) =
-            entries.into_iter().partition(was_held);
-        for office in others(log) {
-            if open.is_empty() {
-                break;
-            }
-            let covered = gossip.known_to(log.graph(), office);
-            open.retain(|at| log.graph().is_in(*at, &covered));
-        }
-        held.append(&mut open);
+        let (graph, settlements) = (log.graph(), gossip.settlements(log));
+        let is_announced = |at: Index| {
+            settlements.get(&graph.author(at)).is_some_and(|entry| graph.is_ancestor(at, &[*entry]))
+        };
+        let (mut held, open): (BTreeSet<_>, BTreeSet<_>) =
+            entries.into_iter().partition(|at| was_held(at) || is_announced(*at));
+        held.extend(gossip.held_by_all(log, open));
         Self { held, ..Self::of_new(log, calendars, uids) }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::concern::{Concern, Coverage};
+use crate::base::codec::exactly;
 use crate::base::error::CommandError;
 use crate::base::ids::EntryHash;
 use crate::model::systems::System;
@@ -12,7 +13,6 @@ use crate::query::viewer::Context;
 use crate::query::views::{systems::said, title};
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
-use crate::replication::notice::{SignedNotice, Topic};
 use crate::replication::statement::Role;
 
 /// What the systems of an office have not confirmed, as far as it says; and how many more there are.
@@ -64,11 +64,11 @@ pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<Reach
     let own = log.office();
     let mut offices = Vec::new();
     for (office, member) in log.roster().members() {
-        let acknowledged = gossip.latest.about(office, Topic::Acknowledgement);
-        let acknowledged = acknowledged.and_then(SignedNotice::acknowledgement);
+        let acknowledged = gossip.acknowledgment(office);
         let wrote = graph.first_descendant(*office, entry).next().is_some();
         let holds = *office == own || wrote || acknowledged.is_some_and(|it| covers(&it.heads));
-        let status = said(gossip, office);
+        let replied = gossip.replied_systems(office).and_then(|body| exactly(body).ok());
+        let status = replied.or_else(|| said(gossip, office));
         let heard = status.as_ref().is_some_and(|it| covers(&it.heads));
         let all = || status.iter().flat_map(|status| &status.systems);
         let coverages: Vec<Coverage> =

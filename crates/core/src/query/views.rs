@@ -160,10 +160,7 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
         .iter()
         .map(|(office, member)| {
             let this = *office == own;
-            let ack = gossip
-                .latest
-                .about(office, Topic::Acknowledgement)
-                .and_then(SignedNotice::acknowledgement);
+            let ack = gossip.acknowledgment(office);
             let behind = match &ack {
                 _ if this => 0,
                 Some(ack)

@@ -17,6 +17,7 @@ pub(crate) mod outgoing;
 pub mod overlay;
 mod parts;
 pub(crate) mod pending;
+pub(crate) mod polls;
 mod present;
 mod push;
 mod rounds;
@@ -25,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use self::clocks::Clocks;
 use self::parts::Parts;
+use self::polls::Polls;
 use self::present::Present;
 use self::push::Allowance;
 use self::rounds::Rounds;
@@ -140,6 +142,7 @@ pub(crate) struct Gossip {
     notices_due: Option<Instant>,
     notices_pause: Instant,
     rounds: Rounds,
+    polls: Polls,
     /// We heard what we said before our disk was restored.
     pub(crate) heard_own: bool,
     save_due: Option<Instant>,
@@ -179,6 +182,7 @@ impl Gossip {
             notices_due: None,
             notices_pause: now.monotonic,
             rounds: Rounds::new(),
+            polls: Polls::default(),
             heard_own: false,
             save_due: None,
             acknowledged: None,
@@ -316,6 +320,7 @@ impl Gossip {
     pub(crate) fn forget<'a>(&mut self, offices: impl Iterator<Item = &'a OfficeId>) {
         for office in offices {
             self.latest.forget(office);
+            self.polls.forget(office);
             self.taken.remove(office);
             self.peers.remove(office);
             self.clocks.forget(office);
@@ -395,6 +400,11 @@ impl Gossip {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
                 self.take_notices(replica, now, from, notices);
             }
+            Message::Poll(notice) => self.take_poll(replica, now, from, notice),
+            Message::Reply { author, notice, .. } if author == self.office => {
+                self.take_reply(replica, now, from, notice);
+            }
+            Message::Reply { author, hops, notice } => self.route_reply(author, hops, notice),
             Message::AskPresent { from: since } => self.asked_for_present(from, since),
             Message::Present { last, events } => {
                 return self.told_present(replica, now, from, last).then_some(events);
@@ -454,6 +464,7 @@ impl Gossip {
             self.present_due(),
             self.notices_due.map(|due| (due, "notices")),
             self.rounds.next().map(|due| (due, "a round of notices")),
+            self.polls.next_due().map(|due| (due, "a poll")),
             self.save_due.filter(|_| self.latest.has_unsaved()).map(|due| (due, "store notices")),
         ];
         due.into_iter()
@@ -487,6 +498,7 @@ impl Gossip {
         if is_due(self.fetch_pause().map(|(due, _)| due)) {
             self.fetch_next(replica, now);
         }
+        self.forward_polls(now);
         if is_due(self.rounds.next()) {
             self.report_now(replica, now);
         }
@@ -500,6 +512,7 @@ impl Gossip {
         let jitter = self.rng.below(HEARTBEAT / 5);
         self.heartbeat_due = now.monotonic.after(HEARTBEAT - HEARTBEAT / 10 + jitter);
         self.seek_links(replica);
+        self.polls.expire(replica.roster().members().len(), now.monotonic);
         self.compare_with_next(replica);
         self.ask_for_bodies(replica);
         // What nobody has is waited for no longer, and the rest is held.

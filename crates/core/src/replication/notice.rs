@@ -30,10 +30,15 @@ pub enum Topic {
     Systems,
     /// [`Users`]. Only in networks whose members all support feature level 2.
     Users,
+    /// An author's request for acknowledgments. It has its own message, and is never stored.
+    Poll,
+    /// The reply to a poll. It has its own message, and is never stored.
+    Reply,
 }
 
 impl Topic {
-    pub(crate) const ALL: [Self; 4] =
+    /// The topics that every office stores.
+    pub(crate) const STORED: [Self; 4] =
         [Self::Acknowledgement, Self::Presence, Self::Systems, Self::Users];
 }
 

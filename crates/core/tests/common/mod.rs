@@ -138,6 +138,8 @@ fn kind(message: &Message) -> &'static str {
         Message::Want { .. } => "want",
         Message::Chunk { .. } => "chunk",
         Message::Notices { .. } => "notices",
+        Message::Poll(_) => "poll",
+        Message::Reply { .. } => "reply",
         Message::AskPresent { .. } | Message::Present { .. } => "present",
     }
 }

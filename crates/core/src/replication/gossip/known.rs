@@ -6,7 +6,7 @@ use super::Gossip;
 use crate::base::ids::{LogId, OfficeId};
 use crate::base::mutation::{Mutation, is};
 use crate::replication::log::graph::{Clock, Graph, Index};
-use crate::replication::notice::{ACK_HEADS_MAX, Acknowledgement, SignedNotice, Topic};
+use crate::replication::notice::{ACK_HEADS_MAX, Acknowledgement};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 
@@ -28,10 +28,8 @@ pub(crate) fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
 impl Gossip {
     /// Which of the entries held here an office is known to hold too: all that is below what it acknowledged, and below
     /// what it wrote last.
-    pub(crate) fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
-        let said = self.latest.about(office, Topic::Acknowledgement);
-        let said = said.and_then(SignedNotice::acknowledgement);
-        let said = said.filter(|it| is_whole(graph, office, it));
+    fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
+        let said = self.acknowledgment(office).filter(|it| is_whole(graph, office, it));
         let heads = said.into_iter().flat_map(|it| it.heads);
         let mut heads: Vec<Index> = heads.filter_map(|head| graph.index(&head)).collect();
         // Whatever it writes next builds upon its last entry. Not if there are several, which lie side by side: two nodes
@@ -43,6 +41,22 @@ impl Gossip {
             heads.push(*last);
         }
         graph.clock(heads)
+    }
+
+    /// The entries among these that every other office that writes has signed for.
+    pub(crate) fn held_by_all(
+        &self,
+        replica: &Replica,
+        mut entries: BTreeSet<Index>,
+    ) -> BTreeSet<Index> {
+        for office in others(replica) {
+            if entries.is_empty() {
+                break;
+            }
+            let known = self.known_to(replica.graph(), office);
+            entries.retain(|at| replica.graph().is_in(*at, &known));
+        }
+        entries
     }
 
     /// The offices that may still make these erasures void: each with those of which it is not known to have heard.

@@ -96,7 +96,7 @@ impl LatestNotices {
 
     /// Forgets what an office said.
     pub(crate) fn forget(&mut self, office: &OfficeId) {
-        for topic in Topic::ALL {
+        for topic in Topic::STORED {
             if let Some(old) = self.notices.remove(&(*office, topic)) {
                 self.by_version.remove(&old.version);
                 self.unsaved.remove(&(*office, topic));
@@ -111,7 +111,7 @@ impl LatestNotices {
 
     /// When an office last said something, to us or to others.
     pub(crate) fn last_heard(&self, office: &OfficeId) -> Option<i64> {
-        Topic::ALL.iter().filter_map(|topic| self.notices.get(&(*office, *topic))?.heard).max()
+        Topic::STORED.iter().filter_map(|topic| self.notices.get(&(*office, *topic))?.heard).max()
     }
 
     /// The latest moment that others' clocks have had, as far as they said something (milliseconds since 1970).

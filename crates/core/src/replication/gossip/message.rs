@@ -118,6 +118,17 @@ pub enum Message {
         /// Uids, and JSCalendar.
         events: Vec<(String, String)>,
     },
+    /// An edit's author asks all offices for acknowledgments, or announces that it has them. Needs feature level 3.
+    Poll(SignedNotice),
+    /// A reply on its way to a poll's author.
+    Reply {
+        /// The poll's author.
+        author: OfficeId,
+        /// The number of links that the reply has crossed.
+        hops: u8,
+        /// Signed by the replying office.
+        notice: SignedNotice,
+    },
 }
 
 /// Why a frame could not be read.

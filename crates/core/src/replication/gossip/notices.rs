@@ -101,23 +101,11 @@ impl Gossip {
 
     fn acknowledge(&mut self, replica: &Replica, now: Now) {
         let held = replica.graph().len();
-        // Whoever lacks what an entry says doesn't hold it.
-        let is_whole = !replica.erasures().awaits_bodies(replica.roster().members().len());
-        if !replica.is_member() || !is_whole {
-            return;
-        }
+        let Some(statement) = current_acknowledgment(replica) else { return };
         self.rounds.is_ack_due = false;
         if self.acknowledged.replace(held) == Some(held) {
             return;
         }
-        let digest = replica.graph().digest();
-        let own = replica.writer().own;
-        let seq = own.and_then(|log| replica.graph().last(&log)).map_or(0, |node| node.seq);
-        let mut heads = replica.graph().heads();
-        heads.truncate(ACK_HEADS_MAX);
-        let incarnation = own.map_or(crate::base::ids::Incarnation(0), |log| log.incarnation);
-        let understands = replica.graph().deferred.is_empty();
-        let statement = Acknowledgement { incarnation, seq, understands, digest, heads };
         let said = self.latest.about(&replica.office(), Topic::Acknowledgement);
         if said.and_then(SignedNotice::acknowledgement).as_ref() == Some(&statement) {
             return;
@@ -143,7 +131,9 @@ impl Gossip {
             notices.into_iter().map(|notice| ((notice.office, notice.topic), notice)).collect()
         };
         for notice in latest.into_values() {
-            if replica.roster().member(&notice.office).is_some() {
+            if replica.roster().member(&notice.office).is_some()
+                && Topic::STORED.contains(&notice.topic)
+            {
                 let is_own = notice.office == replica.office();
                 let is_new = self.latest.learn(notice, from, now.wall, replica.context().verifier);
                 learnt |= is_new;
@@ -292,6 +282,21 @@ impl Gossip {
             false => self.rounds.schedule(replica.roster().members().len(), now),
         }
     }
+}
+
+/// `None` if this node is not a member, or waits for the body of an entry.
+pub(super) fn current_acknowledgment(replica: &Replica) -> Option<Acknowledgement> {
+    if !replica.is_member() || replica.erasures().awaits_bodies(replica.roster().members().len()) {
+        return None;
+    }
+    let digest = replica.graph().digest();
+    let own = replica.writer().own;
+    let seq = own.and_then(|log| replica.graph().last(&log)).map_or(0, |node| node.seq);
+    let mut heads = replica.graph().heads();
+    heads.truncate(ACK_HEADS_MAX);
+    let incarnation = own.map_or(crate::base::ids::Incarnation(0), |log| log.incarnation);
+    let understands = replica.graph().deferred.is_empty();
+    Some(Acknowledgement { incarnation, seq, understands, digest, heads })
 }
 
 /// An address without the office's own name at its end, which the notice says anyway.
