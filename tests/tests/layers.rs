@@ -152,6 +152,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "oracles",
             "life",
             "run",
+            "settling",
             "main",
         ],
     ),

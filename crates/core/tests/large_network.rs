@@ -1,13 +1,20 @@
 //! Above 30 offices, each office links only with a few others.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::OfficeId;
-use fasti_core::command::Reach;
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use std::collections::BTreeSet;
+
+use fasti_core::command::{ActivateLevel, Erase, Erasures, Reach};
+use fasti_core::level::Level;
+use fasti_core::message::Message;
+use fasti_core::notice::{SignedNotice, Topic};
+use fasti_core::outbox::{DeliveryState, Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::overlay::Overlay;
+use fasti_core::{Digest, EntryHash, Input, OfficeId};
 use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use crate::common::World;
+use crate::common::records::isolate;
 use crate::common::systems::{answer, taken};
 
 /// 15 seconds for each of 32 offices.
@@ -111,4 +118,122 @@ fn ordinary_edits_are_acknowledged_in_rounds_and_policies_at_once() {
 
     traffic(&mut world, |world| drop(world.publish(author, "YSP", "2030-04-01")));
     assert_eq!((acknowledged(&mut world, observer), confirmed(&mut world, "YSP")), (32, 32));
+}
+
+/// A network at level 3 with one webhook per office, whose next round is at least five minutes away.
+fn polling_network() -> (World, Vec<OfficeId>) {
+    let (mut world, offices) = network();
+    world.ask(offices[0], ActivateLevel { level: Level(3), force: true }).unwrap();
+    for office in &offices {
+        subscribe(&mut world, *office);
+    }
+    world.settle();
+    world.settle_for(ROUND_SECONDS - (world.wall() / 1000) as u64 % ROUND_SECONDS + 30);
+    (world, offices)
+}
+
+fn put_call(world: &mut World, at: OfficeId, uid: &str) -> EntryHash {
+    world.put(at, uid, json!({"title": "Call", "start": "2030-01-01T09:00:00"}));
+    world.offices[&at].disk.rows().last().unwrap().hash
+}
+
+/// Confirms all deliveries for some seconds, and counts those that settle an event.
+fn settled_within(world: &mut World, seconds: u64, uid: &str) -> usize {
+    let mut settled = 0;
+    for _ in 0..seconds {
+        world.settle_for(1);
+        for (office, attempt) in std::mem::take(&mut world.attempts) {
+            let delivery = &attempt.delivery;
+            settled += usize::from(delivery.uid == uid && delivery.state == DeliveryState::Settled);
+            answer(world, office, &attempt, taken());
+        }
+    }
+    settled
+}
+
+fn held_and_confirmed(world: &mut World, at: OfficeId, uid: &str) -> (u64, u64) {
+    let reach = world.ask(at, Reach { policy: uid.into() }).unwrap();
+    (reach.held_by, reach.confirmed_by)
+}
+
+#[test]
+fn an_author_collects_confirmations_and_a_round_replaces_an_absent_author() {
+    let (mut world, offices) = polling_network();
+    let (author, slow) = (offices[1], offices[2]);
+
+    // A slow system delays only its own confirmation.
+    put_call(&mut world, author, "call");
+    world.deliver();
+    let position = world.attempts.iter().position(|(office, _)| *office == slow).unwrap();
+    let late = world.attempts.remove(position).unwrap();
+    assert_eq!(settled_within(&mut world, 10, "call"), 31);
+    assert_eq!(held_and_confirmed(&mut world, author, "call"), (32, 31));
+    world.attempts.push_back(late);
+    assert_eq!(settled_within(&mut world, 10, "call"), 1);
+    assert_eq!(held_and_confirmed(&mut world, author, "call"), (32, 32));
+
+    // The author leaves before the replies arrive.
+    put_call(&mut world, author, "orphan");
+    world.deliver();
+    isolate(&mut world, author);
+    assert_eq!(settled_within(&mut world, 20, "orphan"), 0);
+    assert_eq!(settled_within(&mut world, ROUND_SECONDS, "orphan"), 31);
+
+    // An absent office blocks `settled` until it returns.
+    put_call(&mut world, slow, "blocked");
+    assert_eq!(settled_within(&mut world, 20, "blocked"), 0);
+    assert_eq!(held_and_confirmed(&mut world, slow, "blocked"), (31, 31));
+    for neighbor in Overlay::new(offices.iter(), &author).neighbours {
+        world.link(author, neighbor);
+    }
+    assert_eq!(settled_within(&mut world, 20, "blocked"), 32);
+
+    world.bytes.clear();
+    world.publish(author, "YSP", "2030-04-01");
+    world.settle_for(1);
+    assert_eq!(world.bytes.get("poll"), None, "policies have receipts instead");
+}
+
+/// Announces, in the format of docs/protocol.md, that all `writers` have an entry.
+fn announce(
+    world: &mut World,
+    (author, to): (OfficeId, OfficeId),
+    entry: EntryHash,
+    head: EntryHash,
+    writers: &[OfficeId],
+) {
+    let mut sha = Sha256::new_with_prefix(b"fasti/writers/1\0");
+    BTreeSet::from_iter(writers).into_iter().for_each(|office| sha.update(office.0));
+    let body = (entry, false, Some((entry, vec![head], Digest(sha.finalize().into()))));
+    let poll =
+        SignedNotice::new(&world.offices[&author].signer, Topic::Poll, world.wall() as u64, &body);
+    world.input(to, Input::Received(author, Message::Poll(poll).encode()));
+}
+
+#[test]
+fn an_announcement_settles_only_its_authors_edits_and_never_an_erasure() {
+    // The rules for announcements are the same in a mesh.
+    let (mut world, offices) = World::of(4);
+    let [author, observer, other, absent] = offices[..] else { unreachable!() };
+    world.ask(author, ActivateLevel { level: Level(3), force: true }).unwrap();
+    put_call(&mut world, author, "erased");
+    world.settle();
+    subscribe(&mut world, observer);
+    isolate(&mut world, absent);
+    world.ask(author, Erase { uids: BTreeSet::from(["erased".into()]), keep: false }).unwrap();
+    let entry = put_call(&mut world, author, "call");
+    world.deliver();
+
+    for (why, by, head, writers) in [
+        ("not its edit", other, entry, &offices[..]),
+        ("a concurrent entry is missing", author, EntryHash([9; 32]), &offices[..]),
+        ("a member was not counted", author, entry, &offices[..3]),
+    ] {
+        announce(&mut world, (by, observer), entry, head, writers);
+        assert_eq!(settled_within(&mut world, 3, "call"), 0, "{why}");
+    }
+    announce(&mut world, (author, observer), entry, entry, &offices);
+    assert_eq!(settled_within(&mut world, 3, "call"), 1);
+    assert_eq!(held_and_confirmed(&mut world, observer, "call").0, 3);
+    assert_eq!(world.ask(observer, Erasures).unwrap()[0].waits_for.len(), 1);
 }

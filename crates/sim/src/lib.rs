@@ -58,6 +58,7 @@
 //! | `agreement` | all agree in the end (2) |
 //! | `claims` | what was answered is kept (3) |
 //! | `promises` | what is settled is held (4) |
+//! | `settled` | settled and confirmed edits have really reached all offices (3, 4) |
 //! | `deliveries`, `delivered` | nothing owed vanishes; what external systems must have in the end (5) |
 //! | `quiet` | nothing stops a node, and honest runs raise no alarm (6) |
 //! | `members` | who was removed counts for nothing (7) |
@@ -84,6 +85,7 @@ mod oracles;
 mod rng;
 mod run;
 mod scenario;
+mod settling;
 mod trace;
 mod world;
 
@@ -93,4 +95,5 @@ pub use oracles::Invariant;
 pub use rng::Rng;
 pub use run::{Failure, Options, Outcome, Sweep, run, sweep};
 pub use scenario::{Scenario, ScenarioError};
+pub use settling::{Settling, measure_settling};
 pub use world::Stats;

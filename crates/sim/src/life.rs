@@ -23,7 +23,7 @@ use crate::life::bookers::Bookers;
 use crate::life::clients::Clients;
 use crate::life::requests::{Asked, Requests, brief};
 use crate::oracles::views::Part;
-use crate::oracles::{Broken, Invariant, Oracles};
+use crate::oracles::{Broken, Invariant, Oracles, settled};
 use crate::world::{Happening, MILLISECOND, SECOND, World};
 
 /// A world, who acts in it, and who watches.
@@ -180,6 +180,7 @@ impl Life {
             ) => self.told_of_bookings(at, asked, reply)?,
             (Asked::SignOff | Asked::Report, reply) => self.told_compliance(at, reply)?,
             (Asked::Reach, Ok(Answer::Reach(reach))) => {
+                settled::check_reach(&self.world, at, &reach)?;
                 self.oracles.told_reach(&self.world, at, reach);
             }
             (Asked::Operation(what), reply) => self.told_operator(at, what, reply)?,

@@ -14,6 +14,7 @@ pub(crate) mod quiet;
 pub(crate) mod readers;
 pub(crate) mod receipts;
 pub(crate) mod roles;
+pub(crate) mod settled;
 pub(crate) mod views;
 mod winners;
 pub(crate) mod witness;

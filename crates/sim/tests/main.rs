@@ -3,4 +3,5 @@
 mod determinism;
 mod mutations;
 mod seeds;
+mod settling;
 mod stories;

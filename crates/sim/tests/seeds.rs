@@ -76,6 +76,7 @@ scenarios! {
     members: 40,
     newer: 20,
     partitions: 8,
+    polls: 6,
     receipts: 10,
     replicas: 10,
     rings: 10,

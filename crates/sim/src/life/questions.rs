@@ -1,13 +1,13 @@
 //! Asks offices for what the oracles want to see.
 
 use fasti_core::Command;
-use fasti_core::command::{BookingState, BookingsQuery, EventsQuery, Policies, Status};
+use fasti_core::command::{BookingState, BookingsQuery, EventsQuery, Policies, Reach, Status};
 
 use crate::life::Life;
 use crate::life::requests::Asked;
-use crate::oracles::Broken;
 use crate::oracles::delivered::Calendar;
 use crate::oracles::views::{Part, View, all_bookings, questions};
+use crate::oracles::{Broken, settled};
 use crate::world::{Happening, SECOND};
 
 impl Life {
@@ -36,6 +36,12 @@ impl Life {
             let at = self.world.rng.below(self.world.offices.len() as u64) as usize;
             self.ask_view(at)?;
             self.oracles.check_readers(&mut self.world, at)?;
+        }
+        if self.world.unkind && settled::applies(&self.world.scenario) {
+            let uid = format!("event-{}", self.world.rng.below(self.world.scenario.clients.events));
+            for at in 0..self.world.offices.len() {
+                self.request(at, Asked::Reach, Command::Reach(Reach { policy: uid.clone() }))?;
+            }
         }
         self.world.some_time(2 * SECOND, Happening::Compare);
         Ok(())

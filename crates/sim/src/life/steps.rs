@@ -14,7 +14,7 @@ use fasti_core::{Config, Core, DiskError, Effect, Input, Instant, OfficeId};
 
 use crate::life::Life;
 use crate::mutation::{Mutation, shuffle};
-use crate::oracles::{Broken, Invariant};
+use crate::oracles::{Broken, Invariant, settled};
 use crate::world::links::Lane;
 use crate::world::office::Commit;
 use crate::world::{Happening, MILLISECOND};
@@ -322,6 +322,7 @@ impl Life {
         for attempt in attempts {
             let attempt = Rc::new(attempt);
             self.oracles.check_attempt(&self.world, at, &attempt)?;
+            settled::check_delivery(&self.world, at, &attempt)?;
             self.world.stats.deliveries += 1;
             self.world.attempt(at, attempt);
         }

@@ -54,6 +54,8 @@ impl Frame {
             Some(3) => "want",
             Some(4) => "chunk",
             Some(5) => "notices",
+            Some(8) => "poll",
+            Some(9) => "reply",
             _ => "garbage",
         }
     }

@@ -7,8 +7,10 @@
 mod asking;
 mod replying;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -140,8 +142,7 @@ impl Gossip {
     /// For each author, the entry that it announced as held by all offices. This is the author's word, so it may only settle
     /// deliveries of that author's entries. Erasures and reports must not use it.
     pub(crate) fn settlements(&self, replica: &Replica) -> BTreeMap<OfficeId, Index> {
-        let (graph, writers) =
-            (replica.graph(), std::cell::LazyCell::new(|| writers_digest(replica)));
+        let (graph, writers) = (replica.graph(), LazyCell::new(|| writers_digest(replica)));
         let valid = self.polls.received.iter().filter_map(|(author, poll)| {
             let settlement = poll.body.settlement.as_ref()?;
             let is_valid = settlement.writers == *writers
@@ -160,7 +161,7 @@ impl Gossip {
     ) {
         let author = notice.office;
         let last = self.polls.received.get(&author);
-        let Some(body) = verify(replica, &notice, Topic::Poll, last) else { return };
+        let Some(body) = verify::<Poll>(replica, &notice, Topic::Poll, last) else { return };
         if last
             .is_none_or(|last| (last.body.edit, last.body.is_retry) != (body.edit, body.is_retry))
         {
@@ -204,7 +205,7 @@ impl Gossip {
 }
 
 /// The body of a poll or reply, if another member signed it after its last one.
-fn verify<T: Serialize + serde::de::DeserializeOwned>(
+fn verify<T: DeserializeOwned>(
     replica: &Replica,
     notice: &SignedNotice,
     topic: Topic,

@@ -1,0 +1,69 @@
+//! Compares `settled` and "confirmed" with what the other offices and their systems really have.
+
+use fasti_core::EntryHash;
+use fasti_core::command::{ReachView, SystemStatus};
+use fasti_core::outbox::{Attempt, DeliveryState};
+use fasti_core::statement::Statement;
+
+use crate::oracles::{Broken, Invariant};
+use crate::scenario::Scenario;
+use crate::world::World;
+use crate::world::disk::Kept;
+
+/// The checks need ordinary events, and a fixed set of honest offices that keep their disks.
+pub(crate) fn applies(scenario: &Scenario) -> bool {
+    let Scenario { clients, systems, faults, .. } = scenario;
+    clients.titles_only
+        && systems.from_start
+        && faults.joins + faults.liars == 0
+        && !faults.removes()
+        && !faults.forks()
+}
+
+/// A settled event's last edit is on every disk, and the delivering office has every edit that is concurrent with it.
+pub(crate) fn check_delivery(world: &World, at: usize, attempt: &Attempt) -> Result<(), Broken> {
+    if !applies(&world.scenario) || attempt.delivery.state != DeliveryState::Settled {
+        return Ok(());
+    }
+    let (uid, disk) = (&attempt.delivery.uid, &world.offices[at].disk);
+    let is_edit =
+        |row: &Kept| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == *uid);
+    let Some(last) = disk.rows.iter().rfind(|row| is_edit(row)) else { return Ok(()) };
+    let is_unknown_rival = |row: &Kept| {
+        is_edit(row) && !disk.holds(row.number) && !world.shelf.under(row.number).has(last.number)
+    };
+    for (other, office) in world.offices.iter().enumerate() {
+        if !office.disk.holds(last.number)
+            || office.disk.rows.iter().any(|row| is_unknown_rival(row))
+        {
+            let detail = format!(
+                "office {at} settles {uid}, but office {other} lacks it or has a concurrent edit"
+            );
+            return Err(Broken::new(Invariant::SettledIsKept, detail));
+        }
+    }
+    Ok(())
+}
+
+/// An office that is shown to hold an edit has it, and a system that is shown as confirmed has accepted it.
+pub(crate) fn check_reach(world: &World, at: usize, reach: &ReachView) -> Result<(), Broken> {
+    let Some(entry) = world.shelf.known(&reach.entry).filter(|_| applies(&world.scenario)) else {
+        return Ok(());
+    };
+    let covers = |head: &EntryHash| {
+        world.shelf.known(head).is_some_and(|head| world.shelf.under(head).has(entry))
+    };
+    for shown in &reach.offices {
+        let disk = &world.offices[world.places[&shown.office]].disk;
+        let systems = disk.outbox.subscriptions.keys().filter_map(|id| world.systems.all.get(id));
+        let accepted = systems.filter_map(|system| system.newest_confirmed(&reach.uid));
+        let accepted = accepted.filter(|attempt| attempt.heads.iter().any(covers)).count();
+        let confirmed =
+            shown.systems.iter().filter(|system| system.status == SystemStatus::Confirmed);
+        if shown.holds && !disk.holds(entry) || confirmed.count() > accepted {
+            let detail = format!("office {at} wrongly shows {} as {shown:?}", reach.uid);
+            return Err(Broken::new(Invariant::AnsweredIsKept, detail));
+        }
+    }
+    Ok(())
+}
