@@ -15,7 +15,7 @@ const OFFICES: usize = 10;
 const PUBLICATIONS: usize = 200;
 const PATIENCE: Duration = Duration::from_secs(300);
 
-fn subscribe(fasti: &Fasti, node: &Node, system: &System) -> anyhow::Result<()> {
+pub(crate) fn subscribe(fasti: &Fasti, node: &Node, system: &System) -> anyhow::Result<()> {
     let args = ["system", "add", "Schedule", &system.url, "--secret", system.secret()];
     fasti.call(node.dir(), &args).map(drop)
 }

@@ -24,6 +24,7 @@ mod nats;
 mod network;
 mod pages;
 mod proofs;
+mod settle;
 mod traffic;
 
 use std::path::PathBuf;
@@ -53,7 +54,7 @@ struct Args {
     #[arg(long, value_name = "N")]
     changes: Vec<u64>,
     /// Simulated offices, from 31 to 360; repeat for several
-    #[arg(long, value_name = "N", default_values = ["40", "100", "300"])]
+    #[arg(long, value_name = "N", default_values = ["40", "100"])]
     offices: Vec<usize>,
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
@@ -77,8 +78,12 @@ enum What {
     Burst,
     /// Propagate and burst beside NATS JetStream with SQLite receivers, and their lower bounds; needs nats-server and Python
     Nats,
-    /// Network bytes of an edit and of a publication among 40 offices; up to 15 minutes
+    /// Only the latency of `nats`: the median, the 99th percentile and the slowest publications
+    NatsLatency,
+    /// Time and network bytes until an edit is settled among 40 nodes, and the bytes of a publication; several minutes
     Traffic,
+    /// Time and network bytes until an edit is settled among simulated offices
+    Settle,
     /// Network bytes of an edit in the simulator; 300 offices take several minutes
     Simulated,
     /// Where the bytes of a single edit among 40 simulated offices go, and their lower bound
@@ -174,8 +179,18 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
             receivers.iter().map(|n| nats::compare(fasti, *n)).collect();
         note("nats", json!(all.context("nats")?));
     }
+    if wants(What::NatsLatency) {
+        let all: anyhow::Result<Vec<Value>> =
+            receivers.iter().map(|n| nats::latency(fasti, *n)).collect();
+        note("nats_latency", json!(all.context("nats-latency")?));
+    }
     if wants(What::Traffic) {
-        note("traffic", traffic::network(fasti).context("traffic")?);
+        note("traffic", settle::real(fasti).context("traffic")?);
+    }
+    if wants(What::Settle) {
+        let all: anyhow::Result<Vec<Value>> =
+            args.offices.iter().map(|n| settle::simulated(*n)).collect();
+        note("settle", json!(all.context("settle")?));
     }
     if wants(What::Simulated) {
         let all: anyhow::Result<Vec<Value>> =

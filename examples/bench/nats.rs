@@ -26,7 +26,7 @@ pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> 
     let number = |value: &Value| value.as_f64().context("a measurement is missing");
     let (mut rounds, mut latencies, mut rates) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        let nats = baseline(receivers)?;
+        let nats = baseline(receivers, &[])?;
         let p50 = number(&network::propagate(fasti, receivers)?["everywhere_ms"]["p50"])?;
         let rate = number(&network::burst(fasti, receivers)?["events_per_second"])?;
         latencies.push(p50 / number(&nats["p50_ms"])?);
@@ -45,12 +45,32 @@ pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> 
     }))
 }
 
+/// The medians, over alternating rounds, of both systems' latency percentiles.
+pub(crate) fn latency(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
+    let mut rounds = Vec::new();
+    for _ in 0..ROUNDS {
+        let nats = baseline(receivers, &["--no-burst"])?;
+        rounds.push(json!({ "nats": nats, "fasti": network::propagate(fasti, receivers)? }));
+    }
+    let median_of = |pointer: &str| {
+        let values: Option<Vec<f64>> =
+            rounds.iter().map(|figures| figures.pointer(pointer)?.as_f64()).collect();
+        values.map(median).context("a measurement is missing")
+    };
+    Ok(json!({
+        "receivers": receivers,
+        "p50_ms": { "fasti": median_of("/fasti/everywhere_ms/p50")?, "nats": median_of("/nats/p50_ms")? },
+        "p99_ms": { "fasti": median_of("/fasti/everywhere_ms/p99")?, "nats": median_of("/nats/p99_ms")? },
+        "rounds": rounds,
+    }))
+}
+
 fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     round(values[values.len() / 2])
 }
 
-fn baseline(receivers: usize) -> anyhow::Result<Value> {
+fn baseline(receivers: usize, flags: &[&str]) -> anyhow::Result<Value> {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench");
     let home = sources.join("../../target/tmp/nats-baseline");
     let python = fasti_python::environment(&home, &sources.join("requirements.txt"));
@@ -78,6 +98,7 @@ fn baseline(receivers: usize) -> anyhow::Result<Value> {
         .arg(format!("nats://127.0.0.1:{port}"))
         .arg(directory.path())
         .arg(receivers.to_string())
+        .args(flags)
         .stderr(Stdio::inherit())
         .output()?;
     anyhow::ensure!(output.status.success(), "the baseline failed: {}", output.status);

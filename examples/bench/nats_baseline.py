@@ -3,7 +3,7 @@
 Each receiver is a process that commits every message (WAL, synchronous=FULL) and then acknowledges it.
 Nothing is signed, and the broker keeps its default of not syncing each message.
 
-Usage: nats_baseline.py URL DIRECTORY RECEIVERS. Prints one JSON object.
+Usage: nats_baseline.py URL DIRECTORY RECEIVERS [--no-burst]. Prints one JSON object.
 """
 
 import asyncio
@@ -75,7 +75,7 @@ def last_report(pipes: list[Connection]) -> float:
     return max(times)
 
 
-async def measure(url: str, directory: Path, receivers: int) -> dict[str, float]:
+async def measure(url: str, directory: Path, receivers: int, burst: bool) -> dict[str, float]:
     client = await nats.connect(url)
     stream = client.jetstream()
     await stream.add_stream(name="POLICIES", subjects=["policies"])
@@ -93,20 +93,24 @@ async def measure(url: str, directory: Path, receivers: int) -> dict[str, float]
         start = time.monotonic()
         await stream.publish("policies", publication(number))
         delays.append(last_report(pipes) - start)
+    delays = sorted(delays[WARM_UP:])
+    figures = {
+        "p50_ms": round(statistics.median(delays) * 1000, 3),
+        "p99_ms": round(delays[len(delays) * 99 // 100] * 1000, 3),
+    }
 
     async def publish_share(first: int) -> None:
         for number in range(SINGLES + first, SINGLES + BURST, IN_FLIGHT):
             await stream.publish("policies", publication(number))
 
-    start = time.monotonic()
-    await asyncio.gather(*(publish_share(first) for first in range(IN_FLIGHT)))
-    burst_seconds = last_report(pipes) - start
+    if burst:
+        start = time.monotonic()
+        await asyncio.gather(*(publish_share(first) for first in range(IN_FLIGHT)))
+        figures["events_per_second"] = round(BURST / (last_report(pipes) - start))
     await client.close()
-    return {
-        "p50_ms": round(statistics.median(delays[WARM_UP:]) * 1000, 3),
-        "events_per_second": round(BURST / burst_seconds),
-    }
+    return figures
 
 
 if __name__ == "__main__":
-    print(json.dumps(asyncio.run(measure(sys.argv[1], Path(sys.argv[2]), int(sys.argv[3])))))
+    run = measure(sys.argv[1], Path(sys.argv[2]), int(sys.argv[3]), "--no-burst" not in sys.argv)
+    print(json.dumps(asyncio.run(run)))

@@ -73,7 +73,13 @@ pub(crate) fn propagate(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value
         }
         everywhere.push(last - start);
     }
+    // Their positions show whether slow publications coincide with checkpoints.
+    let mut slowest: Vec<(usize, u128)> =
+        everywhere.iter().map(Duration::as_millis).enumerate().collect();
+    slowest.sort_by_key(|(_, milliseconds)| std::cmp::Reverse(*milliseconds));
+    slowest.truncate(5);
     Ok(json!({
+        "slowest_positions_and_ms": slowest,
         "receivers": receivers,
         "answered_ms": percentiles(&mut answers),
         "everywhere_ms": percentiles(&mut everywhere),

@@ -2,22 +2,17 @@
 
 use std::path::Path;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use fasti_sim::{Options, Scenario, Stats};
-use fasti_tests::{Cluster, Fasti, Node, wait_for};
+use fasti_tests::{Cluster, Fasti, Node};
 use serde_json::{Value, json};
 
-use crate::network::{metric, policy};
+use crate::network::policy;
 
 const OFFICES: usize = 40;
-const ROUND_SECONDS: i64 = 15 * OFFICES as i64;
-const EDITS: u32 = 10;
 const PUBLICATIONS: u32 = 1_000;
-
-/// Long enough for receipts and for the notices that do not wait for a round.
-const AFTERMATH: Duration = Duration::from_secs(20);
 
 /// Bytes per ordinary edit in a simulated network, with one edit every 30 seconds for two round intervals. Includes
 /// the rounds of acknowledgments, and excludes what the network sends without edits.
@@ -47,7 +42,7 @@ pub(crate) fn lone_edit() -> anyhow::Result<Value> {
     Ok(json!({
         "offices": OFFICES,
         "bytes": bytes,
-        "edit": bytes - notices,
+        "edit_and_poll": bytes - notices,
         "first_copies_of_acknowledgments": first_copies,
         "further_copies_and_frames": notices - first_copies,
     }))
@@ -74,72 +69,6 @@ fn simulate(mut scenario: Scenario, options: Options) -> anyhow::Result<(Stats, 
     scenario.seconds = busy.simulated_us / 1_000_000;
     scenario.clients.edit_every_ms = 0;
     Ok((busy, run(&scenario)?))
-}
-
-/// Bytes sent in a network of 40 offices, including heartbeats, without TCP and Noise framing.
-pub(crate) fn network(fasti: &Fasti) -> anyhow::Result<Value> {
-    let mut cluster = Cluster::found(fasti, "Office 0")?;
-    for number in 1..OFFICES {
-        cluster.join(&format!("Office {number}"))?;
-    }
-    let api = cluster.nodes[0].api();
-    api.send(
-        "PUT",
-        "/v1/events/call",
-        &json!({ "title": "Call", "start": "2030-01-01T09:00:00" }),
-    )?;
-    cluster.wait_until_equal()?;
-    // Keeps the next round out of the measurements of edits.
-    while ROUND_SECONDS - jiff::Timestamp::now().as_second() % ROUND_SECONDS < 200 {
-        sleep(Duration::from_secs(1));
-    }
-    sleep(AFTERMATH);
-    let sent = || -> anyhow::Result<f64> {
-        cluster.nodes.iter().map(|node| metric(node.api(), "fasti_bytes_out_total")).sum()
-    };
-    let bytes_during = |work: &dyn Fn() -> anyhow::Result<()>| {
-        let before = sent()?;
-        work()?;
-        sleep(AFTERMATH);
-        anyhow::Ok(sent()? - before)
-    };
-    let idle = bytes_during(&|| Ok(()))?;
-    let edits = bytes_during(&|| {
-        for number in 0..EDITS {
-            api.send("PATCH", "/v1/events/call", &json!({ "title": format!("Call {number}") }))?;
-            sleep(Duration::from_secs(4));
-        }
-        Ok(())
-    })?;
-    let publication = bytes_during(&|| api.send("POST", "/v1/publish", &policy(0)).map(drop))?;
-    // The last edit is acknowledged in the next round.
-    api.send("PATCH", "/v1/events/call", &json!({ "title": "Last call" }))?;
-    sleep(AFTERMATH);
-    let (before, began) = (sent()?, Instant::now());
-    while !is_acknowledged(&cluster.nodes[0])? {
-        anyhow::ensure!(
-            began.elapsed().as_secs() < 20 * OFFICES as u64,
-            "no round of acknowledgments"
-        );
-        sleep(Duration::from_secs(5));
-    }
-    wait_for("the round to end", || {
-        cluster.nodes.iter().try_fold(true, |all, node| Ok(all && is_acknowledged(node)?))
-    })?;
-    let heartbeats = idle * began.elapsed().as_secs_f64() / AFTERMATH.as_secs_f64();
-    Ok(json!({
-        "offices": OFFICES,
-        "idle_bytes_per_second": (idle / AFTERMATH.as_secs_f64()).round(),
-        "bytes_per_edit": (edits / f64::from(EDITS)).round(),
-        "bytes_per_round_of_acknowledgments": (sent()? - before - heartbeats).round(),
-        "bytes_per_publication_with_receipts": publication,
-    }))
-}
-
-fn is_acknowledged(node: &Node) -> anyhow::Result<bool> {
-    let status = node.api().get("/v1/status")?;
-    let members = status["members"].as_array().context("the status has no members")?;
-    Ok(members.iter().all(|member| member["acknowledged"] == true))
 }
 
 /// Bytes that a publisher and a receiver write to disk, including checkpoints, receipts and the audit log.
