@@ -155,6 +155,10 @@ fn read_icalendar(
     if count(b'\n').max(count(b'\r')) > lines_max {
         return Err(Error::TooLarge { max: lines_max, unit: "lines" });
     }
+    // A parameter takes as much memory as a line, and an item of a list a quarter of that.
+    if count(b'\n').max(count(b'\r')) + count(b';') + count(b',') / 4 > lines_max {
+        return Err(Error::TooLarge { max: lines_max, unit: "lines and parameters" });
+    }
     let (mut parts, mut policies) = (Vec::new(), BTreeSet::new());
     let read_options = ReadOptions { zone: options.zone.as_deref(), messages: true };
     let summary = reader::read(text, &read_options, |entry| {

@@ -14,6 +14,9 @@ use super::zones::Zones;
 use super::{Problem, kept, read_event, values};
 use crate::{Kind, Object, Zone};
 
+/// The most lines and list items in one event with its overrides. Converting one takes several kilobytes.
+const VALUES_MAX: usize = 1 << 16;
+
 /// One event of a file.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -111,6 +114,13 @@ fn read_family(
     let method = property("METHOD").map(str::to_ascii_uppercase);
     let latest = latest_versions(family, problems);
     let (line, former_uid) = (latest[0].at, families::former_uid(latest[0]));
+    let values: usize = latest.iter().copied().map(count_values).sum();
+    if values > VALUES_MAX {
+        let reason = format!(
+            "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
+        );
+        return Err(Problem { line, reason });
+    }
     let modified = latest.iter().filter_map(|component| modified(component)).max();
     let mut components: Vec<Cow<'_, Component>> = latest.into_iter().map(Cow::Borrowed).collect();
     if options.messages && matches!(method.as_deref(), Some("CANCEL" | "REPLY" | "REFRESH")) {
@@ -130,6 +140,15 @@ fn read_family(
         ));
     }
     Ok(Entry { line, event, method, modified, former_uid, warnings })
+}
+
+fn count_values(component: &Component) -> usize {
+    let values = |line: &Line| match line.name.as_str() {
+        "EXDATE" | "RDATE" | "CATEGORIES" | "JSPROP" => line.value.split(',').count(),
+        _ => 1,
+    };
+    let inner = component.components.iter().map(|inner| 1 + count_values(inner));
+    component.lines.iter().map(values).chain(inner).sum()
 }
 
 /// The latest version of each component. The series comes first or, without it, the first occurrence.
