@@ -9,6 +9,7 @@ pub(crate) mod cells;
 pub(crate) mod dating;
 pub(crate) mod days;
 pub(crate) mod display;
+pub mod documents;
 pub(crate) mod duties;
 pub(crate) mod fields;
 mod id;

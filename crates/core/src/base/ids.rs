@@ -82,6 +82,10 @@ bytes32! {
     ResourceId
 }
 bytes32! {
+    /// The SHA-256 of a policy's document.
+    DocumentHash
+}
+bytes32! {
     /// SHA-256 over a whole frontier: equal exactly where two nodes hold the same entries.
     Digest
 }

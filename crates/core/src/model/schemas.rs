@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::EventText;
 use crate::base::error::Object;
-use crate::base::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId};
+use crate::base::ids::{Digest, DocumentHash, EntryHash, NetworkId, OfficeId, ResourceId};
+use crate::policy::documents::Document;
 use crate::policy::fields::{Kind, START, TERMS};
 use crate::policy::{PolicyEvent, PolicyKind};
 
@@ -26,7 +27,7 @@ macro_rules! schema {
     )+};
 }
 
-schema!("Id" for OfficeId, EntryHash, NetworkId, ResourceId, Digest = id);
+schema!("Id" for OfficeId, EntryHash, NetworkId, ResourceId, Digest, DocumentHash = id);
 schema!("Event" for EventText = event);
 schema!("PolicyType" for PolicyKind = policy_type);
 schema!("PolicyPayload" for Payload = payload);
@@ -119,6 +120,9 @@ fn value(generator: &mut SchemaGenerator, kind: Kind) -> Value {
             json!({ "type": "array", "maxItems": 1, "items": generator.subschema_for::<Meeting>() })
         }
         Kind::Stay => json!({ "anyOf": [{ "type": "boolean" }, value(generator, Kind::Offices)] }),
+        Kind::Documents => {
+            json!({ "type": "array", "items": generator.subschema_for::<Document>() })
+        }
         Kind::Deadlines => map(day),
         Kind::Moves => map(json!({ "type": "string", "examples": ["2027-06-01T09:00"] })),
         Kind::Amendments => map(map(json!(true))),

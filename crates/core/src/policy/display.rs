@@ -59,10 +59,11 @@ fn other_fields(event: &Object) -> Vec<(String, Value)> {
     fields.map(|(path, leaf)| (format!("{prefix}{path}"), leaf.to_json())).collect()
 }
 
-/// One line of text for a policy's meeting, audience or stay, given its field path. `None` for other fields.
+/// One line of text for a policy's meeting, audience, stay or documents, given its field path. `None` for other fields.
 pub fn describe_term(event: &Object, path: &str) -> Option<String> {
-    let term = Term::at(path)
-        .filter(|term| matches!(term.kind, Kind::Meeting | Kind::Offices | Kind::Stay))?;
+    let term = Term::at(path).filter(|term| {
+        matches!(term.kind, Kind::Meeting | Kind::Offices | Kind::Stay | Kind::Documents)
+    })?;
     let (first, rest) = path.split_once('/')?;
     Some(describe(term.name, term.in_payload(event.get(first)?.pointer(&format!("/{rest}"))?)))
 }
@@ -97,6 +98,10 @@ pub(crate) fn describe(name: &str, value: &Value) -> String {
         (_, Value::Null) | (Some(Kind::Stay), Value::Bool(false)) => ABSENT.into(),
         (Some(Kind::Offices | Kind::Stay), Value::Array(offices)) => {
             Vec::from_iter(offices.iter().map(|office| plain(&office["name"]))).join(", ")
+        }
+        (Some(Kind::Documents), _) => {
+            Vec::from_iter(super::documents::listed(value).map(|document| document.to_string()))
+                .join(", ")
         }
         (Some(Kind::Meeting), _) => {
             Meeting::deserialize(value).map_or_else(|_| plain(value), |meeting| meeting.to_string())

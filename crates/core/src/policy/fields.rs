@@ -44,6 +44,7 @@ pub(crate) enum Kind {
     Offices,
     Meeting,
     Deadlines,
+    Documents,
     Stay,
     Moves,
     Amendments,
@@ -108,6 +109,9 @@ terms! {
     DUE: "fasti:implement_by", "implementBy", "Sign-off due", Day, Dated, level 2,
         "fastiimplementby implementby signoffdue",
         "The day by which offices must sign off.";
+    DOCUMENTS: "fasti:documents", "documents", "Documents", Documents, Dated, level 3,
+        "",
+        "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them.";
     SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
         "fastisuspended suspendedfor",
         "A stay for all offices or the listed ones, from today by default. False ends it.";

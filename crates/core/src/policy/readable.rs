@@ -4,7 +4,8 @@
 
 use serde_json::{Value, json};
 
-use super::text;
+use super::fields::DOCUMENTS;
+use super::{documents, text};
 use crate::base::error::Object;
 use crate::events::policy_terms::Policy;
 
@@ -24,7 +25,10 @@ pub(crate) fn add_label(event: &mut Object, label: &str) {
 pub(crate) fn description(event: &Object, notes: &[String]) -> Option<String> {
     let text = text(event);
     let note = |note: &String| format!("{NOTE}{}", note.replace(char::is_control, " "));
-    let notes: Vec<String> = notes.iter().map(note).collect();
+    let documents = DOCUMENTS.value(event).into_iter().flat_map(documents::listed);
+    let documents =
+        Vec::from_iter(documents.map(|document| format!("Document: {}", document.name)));
+    let notes: Vec<String> = notes.iter().chain(&documents).map(note).collect();
     let links = links(event).into_iter().filter(|link| !text.contains(link));
     let links: Vec<String> = links.take(LINKS_MAX).map(|link| format!("{LINK}{link}")).collect();
     let sections = [notes.join("\n"), text.to_owned(), links.join("\n")];

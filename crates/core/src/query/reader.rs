@@ -2,6 +2,7 @@
 //! one state of the disk, if that is what the reader was given.
 
 mod collections;
+mod documents;
 mod policies;
 mod preview;
 mod ranges;
@@ -38,6 +39,7 @@ use crate::state::calendars::rows::{
 use crate::state::present::{self as presentation, Audience, Presented};
 
 pub use collections::{Item, ItemHead, News};
+pub use documents::DocumentReference;
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex};
 pub use search::{SearchIndex, SearchQuery};

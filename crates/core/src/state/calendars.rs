@@ -9,6 +9,7 @@ pub(crate) mod cleanup;
 pub(crate) mod conflicts;
 pub(crate) mod dated;
 pub(crate) mod directory;
+pub(crate) mod document_index;
 pub(crate) mod documents;
 pub(crate) mod imports;
 pub(crate) mod merge_queue;
@@ -32,6 +33,7 @@ use self::cleanup::Cleanup;
 use self::conflicts::Conflicts;
 use self::dated::DatedIndex;
 use self::directory::Directory;
+use self::document_index::DocumentIndex;
 use self::documents::{Documents, Taken};
 use self::imports::ImportIndex;
 use self::merge_queue::MergeQueue;
@@ -65,6 +67,7 @@ const PROBLEM: &str = "fasti:problem";
 /// Events, approvals, bookings and retention, as of the log's current frontier.
 pub(crate) struct CalendarState {
     documents: Documents,
+    document_index: DocumentIndex,
     private: PrivateDetails,
     merge_queue: MergeQueue,
     approvals: Approvals,
@@ -110,6 +113,7 @@ impl CalendarState {
         let pages = || Pages::new(Arc::clone(disk));
         Self {
             documents: Documents::new(network, pages()),
+            document_index: DocumentIndex::new(pages()),
             private: PrivateDetails::new(pages()),
             merge_queue: MergeQueue::open(pages()),
             approvals: Approvals::default(),
@@ -132,6 +136,7 @@ impl CalendarState {
 
     components! {
         documents, documents_mut: Documents;
+        document_index, document_index_mut: DocumentIndex;
         private, private_mut: PrivateDetails;
         merge_queue, merge_queue_mut: MergeQueue;
         approvals, approvals_mut: Approvals;
@@ -165,9 +170,10 @@ impl CalendarState {
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 13] {
+    pub(crate) fn pages(&self) -> [&Pages; 14] {
         [
             self.documents.pages(),
+            self.document_index.pages(),
             self.private.pages(),
             self.merge_queue.pages(),
             self.bookings.pages(),
@@ -187,6 +193,7 @@ impl CalendarState {
     pub(crate) fn take_writes(&mut self) -> Result<Vec<Write>, DiskError> {
         let buffers = [
             self.documents.pages_mut(),
+            self.document_index.pages_mut(),
             self.private.pages_mut(),
             self.merge_queue.pages_mut(),
             self.bookings.pages_mut(),
@@ -492,6 +499,7 @@ impl StateMachine for CalendarState {
         {
             self.dated.note_edit(*at, edit);
         }
+        self.document_index.apply(&update);
         match update {
             Update::Appended { at, statement: Some(Statement::Edit(edit)), has_body: true } => {
                 self.changes.add_edit(at, &edit.uid);

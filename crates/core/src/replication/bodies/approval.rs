@@ -54,6 +54,16 @@ impl Approval {
         std::iter::once(uid).chain(others)
     }
 
+    /// The content that it proposes, approves or rejects. Empty for a withdrawal.
+    pub(crate) fn quoted(&self) -> &[u8] {
+        match self {
+            Self::Propose(Propose { content, .. })
+            | Self::Approve(Approve { content, .. })
+            | Self::Reject(Reject { content, .. }) => content,
+            Self::Withdraw(_) | Self::Retract(_) => &[],
+        }
+    }
+
     /// Whether it is as this program writes it.
     pub(crate) fn is_sound(&self) -> bool {
         let is_content = |content: &[u8]| {

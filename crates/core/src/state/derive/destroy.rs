@@ -39,6 +39,13 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
             }
             uids.push(uid);
         }
+        if calendars.document_index().is_used() {
+            for at in entries.iter().filter(|at| !log.graph().is_ancestor(erasure, &[**at])) {
+                if let Some(statement) = log.statement(*at) {
+                    calendars.document_index_mut().remove(*at, &statement);
+                }
+            }
+        }
         destroyed |= log.destroy_bodies(erasure, &entries);
     }
     // Earlier changes named these events only through the destroyed bodies.

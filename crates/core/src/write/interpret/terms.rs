@@ -13,7 +13,7 @@ use crate::policy::amendments::{self, AMENDMENTS_MAX};
 use crate::policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};
 use crate::policy::meeting::Meeting;
 use crate::policy::parts::{DEADLINES_MAX, MOVES_MAX};
-use crate::policy::{TIMELINES, dating, marks};
+use crate::policy::{TIMELINES, dating, documents, marks};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 use crate::state::CalendarState;
@@ -138,7 +138,7 @@ fn validate(
     let (is_amended, value) = (path.starts_with(event::AMENDMENTS), leaf.to_json());
     let name = amendments::locate(path).map(|(_, name)| name);
     let refuse = |problem: &str| Err(invalid(path, problem));
-    // A payload has no documents, so an edit of the event can ask to await approval too.
+    // A payload has no inline documents, so an edit of the event can ask to await approval too.
     if path == marks::REVIEW_PATH && value == marks::PROPOSAL {
         return Ok(Some(leaf));
     }
@@ -159,12 +159,14 @@ fn validate(
             None
         }
         _ if term.scope == Scope::Directive => return refuse("set this in a publication"),
-        Kind::Offices | Kind::Meeting | Kind::Day if value.is_null() => None,
+        Kind::Offices | Kind::Meeting | Kind::Day | Kind::Documents if value.is_null() => None,
         Kind::Meeting if name != Some(term.name) => return refuse("expected one meeting"),
+        Kind::Documents if name != Some(term.name) => return refuse(documents::EXPECTED),
         _ if term.scope == Scope::Dated && name != Some(term.name) => {
             return refuse("unexpected object");
         }
         Kind::Offices => offices(log, path, &value)?,
+        Kind::Documents => documents::stored(path, &value)?,
         Kind::Meeting => meeting(calendars, path, &value)?,
         Kind::Day | Kind::LastDay => Some(day(path, &value)?),
         Kind::Deadlines => Some(deadline(path, &value)?),

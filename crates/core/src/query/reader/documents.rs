@@ -1,0 +1,77 @@
+//! Finds the policies that name documents, in any version.
+
+use super::Reader;
+use crate::base::disk::{DiskError, Table, decoded, key_text, read, scan};
+use crate::events::event::Flat;
+use crate::policy;
+use crate::policy::documents::{self, Document, DocumentHash};
+use crate::replication::log::Entries;
+use crate::replication::log::graph::Index;
+use crate::replication::log::row::Verdict;
+use crate::state::calendars::document_index::{NAMED, VERSION};
+use crate::state::calendars::private::Overlay;
+
+/// One mention of a document. A node keeps a document while it has any.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct DocumentReference {
+    /// The policy's event.
+    pub uid: String,
+    /// The document, as it is named there.
+    pub document: Document,
+    /// The entry's position in this node's log. `None` for this office's private details.
+    pub entry: Option<u32>,
+    /// False if the entry is rejected, or if it is erased and awaits destruction.
+    pub is_valid: bool,
+}
+
+impl DocumentReference {
+    /// Whether every office should have the document.
+    pub fn is_shared(&self) -> bool {
+        self.is_valid && self.entry.is_some()
+    }
+}
+
+impl Reader<'_> {
+    /// A counter that changes with the references in the log.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn documents_version(&self) -> Result<u64, DiskError> {
+        Ok(read(self.disk, Table::Meta, VERSION)?.unwrap_or_default())
+    }
+
+    /// The references to one document or to all, oldest first, whoever the viewer is.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn document_references(
+        &self,
+        hash: Option<DocumentHash>,
+    ) -> Result<Vec<DocumentReference>, DiskError> {
+        let prefix = [NAMED, hash.as_ref().map_or(&[][..], |hash| &hash.0[..])].concat();
+        let mut rows: Vec<(Index, (String, Document))> = Vec::new();
+        scan(self.disk, Table::Meta, &prefix, &[], |key, row| {
+            let at = key.last_chunk::<4>().ok_or_else(|| DiskError::damaged(Table::Meta))?;
+            rows.push((Index::from_be_bytes(*at), decoded(Table::Meta, row)?));
+            Ok(true)
+        })?;
+        rows.sort_by_key(|(at, _)| *at);
+        let (mut entries, mut found) = (Entries::new(self.disk), Vec::new());
+        for (at, (uid, document)) in rows {
+            let is_valid = entries.node(at)?.verdict == Verdict::Accepted;
+            found.push(DocumentReference { uid, document, entry: Some(at), is_valid });
+        }
+        scan(self.disk, Table::Own, policy::uid("").as_bytes(), &[], |id, row| {
+            let fields = decoded::<Overlay>(Table::Own, row)?.apply(Flat::new());
+            let named = fields.iter().flat_map(|(path, leaf)| documents::in_field(path, leaf));
+            for document in named.filter(|document| hash.is_none_or(|hash| hash == document.sha256))
+            {
+                let uid = policy::uid(&key_text(id));
+                found.push(DocumentReference { uid, document, entry: None, is_valid: true });
+            }
+            Ok(true)
+        })?;
+        Ok(found)
+    }
+}
