@@ -158,8 +158,10 @@ fn policies(cx: Context<'_>, Policies { after, proposed, approved }: Policies) -
     let (mut page, mut next) = (Vec::new(), Some(after));
     while let Some(after) = next.filter(|_| page.len() < POLICIES_AT_ONCE) {
         let range = PolicyRange { after, limit: POLICIES_AT_ONCE - page.len(), proposed, approved };
-        let plan = ReadPlan::new(cx, ReadScope::Range(range.clone()));
-        let (batch, rest) = plan.policies_in(cx.log, cx.calendars, &range);
+        let plan = ReadPlan::new(cx, ReadScope::Range(range));
+        // The plan may have lowered the limit.
+        let ReadScope::Range(range) = &plan.scope else { break };
+        let (batch, rest) = plan.policies_in(cx.log, cx.calendars, range);
         page.extend(batch);
         next = rest;
     }

@@ -25,6 +25,19 @@ requests! {
 /// The maximum number of policies in one plan, which bounds a reader's memory.
 pub const PLANNED_POLICIES_MAX: usize = 128;
 
+/// A batch ends with the policy that brings its content to this size.
+const PLANNED_BYTES: usize = 1 << 20;
+
+/// The number of items up to the one whose size fills a batch, if one does.
+pub(crate) fn full_batch(sizes: impl IntoIterator<Item = usize>) -> Option<usize> {
+    let mut total = 0;
+    let last = sizes.into_iter().position(|size| {
+        total += size;
+        total >= PLANNED_BYTES
+    });
+    last.map(|last| last + 1)
+}
+
 /// The events that a read is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReadScope {
@@ -39,7 +52,7 @@ pub enum ReadScope {
 pub struct PolicyRange {
     /// Only UIDs after this one.
     pub after: String,
-    /// The number of policies. It is raised to 1, or lowered to [`PLANNED_POLICIES_MAX`].
+    /// The number of policies. It is raised to 1, or lowered to [`PLANNED_POLICIES_MAX`]. Large policies lower it further.
     pub limit: usize,
     /// Only policies that await approval.
     pub proposed: bool,

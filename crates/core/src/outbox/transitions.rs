@@ -14,7 +14,7 @@ use crate::events::status::Status;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::approvals::{What, object};
+use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history::{self, only_sets_type};
@@ -91,7 +91,7 @@ pub(super) fn of_decisions(
         let office = covered.clone().next_back().map_or(statement.by, |edit| edit.office);
         match &statement.what {
             What::Approved(content) => {
-                let content = Event::new(object(content));
+                let content = Event::new(content.object(log.graph()));
                 let end = content.policy().and_then(Policy::end);
                 let is_approved = |edit: &&Transition| {
                     !is_canceled(&content)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::viewer::Context;
 use super::views::terms;
 use crate::model::read_plan::{
-    PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope,
+    PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
 use crate::policy;
 use crate::state::approvals::Policy;
@@ -31,7 +31,10 @@ impl ReadPlan {
                 range.limit = range.limit.clamp(1, PLANNED_POLICIES_MAX);
                 let later = approvals.policies_after(&range.after);
                 let matching = later.filter(|(_, policy)| range.matches(policy));
-                matching.map(|(uid, _)| uid.clone()).take(range.limit + 1).collect()
+                let found = Vec::from_iter(matching.take(range.limit + 1));
+                let full = full_batch(found.iter().map(|(_, policy)| policy.quoted_bytes()));
+                range.limit = range.limit.min(full.unwrap_or(usize::MAX));
+                found.into_iter().map(|(uid, _)| uid.clone()).take(range.limit + 1).collect()
             }
         };
         Self::of_events(cx, scope, uids)

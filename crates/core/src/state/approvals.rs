@@ -1,8 +1,11 @@
 //! What members say of policies, and what of it stands: a fold over their entries, each judged by what lies under it.
 
+mod quoted;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
+pub(crate) use self::quoted::Quoted;
 use crate::base::ids::OfficeId;
 use crate::events::origin::INVITE;
 use crate::events::personal::{self, Aspect};
@@ -50,13 +53,13 @@ pub(crate) struct Said {
 
 #[derive(Clone, Debug)]
 pub(crate) enum What {
-    Proposed(Vec<u8>),
-    Approved(Vec<u8>),
+    Proposed(Quoted),
+    Approved(Quoted),
     Withdrawn,
     /// Ends only its author's proposals.
     TakenBack,
     Rejected {
-        content: Vec<u8>,
+        content: Quoted,
         reason: String,
     },
     /// By the approval of this policy.
@@ -87,6 +90,8 @@ pub(crate) struct Approvals {
     decided: BTreeSet<String>,
     /// By successor, the policies that any of its approvals names.
     predecessors: BTreeMap<String, BTreeSet<String>>,
+    /// The size of the quoted content that is in memory.
+    cache_bytes: usize,
 }
 
 impl Approvals {
@@ -206,12 +211,13 @@ impl Approvals {
         at: Index,
     ) {
         let uid = said.uid();
+        let content = Quoted::new(at, said.quoted(), &mut self.cache_bytes);
         match said {
-            Approval::Propose(it) => {
-                self.add(graph, uid, Said { by, what: What::Proposed(it.content.clone()) }, at);
+            Approval::Propose(_) => {
+                self.add(graph, uid, Said { by, what: What::Proposed(content) }, at);
             }
             Approval::Approve(it) => {
-                self.add(graph, uid, Said { by, what: What::Approved(it.content.clone()) }, at);
+                self.add(graph, uid, Said { by, what: What::Approved(content) }, at);
                 for old in &it.supersedes {
                     self.predecessors.entry(uid.to_owned()).or_default().insert(old.clone());
                     self.add(graph, old, Said { by, what: What::Superseded(uid.to_owned()) }, at);
@@ -222,8 +228,8 @@ impl Approvals {
                 self.add(graph, uid, Said { by, what }, at);
             }
             Approval::Retract(_) => self.add(graph, uid, Said { by, what: What::TakenBack }, at),
-            Approval::Reject(Reject { content, reason, .. }) => {
-                let what = What::Rejected { content: content.clone(), reason: reason.clone() };
+            Approval::Reject(Reject { reason, .. }) => {
+                let what = What::Rejected { content, reason: reason.clone() };
                 self.add(graph, uid, Said { by, what }, at);
             }
         }
@@ -252,6 +258,17 @@ impl Approvals {
 }
 
 impl Policy {
+    /// The size of the content that its statements quote.
+    pub(crate) fn quoted_bytes(&self) -> usize {
+        let size = |statement: &Said| match &statement.what {
+            What::Proposed(content) | What::Approved(content) | What::Rejected { content, .. } => {
+                content.size()
+            }
+            What::Withdrawn | What::TakenBack | What::Superseded(_) => 0,
+        };
+        self.all.values().map(size).sum()
+    }
+
     /// The approvals that nothing was said over.
     pub(crate) fn approvals(&self) -> impl Iterator<Item = Index> {
         self.decisions.iter().copied().filter(|at| matches!(self.said[at].what, What::Approved(_)))

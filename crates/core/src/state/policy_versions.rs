@@ -127,7 +127,7 @@ impl PolicyVersions {
         let candidate =
             |source: Source| match statements.said.get(&source[0]).map(|said| &said.what) {
                 Some(What::Approved(content)) => {
-                    (source, Content::new(content.clone(), is_0_2), true)
+                    (source, Content::new(content.bytes(graph).into_owned(), is_0_2), true)
                 }
                 _ => {
                     let content = known.map(approvals::content).unwrap_or_else(|| {
@@ -238,7 +238,10 @@ fn is_new_version(
     scope.precedes(*previous, *last)
         && match (what(previous), what(last)) {
             (Some(What::Approved(old)), Some(What::Approved(new))) => {
-                Content::new(old.clone(), false) != Content::new(new.clone(), false)
+                let read = |content: &approvals::Quoted| {
+                    Content::new(content.bytes(scope.log.graph()).into_owned(), false)
+                };
+                read(old) != read(new)
             }
             (None, None) => edit_of(scope.log.graph(), *last).is_some_and(|edit| {
                 edit.fields

@@ -17,7 +17,7 @@ use crate::base::ids::EntryHash;
 use crate::base::person::PersonRole;
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
-use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope};
+use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope, full_batch};
 use crate::model::{
     AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, WrittenView,
 };
@@ -295,10 +295,12 @@ impl ReadPlan {
         let end = self.uids.get(range.limit);
         let mut uids: Vec<String> =
             found.into_iter().take_while(|uid| end.is_none_or(|end| uid <= end)).collect();
-        if uids.len() <= range.limit {
+        let full = full_batch(uids.iter().map(|uid| calendars.projection().row_bytes(uid)));
+        let limit = range.limit.min(full.unwrap_or(usize::MAX));
+        if uids.len() <= limit {
             return (uids, end.cloned());
         }
-        uids.truncate(range.limit);
+        uids.truncate(limit);
         let next = uids.last().cloned();
         (uids, next)
     }

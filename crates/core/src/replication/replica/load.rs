@@ -34,9 +34,10 @@ impl Replica {
                 self.graph.deferred.insert(at);
             } else if let Some(statement) = self.statement(at) {
                 self.membership.roster.name_all(statement.admits());
-                if !verdict.is_void() {
-                    let list = if statement.is_of_roster() { &mut of_roster } else { &mut others };
-                    list.push((at, statement));
+                match statement.is_of_roster() {
+                    _ if verdict.is_void() => {}
+                    true => of_roster.push((at, statement)),
+                    false => others.push(at),
                 }
             } else if let Some(stored) = self.graph.said(at) {
                 self.request_body(state, at, &stored.about);
@@ -45,8 +46,8 @@ impl Replica {
         let Self { graph, network, verifier, membership, .. } = self;
         let context = Context { graph, network, verifier: &**verifier };
         membership.load(&context, of_roster, |at| graph.node(at).verdict == Verdict::Accepted);
-        for (at, statement) in others {
-            self.apply(state, at, 0, statement, false);
+        for at in others {
+            self.replay(state, at);
         }
         self.notify(state, Update::Loaded);
         self.retry_deferred(state);

@@ -11,7 +11,7 @@ use crate::base::ids::{NetworkId, OfficeId};
 use crate::replication::log::entry::{Ed25519, Signer};
 use crate::replication::log::graph::{Index, RecentHashes};
 use crate::replication::log::row::Verdict;
-use crate::replication::statement::Statement;
+use crate::replication::statement::{Statement, may_be_large};
 
 /// The size of a reader's entry cache.
 const CACHED_ENTRIES: usize = 16 * 1024;
@@ -55,13 +55,38 @@ impl Replica {
             verdict != Verdict::Deferred && !verdict.is_void()
         };
         let readable = entries.iter().copied().filter(is_readable);
-        let (of_roster, others): (Vec<(Index, Statement)>, Vec<_>) = readable
-            .filter_map(|at| Some((at, self.statement(at)?)))
-            .partition(|(_, statement)| statement.is_of_roster());
+        let (of_roster, others) = self.split_roster(readable);
         let mut membership = std::mem::take(&mut self.membership);
         membership.load(&self.context(), of_roster, |at| self.is_accepted(at));
         self.membership = membership;
-        for (at, statement) in others {
+        for at in others {
+            self.replay(state, at);
+        }
+    }
+
+    /// Reads the statements about membership, and lists the other entries. Together, those may not fit in memory.
+    pub(super) fn split_roster(
+        &self,
+        entries: impl Iterator<Item = Index>,
+    ) -> (Vec<(Index, Statement)>, Vec<Index>) {
+        let (mut of_roster, mut others) = (Vec::new(), Vec::new());
+        for at in entries {
+            match self.small_statement(at).filter(Statement::is_of_roster) {
+                Some(statement) => of_roster.push((at, statement)),
+                None => others.push(at),
+            }
+        }
+        (of_roster, others)
+    }
+
+    /// An entry's statement, unless it is of a kind that quotes an event.
+    pub(super) fn small_statement(&self, at: Index) -> Option<Statement> {
+        if may_be_large(self.graph.node(at).kind) { None } else { self.statement(at) }
+    }
+
+    /// Applies a stored statement.
+    pub(super) fn replay(&mut self, state: &mut dyn StateMachine, at: Index) {
+        if let Some(statement) = self.statement(at) {
             self.apply(state, at, 0, statement, false);
         }
     }

@@ -36,15 +36,15 @@ impl Replica {
             self.graph.is_in(*at, inside) && verdict != Verdict::Deferred && !verdict.is_void()
         };
         let stored = statements.iter().copied().filter(|at| *at < self.graph.len());
-        let read = stored.filter(is_readable).filter_map(|at| Some((at, self.statement(at)?)));
-        let (of_roster, mut others): (Vec<_>, Vec<_>) =
-            read.partition(|(_, statement)| statement.is_of_roster());
+        let (of_roster, mut others) = self.split_roster(stored.filter(is_readable));
         self.membership = Membership::decided(&self.context(), of_roster);
         // An erasure's verdict affects earlier entries.
-        others.sort_by_key(|(_, statement)| !matches!(statement, Statement::Erase(_)));
-        for (at, statement) in others {
+        others.sort_by_cached_key(|at| {
+            !matches!(self.small_statement(*at), Some(Statement::Erase(_)))
+        });
+        for at in others {
             self.refresh_verdict(state, at);
-            self.apply(state, at, 0, statement, false);
+            self.replay(state, at);
         }
     }
 

@@ -82,6 +82,11 @@ impl Projection {
         self.pages.read_as(Table::Views, uid.as_bytes())
     }
 
+    /// The size of an event's row.
+    pub(crate) fn row_bytes(&self, uid: &str) -> usize {
+        self.pages.read(Table::Views, uid.as_bytes()).map_or(0, |row| row.len())
+    }
+
     /// An event as of the last step.
     pub(crate) fn working_copy(&self, uid: &str) -> Option<WorkingCopy> {
         self.row(uid).map(|row| row.into_working_copy(uid))

@@ -14,7 +14,7 @@ use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::is_sign_off;
 use crate::state::CalendarState;
-use crate::state::approvals::{self, Ignoring, Policy, What, is_same_substance, object};
+use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
 use crate::state::calendars::dated::Notable;
 use crate::state::settings::day_in;
 
@@ -154,7 +154,8 @@ impl<'a> Scope<'a> {
             let previous = earlier.max_by_key(|at| self.rank(*at));
             let is_repeat = previous.is_some_and(|previous| {
                 matches!((&policy.said[&previous].what, &policy.said[&approval].what),
-                    (What::Approved(old), What::Approved(new)) if is_same_substance(old, new, Ignoring::ResponsesAndForm))
+                    (What::Approved(old), What::Approved(new))
+                        if is_same_substance(&old.bytes(self.log.graph()), &new.bytes(self.log.graph()), Ignoring::ResponsesAndForm))
             });
             let later = self.statements(successor);
             let is_withdrawn = matching(&later, |what| matches!(what, What::Withdrawn))
@@ -296,8 +297,8 @@ pub(crate) fn approvals_in(policy: &Policy) -> impl Iterator<Item = Index> {
 }
 
 /// The latest approval, even if it has ended. Every node picks the same one.
-pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(Index, &'a [u8])> {
-    let mut latest: Vec<(Index, &[u8])> = Vec::new();
+pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(Index, &'a Quoted)> {
+    let mut latest: Vec<(Index, &Quoted)> = Vec::new();
     for (at, said) in &policy.said {
         if let What::Approved(content) = &said.what {
             latest.retain(|(old, _)| !log.graph().is_ancestor(*old, &[*at]));
@@ -306,22 +307,16 @@ pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(In
     }
     let withdrawals = Vec::from_iter(matching(policy, |what| matches!(what, What::Withdrawn)));
     // Among concurrent approvals, the one that calendars show, or showed last, comes first.
-    let rank = |(at, content): &(Index, &[u8])| {
+    let rank = |(at, content): &(Index, &Quoted)| {
         let (node, is_withdrawn) =
             (log.graph().node(*at), log.graph().is_ancestor(*at, &withdrawals));
-        (
-            !policy.decisions.contains(at),
-            is_withdrawn,
-            approvals::version(content),
-            node.time,
-            node.hash,
-        )
+        (!policy.decisions.contains(at), is_withdrawn, content.version(), node.time, node.hash)
     };
     latest.into_iter().min_by_key(rank)
 }
 
 fn last_approved(log: &Replica, policy: &Policy) -> Option<Object> {
-    last_approval(log, policy).map(|(_, content)| object(content))
+    last_approval(log, policy).map(|(_, content)| content.object(log.graph()))
 }
 
 fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {

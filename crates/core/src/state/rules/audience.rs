@@ -13,7 +13,7 @@ use crate::policy::fields::{OFFICES, START, Term};
 use crate::policy::timeline::Timeline;
 use crate::policy::{Standing, marks};
 use crate::replication::log::graph::Index;
-use crate::state::approvals::{What, object};
+use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 
 /// Reads the policy's history at most once.
@@ -98,7 +98,7 @@ impl<'a> Additions<'a> {
         }
         for (at, statement) in &scope.statements(self.uid).said {
             if let What::Approved(content) = &statement.what {
-                versions.push((*at, Timeline::of(&object(content))));
+                versions.push((*at, Timeline::of(&content.object(scope.log.graph()))));
             }
         }
         versions.sort_by_key(|(at, _)| scope.rank(*at));

@@ -42,7 +42,7 @@ pub(crate) fn id_of<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) 
     policy::candidate_id(uid)?;
     let approved = || {
         calendars.approvals().policy(uid)?.said.values().find_map(|said| match &said.what {
-            What::Approved(content) => policy::id_in(uid, &object(content)),
+            What::Approved(content) => policy::id_in(uid, &content.object(log.graph())),
             _ => None,
         })
     };
@@ -286,7 +286,7 @@ pub(crate) fn original_approval(
         history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[entry]))
             .is_some_and(|fields| {
                 is_same_substance(
-                    approved,
+                    &approved.bytes(log.graph()),
                     &content(&unflatten(&fields)),
                     Ignoring::ResponsesAndForm,
                 )
@@ -320,8 +320,8 @@ fn pending_authors(
 fn rejections(log: &Replica, policy: &approvals::Policy) -> Vec<RejectionView> {
     let view = |at: &Index| match &policy.said[at].what {
         What::Rejected { content, reason } => Some(RejectionView {
-            version: version(content),
-            content: object(content),
+            version: content.version(),
+            content: content.object(log.graph()),
             reason: reason.clone(),
             by: signature(log, *at),
         }),
@@ -348,18 +348,18 @@ fn by_content<'a>(
     log: &Replica,
     policy: &'a approvals::Policy,
     live: &BTreeSet<Index>,
-    content_of: impl Fn(&'a What) -> Option<&'a Vec<u8>>,
+    content_of: impl Fn(&'a What) -> Option<&'a approvals::Quoted>,
 ) -> Vec<ApprovalView> {
-    let mut groups: BTreeMap<&[u8], Vec<Index>> = BTreeMap::new();
+    let mut groups: BTreeMap<Vec<u8>, Vec<Index>> = BTreeMap::new();
     for at in live {
         if let Some(content) = policy.said.get(at).and_then(|said| content_of(&said.what)) {
-            groups.entry(content).or_default().push(*at);
+            groups.entry(content.bytes(log.graph()).into_owned()).or_default().push(*at);
         }
     }
-    let view = |(content, entries): (&[u8], Vec<Index>)| {
+    let view = |(content, entries): (Vec<u8>, Vec<Index>)| {
         let mut by: Vec<_> = entries.into_iter().map(|at| signature(log, at)).collect();
         by.sort_by_key(|signer| (signer.time, signer.entry));
-        ApprovalView { version: version(content), content: object(content), by }
+        ApprovalView { version: version(&content), content: object(&content), by }
     };
     groups.into_iter().map(view).collect()
 }

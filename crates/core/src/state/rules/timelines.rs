@@ -12,7 +12,7 @@ use crate::events::status::Status;
 use crate::policy::timeline::{Successor, Timeline};
 use crate::policy::{self};
 use crate::replication::log::graph::Index;
-use crate::state::approvals::{What, object};
+use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 
 /// A policy's adopted content and its timeline.
@@ -75,13 +75,8 @@ fn decisions(scope: Scope<'_>, uid: &str, adoption: &Adoption) -> Vec<(Index, bo
                     .iter()
                     .any(|proposal| scope.precedes(*proposal, at))
     };
-    // Searching is much faster than parsing.
-    let may_cancel =
-        |content: &[u8]| str::from_utf8(content).is_ok_and(|text| text.contains(Status::CANCELED));
     let changes = policy.said.iter().filter_map(|(at, statement)| match &statement.what {
-        What::Approved(content) => {
-            Some((*at, may_cancel(content) && Status::has_cancellation(&object(content))))
-        }
+        What::Approved(content) => Some((*at, content.is_canceled(scope.log.graph()))),
         What::Withdrawn if was_adopted(*at) => Some((*at, true)),
         _ => None,
     });

@@ -9,7 +9,7 @@ use crate::events::parsed::Event;
 use crate::policy::parts;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::approvals::{What, object};
+use crate::state::approvals::What;
 
 /// Why an event's bookings are derived.
 #[derive(Clone, Copy)]
@@ -123,5 +123,5 @@ pub(crate) fn approved_when_booked(
     });
     let known = approvals.clone().rfind(|(at, _)| log.graph().is_ancestor(*at, &[booked]));
     let (_, content) = known.or_else(|| approvals.next())?;
-    Some(Invited::of(calendars, uid, &Event::new(object(content))))
+    Some(Invited::of(calendars, uid, &Event::new(content.object(log.graph()))))
 }

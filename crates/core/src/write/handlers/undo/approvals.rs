@@ -76,7 +76,7 @@ fn reverse_decisions(
     for (at, said) in policy.said.iter().filter(|(at, _)| !is_undone(**at)) {
         without.add(tx.log().graph(), said.clone(), *at);
     }
-    let (current, earlier, uid) = (approved(policy), approved(&without), uid.to_owned());
+    let (current, earlier, uid) = (approved(tx, policy), approved(tx, &without), uid.to_owned());
     match earlier.first() {
         None if current.is_empty() => {
             Err(refusal("the policy stays superseded until it is approved"))
@@ -94,7 +94,7 @@ fn reverse_decisions(
         Some(content) => Ok(Some(Reversal {
             statement: Approval::Approve(Approve {
                 uid,
-                content: content.to_vec(),
+                content: content.clone(),
                 supersedes: Vec::new(),
             }),
             effect: format!("the earlier approved version {} is in force again", version(content)),
@@ -103,9 +103,9 @@ fn reverse_decisions(
 }
 
 /// The contents of the current approvals.
-fn approved(policy: &Policy) -> BTreeSet<&[u8]> {
+fn approved(tx: &Transaction<'_>, policy: &Policy) -> BTreeSet<Vec<u8>> {
     let content = |at| match &policy.said[at].what {
-        What::Approved(content) => Some(&content[..]),
+        What::Approved(content) => Some(content.bytes(tx.log().graph()).into_owned()),
         _ => None,
     };
     policy.decisions.iter().filter_map(content).collect()

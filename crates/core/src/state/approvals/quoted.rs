@@ -1,0 +1,76 @@
+//! The content that a proposal or a decision quotes. It stays in the log, and is read when a rule needs it.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use sha2::{Digest as _, Sha256};
+
+use crate::base::error::Object;
+use crate::events::status::Status;
+use crate::replication::bodies::approval::object;
+use crate::replication::log::graph::{Graph, Index};
+use crate::replication::statement::Statement;
+
+/// The most content that one state caches. It covers a reader's batch of ordinary policies.
+const CACHE_BYTES_MAX: usize = 2 << 20;
+/// Larger content is never cached.
+const CACHED_BYTES_MAX: usize = 16 << 10;
+
+/// A reference to canonical JSON in an entry. Two are equal if their bytes are.
+#[derive(Clone, Debug)]
+pub(crate) struct Quoted {
+    entry: Index,
+    digest: [u8; 32],
+    size: usize,
+    may_cancel: bool,
+    cached: Option<Arc<[u8]>>,
+}
+
+impl Quoted {
+    /// `cache_bytes` is the size of the content that is cached so far.
+    pub(super) fn new(entry: Index, content: &[u8], cache_bytes: &mut usize) -> Self {
+        let size = content.len();
+        let cached =
+            (size <= CACHED_BYTES_MAX && *cache_bytes + size <= CACHE_BYTES_MAX).then(|| {
+                *cache_bytes += size;
+                Arc::from(content)
+            });
+        // Searching is much faster than parsing.
+        let may_cancel = str::from_utf8(content).is_ok_and(|text| text.contains(Status::CANCELED));
+        Self { entry, digest: Sha256::digest(content).into(), size, may_cancel, cached }
+    }
+
+    /// Empty if the disk fails, which also fails the step or the read.
+    pub(crate) fn bytes(&self, graph: &Graph) -> Cow<'_, [u8]> {
+        if let Some(cached) = &self.cached {
+            return Cow::Borrowed(&cached[..]);
+        }
+        Cow::Owned(match Statement::read(graph, self.entry) {
+            Some(Statement::Approval(approval)) => approval.quoted().to_vec(),
+            _ => Vec::new(),
+        })
+    }
+
+    pub(crate) fn object(&self, graph: &Graph) -> Object {
+        object(&self.bytes(graph))
+    }
+
+    /// See [`version`](crate::replication::bodies::approval::version).
+    pub(crate) fn version(&self) -> String {
+        hex::encode(&self.digest[..8])
+    }
+
+    pub(crate) fn is_canceled(&self, graph: &Graph) -> bool {
+        self.may_cancel && Status::has_cancellation(&self.object(graph))
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.size
+    }
+}
+
+impl PartialEq for Quoted {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest == other.digest
+    }
+}
