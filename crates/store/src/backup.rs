@@ -24,9 +24,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::blocks::{BlockError, OPENING_BYTES, Opening};
 use crate::error::{CommitError, CreateError, ReadError};
-use crate::tables::FORMAT;
 
-/// The format of the file around the store's rows, whose own is [`FORMAT`].
+/// The format of the file around the store's rows, whose own is [`crate::FORMAT`].
 pub const BACKUP_FORMAT: u32 = 2;
 
 const MAGIC: [u8; 12] = *b"fasti backup";
@@ -153,11 +152,11 @@ pub enum RestoreError {
 pub use attachment::read_attachments;
 pub use unpack::{check, seal};
 
-fn opening() -> Opening {
+fn opening(format: u32) -> Opening {
     let mut opening = [0; OPENING_BYTES];
     opening[..12].copy_from_slice(&MAGIC);
     opening[12..16].copy_from_slice(&BACKUP_FORMAT.to_be_bytes());
-    opening[16..].copy_from_slice(&FORMAT.to_be_bytes());
+    opening[16..].copy_from_slice(&format.to_be_bytes());
     opening
 }
 

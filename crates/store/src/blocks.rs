@@ -132,16 +132,19 @@ pub(crate) struct BlockReader<R> {
 
 impl<R: Read> BlockReader<R> {
     pub(crate) fn open(source: R, opening: &Opening) -> Result<Self, BlockError> {
+        Ok(Self::open_any(source, &[*opening])?.0)
+    }
+
+    /// Also returns the index of the file's opening.
+    pub(crate) fn open_any(source: R, openings: &[Opening]) -> Result<(Self, usize), BlockError> {
         let mut blocks = Self { source, sha: Sha::default(), read: 0 };
         let found = blocks.take::<OPENING_BYTES>()?;
         blocks.sha = first_sha(&found);
-        if found[..MAGIC_BYTES] != opening[..MAGIC_BYTES] {
+        if openings.iter().all(|opening| found[..MAGIC_BYTES] != opening[..MAGIC_BYTES]) {
             return Err(BlockError::Foreign);
         }
-        if found != *opening {
-            return Err(BlockError::Format);
-        }
-        Ok(blocks)
+        let index = openings.iter().position(|opening| *opening == found);
+        Ok((blocks, index.ok_or(BlockError::Format)?))
     }
 
     /// The next block; none if it is the end.

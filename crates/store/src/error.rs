@@ -41,15 +41,14 @@ pub enum OpenError {
         path: PathBuf,
     },
     /// A file of that name, made by something else.
-    #[error("{} is not a Fasti database: choose another directory, or move the file away", path.display())]
+    #[error("{} is not a Fasti database: choose another directory, or move the file away; if it was one, run `fasti repair`", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// The bytes are not those that were written.
     #[error(
-        "{} is damaged ({what}): restore the data directory from a backup, or move it away and run `fasti recover` with its office.key; other \
-         offices still have everything that was replicated",
+        "{} is damaged ({what}): run `fasti repair`, or restore the data directory from a backup",
         path.display()
     )]
     Damaged {
@@ -130,6 +129,11 @@ pub enum CommitError {
     /// What the change builds upon could not be read. Nothing was stored.
     #[error(transparent)]
     Read(#[from] DiskError),
+    /// See [`crate::Store::is_deleted`]. Nothing was stored.
+    #[error(
+        "fasti.redb or fasti.journal was deleted or moved: do not stop the node, and run `fasti doctor`"
+    )]
+    Deleted,
 }
 
 /// Why something stored could not be read.
@@ -137,8 +141,7 @@ pub enum CommitError {
 pub enum ReadError {
     /// Something that is lost or unreadable.
     #[error(
-        "the database is damaged ({what}): restore the data directory from a backup, or move it away and run `fasti recover` \
-         with its office.key"
+        "the database is damaged ({what}): stop the node and run `fasti repair`, or restore the data directory from a backup"
     )]
     Damaged {
         /// What, and how.

@@ -18,6 +18,7 @@
 //! A checkpoint starts a new generation at block 1. The salt is random, so users' text in an old record cannot pass for a record.
 
 mod location;
+mod position;
 mod rows;
 
 use std::io;
@@ -28,7 +29,9 @@ use redb::StorageBackend;
 use serde_bytes::Bytes;
 
 pub(crate) use self::location::Location;
+use self::position::Position;
 pub(crate) use self::rows::JournaledRows;
+use crate::condition::Condition;
 use crate::error::ReadError;
 use crate::sealed::{CHECKSUM, seal, unseal};
 use crate::tables::Mark;
@@ -45,6 +48,7 @@ type Row<'a> = (&'a str, &'a Bytes, Option<&'a Bytes>);
 
 pub(crate) struct Journal {
     file: Arc<dyn StorageBackend>,
+    position: Option<Arc<dyn StorageBackend>>,
     capacity: usize,
     mark: Mark,
     /// The offset of the next record.
@@ -65,11 +69,16 @@ impl Journal {
         }
         file.write(0, &mark.salt)?;
         file.sync_data()?;
-        Ok(Self { file, capacity, mark, end: BLOCK, rows: JournaledRows::default() })
+        let position = location.open_position();
+        Ok(Self { file, position, capacity, mark, end: BLOCK, rows: JournaledRows::default() })
     }
 
     /// Reads the journal that a crash left.
-    pub(crate) fn recover(location: &Location, mark: Mark) -> Result<Self, ReadError> {
+    pub(crate) fn recover(
+        location: &Location,
+        mark: Mark,
+        condition: &Condition,
+    ) -> Result<Self, ReadError> {
         let damaged = |what: &str| ReadError::Damaged { what: format!("fasti.journal {what}") };
         let failed = |error| ReadError::storage(redb::Error::Io(error));
         let (file, capacity) =
@@ -79,26 +88,19 @@ impl Journal {
         if !bytes.starts_with(&mark.salt) {
             return Err(damaged("belongs to another database"));
         }
-        let (mut end, mut rows) = (BLOCK, JournaledRows::default());
-        for offset in (BLOCK..capacity).step_by(BLOCK) {
-            match parse(&bytes[offset..], &mark) {
-                Some((generation, body)) if generation == mark.generation && offset == end => {
-                    rows.insert(&decode(body).ok_or_else(|| damaged("is unreadable"))?);
-                    end += padded(body.len());
-                }
-                // Only the last record can be torn.
-                Some((generation, _)) if generation >= mark.generation => {
-                    return Err(damaged("has a gap, or is newer than the database"));
-                }
-                _ => {}
-            }
+        let Scan { rows, end, is_complete, is_torn } = scan(&bytes, mark, location.position());
+        if !is_complete {
+            return Err(damaged("lacks acknowledged records, or is newer than the database"));
+        }
+        if is_torn {
+            condition.note_torn_record();
         }
         // The last record may be only in the system's cache, after a crash before its sync or a failed one.
         if end > BLOCK {
             let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is truncated"))?;
             file.write(BLOCK as u64, records).and_then(|()| file.sync_data()).map_err(failed)?;
         }
-        Ok(Self { file, capacity, mark, end, rows })
+        Ok(Self { file, position: location.open_position(), capacity, mark, end, rows })
     }
 
     pub(crate) fn rows(&self) -> &JournaledRows {
@@ -123,6 +125,7 @@ impl Journal {
         self.file.write(self.end as u64, &record)?;
         self.file.sync_data()?;
         self.end += length;
+        self.record_position();
         Ok(true)
     }
 
@@ -139,20 +142,84 @@ impl Journal {
     /// Starts the next generation, once the checkpoint is durable.
     pub(crate) fn reset(&mut self) {
         (self.mark, self.end, self.rows) = (self.next_mark(), BLOCK, JournaledRows::default());
+        self.record_position();
     }
+
+    fn record_position(&self) {
+        if let Some(file) = &self.position {
+            // The commit is durable either way, and an earlier position stays true.
+            let _ = file.write(0, &Position { mark: self.mark, end: self.end as u64 }.to_bytes());
+        }
+    }
+}
+
+/// The writes of all readable records that continue a database, and whether no commit is missing.
+pub(crate) fn salvage(location: &Location, mark: Option<Mark>) -> (Vec<Write>, bool) {
+    let position = location.position();
+    let Some(start) = mark.or(position.map(|position| position.mark)) else {
+        return (Vec::new(), location.is_missing());
+    };
+    let (mut bytes, mut is_readable) = (vec![0; location::FILE_BYTES], false);
+    if let Ok(Some((file, _))) = location.open() {
+        is_readable = true;
+        for (offset, block) in (0..).step_by(BLOCK).zip(bytes.chunks_mut(BLOCK)) {
+            is_readable &= file.read(offset, block).is_ok();
+        }
+    }
+    let found = scan(&bytes, start, position);
+    let is_end_known = match position {
+        Some(position) => position.allows(mark),
+        None => is_readable && bytes.starts_with(&start.salt),
+    };
+    (found.rows.to_writes(), found.is_complete && is_end_known)
+}
+
+struct Scan {
+    /// From every readable record, even after a gap.
+    rows: JournaledRows,
+    /// The end of the records before the first gap.
+    end: usize,
+    /// Whether nothing is missing but an unacknowledged last record.
+    is_complete: bool,
+    is_torn: bool,
+}
+
+fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>) -> Scan {
+    let mut found =
+        Scan { rows: JournaledRows::default(), end: BLOCK, is_complete: true, is_torn: false };
+    let mut records = Vec::new();
+    for offset in (BLOCK..bytes.len()).step_by(BLOCK) {
+        let record = parse(&bytes[offset..], &mark);
+        let Some((generation, body)) = record.filter(|record| record.0 >= mark.generation) else {
+            continue;
+        };
+        let writes = body.and_then(decode);
+        let is_next = generation == mark.generation && offset == found.end;
+        match body {
+            Some(body) if is_next && writes.is_some() => found.end += padded(body.len()),
+            None if is_next => found.is_torn = true,
+            _ => found.is_complete = false,
+        }
+        records.extend(writes.map(|writes| (generation, writes)));
+    }
+    records.sort_by_key(|(generation, _)| *generation);
+    records.iter().for_each(|(_, writes)| found.rows.insert(writes));
+    found.is_complete &=
+        acknowledged.is_none_or(|last| last.mark != mark || last.end <= found.end as u64);
+    found
 }
 
 fn padded(body: usize) -> usize {
     (HEADER + body + CHECKSUM).next_multiple_of(BLOCK)
 }
 
-/// The generation and the body of a whole record at the start of `bytes`.
-fn parse<'a>(bytes: &'a [u8], mark: &Mark) -> Option<(u64, &'a [u8])> {
+/// The generation of the record at the start of `bytes`, and its body if that is intact.
+fn parse<'a>(bytes: &'a [u8], mark: &Mark) -> Option<(u64, Option<&'a [u8]>)> {
     let (header, rest) = bytes.split_first_chunk::<HEADER>()?;
     let (found, length) = header.split_last_chunk::<4>()?;
     let found = Mark::from_bytes(found).filter(|found| found.salt == mark.salt)?;
-    let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).checked_add(CHECKSUM)?)?;
-    Some((found.generation, unseal(header, sealed).ok()?))
+    let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).saturating_add(CHECKSUM));
+    Some((found.generation, sealed.and_then(|sealed| unseal(header, sealed).ok())))
 }
 
 fn encode(writes: &[Write]) -> Result<Vec<u8>, postcard::Error> {

@@ -1,4 +1,5 @@
-//! The durable half of a node: one redb file, `fasti.redb`, in the node's folder, and `fasti.journal` while it is open.
+//! The durable half of a node: one redb file, `fasti.redb`, in the node's folder, and `fasti.journal` and
+//! `fasti.position` while it is open.
 //!
 //! The core decides what is to be written, in rows of bytes, and reads them again: the store is one implementation of its
 //! port to the disk ([`fasti_core::Disk`]) and knows nothing of what is in them. [`Store::commit`] makes the writes of one
@@ -13,6 +14,8 @@
 //! | `sealed`, `packed` | rows under checksums, and compressed ones |
 //! | `renewal` | giving back the room of what was deleted, and leaving nothing of it |
 //! | `backup`, `bundle`, `blocks` | files that go elsewhere: all that an office needs; a report with its proof |
+//! | `condition`, `integrity` | the failures that were noticed, and the check of all pages |
+//! | `pages`, `salvage` | reading a damaged file without redb, and copying its readable rows |
 //! | `scratch` | temporary rows for verifying a bundle |
 //! | `error` | what can go wrong, and what to do |
 //! | `compat` | wrappers for released items |
@@ -65,11 +68,15 @@ mod blocks;
 mod bundle;
 mod change;
 mod compat;
+mod condition;
 mod error;
+mod integrity;
 mod journal;
 mod packed;
+mod pages;
 mod renewal;
 mod reopenable;
+mod salvage;
 mod scratch;
 mod sealed;
 mod snapshot;
@@ -80,8 +87,10 @@ pub use backup::{
     BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, read_attachments, seal,
 };
 pub use bundle::{BUNDLE_FORMAT, BundleError, check_bundle, stream_bundle, write_bundle};
+pub use condition::Condition;
 pub use error::{CommitError, CreateError, OpenError, ReadError};
 pub use reopenable::CACHE_BYTES;
+pub use salvage::Salvaged;
 pub use snapshot::Snapshot;
 pub use store::Store;
 pub use tables::{FORMAT, Meta};

@@ -57,6 +57,14 @@ fn piece(key: &[u8], number: usize) -> Vec<u8> {
     [key, &(number as u16).to_be_bytes()].concat()
 }
 
+/// Whether a piece begins a row, or continues the previous piece's.
+pub(crate) fn may_follow(previous: &[u8], key: &[u8]) -> bool {
+    key.split_last_chunk().is_some_and(|(row, number)| {
+        let before = u16::from_be_bytes(*number).checked_sub(1);
+        before.is_none_or(|before| previous == piece(row, before.into()))
+    })
+}
+
 /// Puts a row there in place of the one before, or nothing.
 pub(crate) fn put(rows: &mut Rows<'_>, key: &[u8], row: Option<&[u8]>) -> Result<(), StorageError> {
     let packed = row.map(pack).unwrap_or_default();

@@ -16,10 +16,12 @@ use redb::{
 };
 
 use crate::change::{Change, apply};
+use crate::condition::Condition;
 use crate::error::{CommitError, OpenError, ReadError, is_full};
 use crate::journal::{Journal, JournaledRows, Location};
+use crate::pages::{PageFile, Pointer};
 use crate::snapshot::Snapshot;
-use crate::tables::{self, FORMAT, FORMAT_WITH_JOURNAL};
+use crate::tables::{self, FORMAT, MetaRows, OLDEST_FORMAT};
 
 /// Bytes of pages that redb keeps in memory unless more are asked for, of which up to half is for writing: the upper pages
 /// of a million events, and what one of the core's steps changes.
@@ -49,10 +51,16 @@ pub(crate) struct Reopenable {
     repair: Repair,
     path: PathBuf,
     journal: Location,
+    pub(crate) condition: Arc<Condition>,
 }
 
 struct Open {
     database: Database,
+    /// `None` for a backend that is not a named file.
+    inode: Option<u64>,
+    /// Until a checkpoint has raised the format, commits bypass the journal.
+    has_old_format: bool,
+    condition: Arc<Condition>,
     journal: Option<Journal>,
     /// The first commit creates the journal. If that fails, as on a full disk, commits go to the database.
     may_create_journal: bool,
@@ -66,9 +74,12 @@ struct Open {
 }
 
 impl Open {
-    fn new(database: Database) -> Self {
+    fn new(database: Database, file: &Path, condition: &Arc<Condition>) -> Self {
         Self {
             database,
+            inode: inode(file).ok(),
+            has_old_format: false,
+            condition: Arc::clone(condition),
             journal: None,
             may_create_journal: true,
             failed: false,
@@ -78,7 +89,23 @@ impl Open {
     }
 
     fn snapshot(&self) -> Result<Snapshot, ReadError> {
-        Snapshot::take(&self.database, Arc::clone(&self.readers))
+        Snapshot::take(&self.database, Arc::clone(&self.readers), Arc::clone(&self.condition))
+    }
+
+    fn begin_journal(&mut self, location: &Location) {
+        if self.journal.is_none() && std::mem::take(&mut self.may_create_journal) {
+            self.journal = Journal::create(location).ok();
+            if self.journal.is_none() {
+                let _ = location.remove();
+            }
+        }
+    }
+
+    fn is_at(&self, path: &Path) -> bool {
+        self.inode.is_none_or(|own| match inode(path) {
+            Ok(found) => found == own,
+            Err(error) => error.kind() != io::ErrorKind::NotFound,
+        })
     }
 
     /// Commits the journal's rows and a change in one transaction.
@@ -87,11 +114,13 @@ impl Open {
         change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
     ) -> Result<Snapshot, CommitError> {
         transact(&self.database, |txn| {
-            let Some(journal) = &self.journal else { return change(txn) };
-            apply(txn, &journal.rows().to_writes())?;
+            if let Some(journal) = &self.journal {
+                apply(txn, &journal.rows().to_writes())?;
+            }
             change(txn)?;
-            tables::put_mark(txn, Some(journal.next_mark()))
+            tables::put_mark(txn, self.journal.as_ref().map(Journal::next_mark))
         })?;
+        self.has_old_format = false;
         self.journal.iter_mut().for_each(Journal::reset);
         Ok(self.snapshot().map_err(DiskError::from)?)
     }
@@ -150,7 +179,7 @@ impl Reopenable {
         journal: Location,
     ) -> Result<Self, OpenError> {
         let (open, latest) = (Mutex::default(), RwLock::default());
-        let it = Self { open, latest, opener, repair, path, journal };
+        let it = Self { open, latest, opener, repair, path, journal, condition: Arc::default() };
         let (new, now) = match guarded(|| it.make(Check::None)) {
             // It may be damaged: then all of it is checked, which says more, and may mend it.
             None | Some(Err(OpenError::Damaged { .. })) => it.make(Check::All)?,
@@ -162,12 +191,17 @@ impl Reopenable {
     }
 
     fn make(&self, check: Check) -> Result<(Open, Snapshot), OpenError> {
-        let mut new = Open::new((self.opener)(check)?);
+        let mut new = Open::new((self.opener)(check)?, &self.path, &self.condition);
         let now = new.snapshot().map_err(|error| read_error(&self.path, error))?;
-        check_format(&now, &self.path)?;
+        new.has_old_format = check_format(&now, &self.path)? < FORMAT;
         tables::read_meta(now.txn()).map_err(|error| read_error(&self.path, error))?;
-        let recover = |mark| Journal::recover(&self.journal, mark);
-        let journal = tables::read_mark(now.txn()).and_then(|mark| mark.map(recover).transpose());
+        let mark = tables::read_mark(now.txn()).map_err(|error| read_error(&self.path, error))?;
+        if self.journal.position().is_some_and(|position| !position.allows(mark)) {
+            let what = "it lacks acknowledged commits".into();
+            return Err(OpenError::Damaged { path: self.path.clone(), what });
+        }
+        let journal =
+            mark.map(|mark| Journal::recover(&self.journal, mark, &self.condition)).transpose();
         new.journal = journal.map_err(|error| read_error(&self.path, error))?;
         let Some(journal) = &new.journal else {
             let _ = self.journal.remove();
@@ -185,7 +219,11 @@ impl Reopenable {
         let old = open.take();
         guarded(|| drop(old));
         (self.repair)()?;
-        let (new, now) = self.make(Check::All)?;
+        let (new, now) = self.make(Check::All).inspect_err(|error| {
+            if let OpenError::Damaged { what, .. } = error {
+                self.condition.note_damage(what);
+            }
+        })?;
         (*latest, *open) = (Some(now), Some(new));
         Ok(())
     }
@@ -229,10 +267,12 @@ impl Reopenable {
         // It may have been opened anew meanwhile, or something was not noted.
         let noted = open.as_mut().filter(|it| !it.failed).and_then(|it| it.noted.take());
         let Some(noted) = noted else { return Err(CommitError::NotReopened) };
+        let _writing = self.condition.begin_write();
         make_up(&database, &noted)?;
-        let mut new = Open::new(database);
+        let mut new = Open::new(database, file, &self.condition);
         let now = new.snapshot().map_err(DiskError::from)?;
         let failed = |error| CommitError::storage(redb::Error::Io(error));
+        self.journal.remove_position().map_err(failed)?;
         std::fs::rename(file, &self.path).map_err(failed)?;
         // From here on the old file has no name, so there is no way back. If it can't be known that the new one keeps its
         // name, nothing passes until that was opened anew.
@@ -252,7 +292,8 @@ impl Reopenable {
         self.set_latest(None);
         // Closing reads and writes. What fails is left to the next start, which then checks all of it.
         guarded(|| {
-            if let Some(mut open) = open.filter(|open| !open.failed)
+            if let Some(mut open) = open.filter(|open| !open.failed && open.is_at(&self.path))
+                && self.journal.remove_position().is_ok()
                 && open.end_journal().is_ok()
             {
                 let _ = self.journal.remove();
@@ -262,6 +303,27 @@ impl Reopenable {
 
     pub(crate) fn has_failed(&self) -> bool {
         self.writer().as_ref().is_some_and(|open| open.failed)
+    }
+
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.writer().as_ref().is_some_and(|open| {
+            !open.is_at(&self.path) || open.journal.is_some() && self.journal.is_missing()
+        })
+    }
+
+    /// The database's file and its last commit, with a snapshot that keeps that commit's pages from being reused.
+    pub(crate) fn pin_pages(
+        &self,
+    ) -> Result<Option<(Snapshot, PageFile, Option<Pointer>)>, ReadError> {
+        let open = self.writer();
+        let open = open.as_ref().filter(|open| !open.failed).ok_or(ReadError::Closed)?;
+        if open.inode.is_none() || !open.is_at(&self.path) {
+            return Ok(None);
+        }
+        let mut file = PageFile::open(&self.path)
+            .map_err(|error| ReadError::storage(redb::Error::Io(error)))?;
+        let commit = file.commits().first().copied();
+        Ok(Some((open.snapshot()?, file, commit)))
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -284,23 +346,24 @@ impl Reopenable {
         change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
         note: impl FnOnce() -> Option<Change>,
     ) -> Result<(), CommitError> {
-        self.with_writer(|open| open.checkpoint(change), note)
+        let commit = |open: &mut Open| {
+            // Only a commit with a mark has a recorded position.
+            open.begin_journal(&self.journal);
+            open.checkpoint(change)
+        };
+        self.with_writer(commit, note)
     }
 
     /// Like [`Self::write`] for the core's rows, which go into the journal if they fit.
     pub(crate) fn commit(&self, writes: &[Write]) -> Result<(), CommitError> {
         let commit = |open: &mut Open| {
             let failed = |error| CommitError::storage(redb::Error::Io(error));
-            if let Some(journal) = &mut open.journal {
-                if journal.append(writes).map_err(failed)? {
-                    return Ok(self.publish_journaled(journal, writes).map_err(DiskError::from)?);
-                }
-            } else if std::mem::take(&mut open.may_create_journal) {
-                open.journal = Journal::create(&self.journal).ok();
-                if open.journal.is_none() {
-                    let _ = self.journal.remove();
-                }
+            if let Some(journal) = open.journal.as_mut().filter(|_| !open.has_old_format)
+                && journal.append(writes).map_err(failed)?
+            {
+                return Ok(self.publish_journaled(journal, writes).map_err(DiskError::from)?);
             }
+            open.begin_journal(&self.journal);
             open.checkpoint(|txn| apply(txn, writes))
         };
         self.with_writer(commit, || Some(Change::Rows(writes.to_vec())))
@@ -331,6 +394,7 @@ impl Reopenable {
         };
         // Until it is known to have gone well, which a panic is not.
         open.failed = true;
+        let _writing = self.condition.begin_write();
         let latest = commit(open)?;
         if let Some(noted) = &mut open.noted {
             match note() {
@@ -348,9 +412,16 @@ impl Reopenable {
     }
 }
 
-fn check_format(latest: &Snapshot, path: &Path) -> Result<(), OpenError> {
+fn inode(path: &Path) -> io::Result<u64> {
+    #[cfg(unix)]
+    return std::fs::metadata(path).map(|file| std::os::unix::fs::MetadataExt::ino(&file));
+    #[cfg(not(unix))]
+    return std::fs::metadata(path).map(|_| 0);
+}
+
+fn check_format(latest: &Snapshot, path: &Path) -> Result<u32, OpenError> {
     match tables::read_format(latest.txn()).map_err(|error| read_error(path, error))? {
-        Some(FORMAT | FORMAT_WITH_JOURNAL) => Ok(()),
+        Some(found @ OLDEST_FORMAT..=FORMAT) => Ok(found),
         None => Err(OpenError::Foreign { path: path.to_owned() }),
         Some(found) if found > FORMAT => Err(OpenError::Newer { found, known: FORMAT }),
         Some(found) => Err(OpenError::Older { found, known: FORMAT }),
@@ -410,10 +481,10 @@ fn rewrite(path: &Path) -> Result<(), OpenError> {
 }
 
 /// Runs `work` with the lock that an open database holds, without opening the database.
-pub(crate) fn while_locked(
+pub(crate) fn while_locked<T>(
     path: &Path,
-    work: impl FnOnce(&FileBackend) -> io::Result<()>,
-) -> Result<(), OpenError> {
+    work: impl FnOnce(&FileBackend) -> io::Result<T>,
+) -> Result<T, OpenError> {
     let open = File::options().read(true).write(true).open(path);
     let file = open.map_err(|source| io_error(path, source))?;
     let backend = FileBackend::new(file).map_err(|error| open_error(path, error))?;
@@ -422,7 +493,8 @@ pub(crate) fn while_locked(
         Ok(false) => return Err(OpenError::InUse { path: path.to_owned() }),
         Err(error) => return Err(io_error(path, error.into())),
     }
-    work(&backend).and(backend.close()).map_err(|source| io_error(path, source))
+    let result = work(&backend);
+    backend.close().and(result).map_err(|source| io_error(path, source))
 }
 
 fn rewrite_blocks(backend: &FileBackend) -> io::Result<()> {
@@ -446,7 +518,28 @@ fn open_file(path: &Path, cache_bytes: usize, check: Check) -> Result<Database, 
     if length == 0 {
         return Err(OpenError::Foreign { path: path.to_owned() });
     }
-    builder(cache_bytes, check).open(path).map_err(|error| open_error(path, error))
+    let mut builder = builder(cache_bytes, check);
+    if !may_roll_back(path) {
+        builder.set_repair_callback(|session| {
+            // redb reports 0.3 only before it abandons its last commit.
+            if (0.2..0.4).contains(&session.progress()) {
+                session.abort();
+            }
+        });
+    }
+    builder.open(path).map_err(|error| open_error(path, error))
+}
+
+/// After a crash, redb takes a damaged last commit for an interrupted one and discards it. An acknowledged commit must
+/// stay in the file for `fasti repair`.
+fn may_roll_back(path: &Path) -> bool {
+    let previous_mark = || {
+        let mut file = PageFile::open(path).ok()?;
+        let previous = *file.commits().get(1)?;
+        let tables = file.tables(previous)?;
+        MetaRows::read(&mut file, &tables).mark()
+    };
+    Location::beside(path).position().is_none_or(|position| position.allows(previous_mark()))
 }
 
 pub(crate) fn open_error(path: &Path, error: DatabaseError) -> OpenError {
@@ -454,6 +547,9 @@ pub(crate) fn open_error(path: &Path, error: DatabaseError) -> OpenError {
     match error {
         DatabaseError::DatabaseAlreadyOpen | DatabaseError::LockProtocolMismatch => {
             OpenError::InUse { path: path_buf }
+        }
+        DatabaseError::RepairAborted => {
+            OpenError::Damaged { path: path_buf, what: "a page has a wrong checksum".into() }
         }
         DatabaseError::UpgradeRequired(_) => OpenError::Older { found: 0, known: FORMAT },
         DatabaseError::Storage(StorageError::Io(source)) => io_error(path, source),
@@ -473,7 +569,7 @@ pub(crate) fn read_error(path: &Path, error: ReadError) -> OpenError {
     }
 }
 
-fn io_error(path: &Path, source: io::Error) -> OpenError {
+pub(crate) fn io_error(path: &Path, source: io::Error) -> OpenError {
     let path = path.to_owned();
     match source.kind() {
         _ if is_full(&source) => OpenError::Full { path, source },

@@ -10,6 +10,7 @@ use redb::{
     ReadableTableMetadata as _,
 };
 
+use crate::condition::Condition;
 use crate::error::ReadError;
 use crate::journal::JournaledRows;
 use crate::packed;
@@ -33,20 +34,30 @@ pub struct Snapshot {
 struct View {
     txn: ReadTransaction,
     tables: [OnceLock<Rows>; Table::ALL.len()],
-    _readers: Arc<()>,
+    readers: Arc<()>,
+    condition: Arc<Condition>,
 }
 
 impl Snapshot {
     /// `readers` says how many there are.
-    pub(crate) fn take(database: &Database, readers: Arc<()>) -> Result<Self, ReadError> {
+    pub(crate) fn take(
+        database: &Database,
+        readers: Arc<()>,
+        condition: Arc<Condition>,
+    ) -> Result<Self, ReadError> {
         let txn = database.begin_read().map_err(ReadError::storage)?;
-        let view = Arc::new(View { txn, tables: Default::default(), _readers: readers });
+        let view = Arc::new(View { txn, tables: Default::default(), readers, condition });
         Ok(Self { view, journaled: JournaledRows::default() })
     }
 
     /// The same tables under other journaled rows.
     pub(crate) fn with_journaled(&self, rows: &JournaledRows) -> Self {
         Self { view: Arc::clone(&self.view), journaled: rows.clone() }
+    }
+
+    /// Whether the database was neither reopened nor replaced between the two snapshots.
+    pub(crate) fn has_database_of(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.view.readers, &other.view.readers)
     }
 
     /// For what isn't the core's.
@@ -131,11 +142,13 @@ impl Snapshot {
 
 impl Disk for Snapshot {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
-        Ok(self.try_get(table, key)?)
+        Ok(self.try_get(table, key).inspect_err(|error| self.view.condition.note(error))?)
     }
 
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError> {
-        Ok(self.try_range(table, from, each)?)
+        Ok(self
+            .try_range(table, from, each)
+            .inspect_err(|error| self.view.condition.note(error))?)
     }
 }
 

@@ -11,16 +11,17 @@ use redb::backends::FileBackend;
 use redb::{Database, StorageBackend};
 
 use crate::change::{Change, apply, put_settings};
+use crate::condition::Condition;
 use crate::error::{CommitError, CreateError, OpenError, ReadError};
 use crate::journal::Location;
-use crate::renewal;
 use crate::reopenable::{self, CACHE_BYTES, Check, Reopenable};
 use crate::sealed::unseal;
 use crate::snapshot::Snapshot;
 use crate::tables::{self, Meta, SETTINGS};
+use crate::{integrity, renewal};
 
 /// The file in the node's folder.
-const FILE: &str = "fasti.redb";
+pub(crate) const FILE: &str = "fasti.redb";
 
 /// What a node keeps on disk. Dropping it closes the file; whoever still reads a [`Snapshot`] of it then fails as soon as
 /// that needs the file.
@@ -51,6 +52,7 @@ impl Store {
         if path.try_exists().map_err(io_error)? {
             return Err(CreateError::Exists { path });
         }
+        Location::beside(&path).remove_position().map_err(io_error)?;
         // Filled under another name, so that no crash leaves half a store. Only its owner may read it.
         let file =
             tempfile::Builder::new().prefix("fasti.redb.").tempfile_in(folder).map_err(io_error)?;
@@ -168,6 +170,9 @@ impl Store {
     /// # Errors
     /// As for [`Store::commit`].
     pub fn set(&self, name: &str, value: &[u8]) -> Result<(), CommitError> {
+        if self.is_deleted() {
+            return Err(CommitError::Deleted);
+        }
         let note = || Some(Change::Setting(name.into(), value.into()));
         self.disk.write(|txn| put_settings(txn, &[(name, value)]), note)
     }
@@ -200,6 +205,9 @@ impl Store {
     /// # Errors
     /// As for [`Store::commit`]. Then all is as it was.
     pub fn renew(&self) -> Result<(), CommitError> {
+        if self.is_deleted() {
+            return Err(CommitError::Deleted);
+        }
         renewal::renew(&self.disk, self.cache_bytes)
     }
 
@@ -209,10 +217,53 @@ impl Store {
     /// # Errors
     /// [`ReadError::Damaged`], if it isn't.
     pub fn check(&self) -> Result<(), ReadError> {
-        let now = self.disk.latest()?;
-        reopenable::guarded(|| now.check()).unwrap_or_else(|| {
-            Err(ReadError::Damaged { what: "its pages are inconsistent".into() })
-        })
+        integrity::check(&self.disk).inspect_err(|error| self.condition().note(error))
+    }
+
+    /// The failures that the store has noticed.
+    pub fn condition(&self) -> &Condition {
+        &self.disk.condition
+    }
+
+    /// Whether the database or the journal was deleted or moved away, so that commits would not survive a restart.
+    pub fn is_deleted(&self) -> bool {
+        self.disk.is_deleted()
+    }
+
+    /// Raises the format to [`crate::FORMAT`], as any write does. Older releases then refuse the store.
+    ///
+    /// # Errors
+    /// As for [`Store::commit`].
+    pub fn upgrade(&self) -> Result<(), CommitError> {
+        let format = self.disk.latest().and_then(|latest| tables::read_format(latest.txn()));
+        if format.map_err(DiskError::from)? == Some(tables::FORMAT) {
+            return Ok(());
+        }
+        self.disk.commit(&[])
+    }
+
+    /// All settings, by name.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn settings(&self) -> Result<Vec<(String, Vec<u8>)>, ReadError> {
+        tables::read_settings(self.disk.latest()?.txn())
+    }
+
+    /// Stores keys and values exactly as another file has them.
+    pub(crate) fn put_sealed(
+        &self,
+        table: Table,
+        rows: &[[Vec<u8>; 2]],
+    ) -> Result<(), CommitError> {
+        let put = |txn: &redb::WriteTransaction| {
+            let mut table = txn.open_table(tables::rows_of(table)).map_err(CommitError::storage)?;
+            for [key, value] in rows {
+                table.insert(&key[..], &value[..]).map_err(CommitError::storage)?;
+            }
+            Ok(())
+        };
+        self.disk.write(put, || None)
     }
 
     /// Closes the file, which dropping the store does too: so that the next start needs no repair, whoever holds the store still.

@@ -1,17 +1,22 @@
 //! The tables: their names, types and keys. The drawing is in the crate's documentation.
 
+use std::collections::BTreeMap;
+
 use fasti_core::{NetworkId, OfficeId, Table};
 use redb::{ReadTransaction, ReadableTable as _, TableDefinition, TableError, WriteTransaction};
 
 use crate::error::{CommitError, ReadError};
+use crate::pages::{PageFile, Tables};
 use crate::sealed::{seal, unseal};
 
-/// The format that this program writes and reads: which tables there are and what is in them. A file of another one is
-/// refused.
-pub const FORMAT: u32 = 7;
+/// The format that this program writes. It rises whenever an older release would misread the rows or leave them inconsistent.
+pub const FORMAT: u32 = 8;
 
-/// The format of a file that has a [`Mark`], so that a release without a journal refuses it instead of losing commits.
-pub(crate) const FORMAT_WITH_JOURNAL: u32 = FORMAT | 1 << 16;
+/// The format of Fasti 0.1 and 0.2. It has the same tables, and the first write raises it to [`FORMAT`].
+pub(crate) const OLDEST_FORMAT: u32 = 7;
+
+/// Set in the stored format while the file has a [`Mark`].
+const WITH_JOURNAL: u32 = 1 << 16;
 
 /// Never changes its name and types: a file of any format is asked here for its format.
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
@@ -40,7 +45,7 @@ pub struct Meta {
 }
 
 /// Names the journal records that continue a database.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Mark {
     pub(crate) salt: [u8; 16],
     pub(crate) generation: u64,
@@ -57,9 +62,48 @@ impl Mark {
     }
 }
 
+/// The readable rows of `meta` in a file that redb has not opened.
+pub(crate) struct MetaRows(BTreeMap<Vec<u8>, Vec<u8>>);
+
+impl MetaRows {
+    pub(crate) fn read(file: &mut PageFile, tables: &Tables) -> Self {
+        let mut rows = BTreeMap::new();
+        let mut insert = |key: &[u8], value: &[u8]| {
+            rows.insert(key.to_vec(), value.to_vec());
+            true
+        };
+        // The format has no checksum, so an outdated page cannot be told from a damaged one.
+        if !tables.get("meta").is_some_and(|root| file.walk(*root, &mut insert)) {
+            rows.remove(META_JOURNAL.as_bytes());
+        }
+        Self(rows)
+    }
+
+    pub(crate) fn format(&self) -> Option<u32> {
+        let bytes = self.0.get(META_FORMAT.as_bytes())?.first_chunk()?;
+        Some(u32::from_be_bytes(*bytes) & !WITH_JOURNAL)
+    }
+
+    pub(crate) fn mark(&self) -> Option<Mark> {
+        Mark::from_bytes(self.field(META_JOURNAL)?)
+    }
+
+    pub(crate) fn meta(&self) -> Option<Meta> {
+        Some(Meta {
+            network: NetworkId(self.field(META_NETWORK)?.try_into().ok()?),
+            office: OfficeId(self.field(META_OFFICE)?.try_into().ok()?),
+            name: str::from_utf8(self.field(META_NAME)?).ok()?.to_owned(),
+        })
+    }
+
+    fn field(&self, key: &str) -> Option<&[u8]> {
+        unseal(key.as_bytes(), self.0.get(key.as_bytes())?).ok()
+    }
+}
+
 pub(crate) fn put_mark(txn: &WriteTransaction, mark: Option<Mark>) -> Result<(), CommitError> {
     let mut table = txn.open_table(META).map_err(CommitError::storage)?;
-    let format = if mark.is_some() { FORMAT_WITH_JOURNAL } else { FORMAT };
+    let format = if mark.is_some() { FORMAT | WITH_JOURNAL } else { FORMAT };
     table.insert(META_FORMAT, &format.to_be_bytes()[..]).map_err(CommitError::storage)?;
     let sealed = mark.map(|mark| seal(META_JOURNAL.as_bytes(), &mark.to_bytes()));
     let written = match sealed {
@@ -70,7 +114,7 @@ pub(crate) fn put_mark(txn: &WriteTransaction, mark: Option<Mark>) -> Result<(),
 }
 
 pub(crate) fn read_mark(txn: &ReadTransaction) -> Result<Option<Mark>, ReadError> {
-    if read_format(txn)? != Some(FORMAT_WITH_JOURNAL) {
+    if stored_format(txn)?.is_none_or(|format| format & WITH_JOURNAL == 0) {
         return Ok(None);
     }
     let table = txn.open_table(META).map_err(ReadError::storage)?;
@@ -106,6 +150,10 @@ pub(crate) fn put_meta(txn: &WriteTransaction, meta: &Meta) -> Result<(), Commit
 
 /// The format of a file; `None` if it is not a store of Fasti.
 pub(crate) fn read_format(txn: &ReadTransaction) -> Result<Option<u32>, ReadError> {
+    Ok(stored_format(txn)?.map(|format| format & !WITH_JOURNAL))
+}
+
+fn stored_format(txn: &ReadTransaction) -> Result<Option<u32>, ReadError> {
     let table = match txn.open_table(META) {
         Ok(table) => table,
         Err(TableError::Storage(error)) => return Err(ReadError::storage(error)),

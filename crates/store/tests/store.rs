@@ -185,12 +185,9 @@ fn a_store_of_the_next_version_is_refused() {
     let error = open(folder.path()).unwrap_err();
     assert!(matches!(error, OpenError::Newer { known: FORMAT, .. }), "{error:?}");
     assert!(error.to_string().contains("upgrade the program"), "{error}");
-    set(FORMAT - 1);
+    set(6);
     let error = open(folder.path()).unwrap_err();
-    assert!(
-        matches!(error, OpenError::Older { found, known: FORMAT } if found + 1 == FORMAT),
-        "{error:?}"
-    );
+    assert!(matches!(error, OpenError::Older { found: 6, known: FORMAT }), "{error:?}");
     tamper(folder.path(), |txn| {
         txn.delete_table(TableDefinition::<u8, u8>::new("entries")).unwrap();
         txn.open_table(ENTRIES).unwrap();

@@ -35,7 +35,9 @@ impl Snapshot {
         let Meta { network, office, name } = tables::read_meta(self.txn())?;
         let entries = u64::from(fasti_core::log::count(self)?);
         let head = Head { network, office, name, entries, time, version: version.into() };
-        let mut packer = Packer::begin(sink, &head)?;
+        // An older release can restore the backup until this one has written to the store.
+        let format = tables::read_format(self.txn())?.unwrap_or(tables::FORMAT);
+        let mut packer = Packer::begin(sink, &head, format)?;
         for (name, value) in tables::read_settings(self.txn())? {
             if !leave_out.contains(&&name[..]) && !name.starts_with(attachment::PREFIX) {
                 packer.add(&Record::Setting { name, value })?;

@@ -12,8 +12,8 @@ pub(super) struct Packer<W> {
 }
 
 impl<W: Write> Packer<W> {
-    pub(super) fn begin(sink: W, head: &Head) -> Result<Self, BackupError> {
-        let mut blocks = BlockWriter::begin(sink, &opening())?;
+    pub(super) fn begin(sink: W, head: &Head, format: u32) -> Result<Self, BackupError> {
+        let mut blocks = BlockWriter::begin(sink, &opening(format))?;
         blocks.block(&encode(head)?)?;
         Ok(Self { blocks, head: head.clone(), key: None })
     }

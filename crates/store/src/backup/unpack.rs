@@ -8,6 +8,7 @@ use fasti_core::entry::Signer;
 use super::pack::Packer;
 use super::{BackupError, Contents, Head, Record, opening};
 use crate::blocks::{BlockReader, unpack};
+use crate::tables::{FORMAT, OLDEST_FORMAT};
 
 /// Reads a backup to its end and says what is in it.
 ///
@@ -27,7 +28,7 @@ pub fn check(source: impl Read) -> Result<Contents, BackupError> {
 pub fn seal(source: impl Read, key: [u8; 32], sink: impl Write) -> Result<Contents, BackupError> {
     let mut unpacker = Unpacker::open(source)?;
     fits(&key, &unpacker.head)?;
-    let mut packer = Packer::begin(sink, &unpacker.head)?;
+    let mut packer = Packer::begin(sink, &unpacker.head, unpacker.format)?;
     while let Some(block) = unpacker.next_block()? {
         packer.pass(&block.packed)?;
     }
@@ -39,6 +40,8 @@ pub fn seal(source: impl Read, key: [u8; 32], sink: impl Write) -> Result<Conten
 pub(super) struct Unpacker<R> {
     blocks: BlockReader<R>,
     pub(super) head: Head,
+    /// The format of the store that it was taken of.
+    format: u32,
     key: Option<[u8; 32]>,
 }
 
@@ -49,10 +52,11 @@ pub(super) struct Block {
 
 impl<R: Read> Unpacker<R> {
     pub(super) fn open(source: R) -> Result<Self, BackupError> {
-        let mut blocks = BlockReader::open(source, &opening())?;
+        let formats = [FORMAT, OLDEST_FORMAT];
+        let (mut blocks, found) = BlockReader::open_any(source, &formats.map(opening))?;
         let head = blocks.next()?.ok_or_else(|| unsound("it has no header"))?;
         let head = postcard::from_bytes(&head).map_err(|_| unsound("its header is unreadable"))?;
-        Ok(Self { blocks, head, key: None })
+        Ok(Self { blocks, head, format: formats[found], key: None })
     }
 
     /// The next block; none at the end.

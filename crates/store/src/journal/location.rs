@@ -1,15 +1,17 @@
 //! Creates, opens and removes the journal's file.
 
 use std::fs::{self, File, OpenOptions};
-use std::io;
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use redb::StorageBackend;
 use redb::backends::FileBackend;
 
+use super::position::Position;
+
 /// Room for 255 small commits. Bounds the memory of journaled rows and the duration of a checkpoint.
-const FILE_BYTES: usize = 1024 * 1024;
+pub(super) const FILE_BYTES: usize = 1024 * 1024;
 
 /// A journal's storage and its size.
 type Storage = (Arc<dyn StorageBackend>, usize);
@@ -33,6 +35,7 @@ impl Location {
         };
         self.remove()?;
         let file = options().create_new(true).open(path)?;
+        options().create_new(true).open(position_path(path))?;
         sync_directory(path)?;
         Ok((backend(file)?, FILE_BYTES))
     }
@@ -49,8 +52,38 @@ impl Location {
         }
     }
 
+    /// Whether the journal's file is gone.
+    pub(crate) fn is_missing(&self) -> bool {
+        matches!(self, Self::File(path) if path.try_exists().is_ok_and(|exists| !exists))
+    }
+
+    /// The recorded position, unless it is missing or damaged.
+    pub(crate) fn position(&self) -> Option<Position> {
+        let Self::File(path) = self else { return None };
+        let mut bytes = [0; Position::BYTES];
+        File::open(position_path(path)).ok()?.read_exact(&mut bytes).ok()?;
+        Position::from_bytes(&bytes)
+    }
+
+    pub(super) fn open_position(&self) -> Option<Arc<dyn StorageBackend>> {
+        let Self::File(path) = self else { return None };
+        options().create(true).truncate(false).open(position_path(path)).and_then(backend).ok()
+    }
+
+    /// Call this before the database loses its mark, which would otherwise look like a rollback.
+    pub(crate) fn remove_position(&self) -> io::Result<()> {
+        match self {
+            Self::File(path) if position_path(path).try_exists()? => {
+                fs::remove_file(position_path(path))?;
+                sync_directory(path)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Removes a journal that the database no longer names. It may hold erased data.
     pub(crate) fn remove(&self) -> io::Result<()> {
+        self.remove_position()?;
         match self {
             Self::File(path) if path.try_exists()? => {
                 // A compaction's rename must be durable first, because the old database needs the journal.
@@ -60,6 +93,10 @@ impl Location {
             _ => Ok(()),
         }
     }
+}
+
+fn position_path(journal: &Path) -> PathBuf {
+    journal.with_extension("position")
 }
 
 fn options() -> OpenOptions {

@@ -1,0 +1,146 @@
+//! Copies the readable rows of a damaged store into a new one. The damaged files are only read.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+
+use fasti_core::{NetworkId, OfficeId, Table};
+
+use crate::error::{CommitError, CreateError, OpenError};
+use crate::journal::{self, Location};
+use crate::pages::{PageFile, Pointer};
+use crate::reopenable;
+use crate::sealed::unseal;
+use crate::store::{FILE, Store};
+use crate::tables::{FORMAT, Meta, MetaRows, OLDEST_FORMAT};
+
+/// The bytes that one transaction copies.
+const BATCH_BYTES: usize = 8 << 20;
+
+/// The result of [`Store::salvage`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Salvaged {
+    /// The readable rows. Unless [`Self::is_complete`], they may contradict each other, and no node may run on them.
+    pub store: Store,
+    /// The tables that lost rows.
+    pub damaged_tables: BTreeSet<Table>,
+    /// Whether settings were lost.
+    pub lost_settings: bool,
+    /// Whether acknowledged commits may be missing, so that any row can be missing or out of date.
+    pub lost_commits: bool,
+    /// Whether the store's [`Meta`] was lost. The copy's is then zero.
+    pub lost_meta: bool,
+    /// The number of pages in which one flipped bit was corrected.
+    pub corrected_pages: u64,
+}
+
+impl Salvaged {
+    /// Whether the copy has everything that was acknowledged.
+    pub fn is_complete(&self) -> bool {
+        self.damaged_tables.is_empty()
+            && !(self.lost_settings || self.lost_commits || self.lost_meta)
+    }
+}
+
+impl Store {
+    /// The names of a store's files. Only the first exists after a clean shutdown.
+    pub const FILES: [&'static str; 3] = [FILE, "fasti.journal", "fasti.position"];
+
+    /// Runs `work` while no process can open the store in `folder`, which may be damaged.
+    ///
+    /// # Errors
+    /// If the store is missing or in use.
+    pub fn while_locked<T>(folder: &Path, work: impl FnOnce() -> T) -> Result<T, OpenError> {
+        reopenable::while_locked(&folder.join(FILE), |_| Ok(work()))
+    }
+
+    /// Creates a store in `target` from the readable rows of the closed store in `folder`. `None` if no table can be found.
+    ///
+    /// # Errors
+    /// If the store has an unsupported format, or the copy cannot be written.
+    pub fn salvage(folder: &Path, target: &Path) -> Result<Option<Salvaged>, CreateError> {
+        let path = folder.join(FILE);
+        let unreadable = |source: io::Error| reopenable::io_error(&path, source);
+        let mut file = PageFile::open(&path).map_err(unreadable)?.correcting();
+        let commits = file.commits();
+        let mut newest_first = commits.iter().enumerate();
+        let found = newest_first.find_map(|(age, root)| Some((age, file.tables(*root)?)));
+        let Some((age, tables)) = found else { return Ok(None) };
+        let rows = MetaRows::read(&mut file, &tables);
+        match rows.format() {
+            Some(found) if found > FORMAT => Err(OpenError::Newer { found, known: FORMAT }),
+            Some(found) if found < OLDEST_FORMAT => Err(OpenError::Older { found, known: FORMAT }),
+            _ => Ok(()),
+        }?;
+        let unknown =
+            Meta { network: NetworkId([0; 32]), office: OfficeId([0; 32]), name: String::new() };
+        let store = Self::create(target, &rows.meta().unwrap_or(unknown), &[], &[])?;
+        let mut damaged_tables = BTreeSet::new();
+        for table in Table::ALL {
+            if let Some(root) = tables.get(table.name())
+                && !copy_table(&mut file, *root, table, &store)?
+            {
+                damaged_tables.insert(table);
+            }
+        }
+        let lost_settings = match tables.get("settings") {
+            Some(root) => !copy_settings(&mut file, *root, &store)?,
+            None => false,
+        };
+        let location = Location::beside(&path);
+        let (writes, has_journal) = journal::salvage(&location, rows.mark());
+        store.commit(&writes)?;
+        // With a position, the journal's check also shows whether this commit is recent enough.
+        let is_newest = age == 0 && commits.len() == 2 || location.position().is_some();
+        Ok(Some(Salvaged {
+            store,
+            damaged_tables,
+            lost_settings,
+            lost_commits: !(has_journal && is_newest),
+            lost_meta: rows.meta().is_none(),
+            corrected_pages: file.corrected,
+        }))
+    }
+}
+
+/// Returns whether the table is intact.
+fn copy_table(
+    file: &mut PageFile,
+    root: Pointer,
+    table: Table,
+    store: &Store,
+) -> Result<bool, CommitError> {
+    let (mut batch, mut bytes, mut previous) = (Vec::new(), 0, Vec::new());
+    let (mut has_all_rows, mut result) = (true, Ok(()));
+    let has_all_pages = file.walk(root, &mut |key, sealed| {
+        let is_orphan = table.is_compressed() && !crate::packed::may_follow(&previous, key);
+        if is_orphan || unseal(key, sealed).is_err() {
+            has_all_rows = false;
+            return true;
+        }
+        key.clone_into(&mut previous);
+        batch.push([key.to_vec(), sealed.to_vec()]);
+        bytes += key.len() + sealed.len();
+        if bytes > BATCH_BYTES {
+            (result, bytes) = (store.put_sealed(table, &std::mem::take(&mut batch)), 0);
+        }
+        result.is_ok()
+    });
+    result?;
+    store.put_sealed(table, &batch)?;
+    Ok(has_all_pages && has_all_rows)
+}
+
+/// Returns whether all settings are intact.
+fn copy_settings(file: &mut PageFile, root: Pointer, store: &Store) -> Result<bool, CommitError> {
+    let (mut has_all_rows, mut result) = (true, Ok(()));
+    let has_all_pages = file.walk(root, &mut |name, sealed| {
+        match (str::from_utf8(name), unseal(name, sealed)) {
+            (Ok(name), Ok(value)) => result = store.set(name, value),
+            _ => has_all_rows = false,
+        }
+        result.is_ok()
+    });
+    result.map(|()| has_all_pages && has_all_rows)
+}
