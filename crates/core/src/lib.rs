@@ -56,6 +56,7 @@ pub use base::ids::{
 pub use base::time::{Instant, Now};
 pub use compat::command::{Answer, Command, CommandError, Reply};
 pub use compat::*;
+pub use machine::repair;
 pub use machine::step::{Effect, RequestId, Step};
 pub use machine::{Config, Core, Input, OpenError};
 pub use replication::gossip::Load;

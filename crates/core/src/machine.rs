@@ -12,6 +12,7 @@ mod following;
 pub(crate) mod idempotency;
 mod receipt_queue;
 mod recovery;
+pub mod repair;
 pub mod step;
 mod topology;
 mod upkeep;
@@ -79,9 +80,7 @@ pub enum OpenError {
     #[error(transparent)]
     Disk(#[from] DiskError),
     /// The rows are inconsistent.
-    #[error(
-        "the stored log is damaged: {0}; restore a backup, or move the data directory away and join again"
-    )]
+    #[error("the stored log is damaged: {0}; run `fasti repair`, or restore a backup")]
     Damaged(String),
 }
 
@@ -131,7 +130,7 @@ impl Core {
         let mut calendars = CalendarState::open(network, &disk);
         log.load(&mut calendars, now.wall).map_err(OpenError::Damaged)?;
         calendars.set_time(log.graph(), now.wall);
-        if log.graph().len() == 0 {
+        if log.graph().len() == 0 && !calendars.private().has_unprojected() {
             // A joining node is new, like a founder's.
             calendars.people_mut().set_visibility(PrivateVisibility::User);
         }
@@ -302,6 +301,7 @@ impl Core {
                 .is_pending()
                 .then(|| (Instant::default(), "merge events anew")),
             self.calendars.people().backfill().map(|_| (Instant::default(), "index older events")),
+            self.has_unprojected().then(|| (Instant::default(), "project salvaged private events")),
             self.upkeep.next_due(&self.calendars, is_active, may_write),
         ];
         deadlines.into_iter().flatten().fold(self.gossip.next_due(), Ord::min)
@@ -443,6 +443,10 @@ impl Core {
             receipts.push(log, calendars, pages, (Claim::Confirmed, &uid, at), now.monotonic);
         }
         ack_keeper.update(log.graph(), &self.gossip.latest, calendars.acknowledgments_mut(), pages);
+    }
+
+    fn has_unprojected(&self) -> bool {
+        self.calendars.private().has_unprojected() && self.log.graph().len() > 0
     }
 
     fn receipt_due(&self) -> Option<Instant> {

@@ -161,8 +161,8 @@ impl DiskError {
     /// A row that can't be decoded.
     pub fn damaged(table: Table) -> Self {
         let what = format!(
-            "the database is damaged (unreadable row in {:?}); restore the data directory from a backup, or move it away and \
-             join again as a new office",
+            "the database is damaged (unreadable row in {:?}); stop the node and run `fasti repair`, or restore the data \
+             directory from a backup",
             table.name()
         );
         Self(Arc::from(Box::<dyn std::error::Error + Send + Sync>::from(what)))

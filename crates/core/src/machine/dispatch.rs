@@ -244,6 +244,9 @@ impl Dispatcher<'_> {
             Command::ListErasures(list) => {
                 list.reply(|list| Ok(views::erasures::list(cx, gossip, list)))
             }
+            Command::ErasureBacklog(query) => {
+                query.reply(|_| Ok(views::erasures::backlog(cx, gossip)))
+            }
             Command::PersonErasures(query) => query.reply(|_| Ok(views::erasures::of_people(cx))),
 
             Command::Policy(query) => {

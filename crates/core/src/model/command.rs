@@ -26,6 +26,7 @@ pub use crate::model::read_plan::{
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
+pub use crate::model::retention::{AwaitedOffice, ErasureBacklog};
 use crate::model::systems::{self, NewSubscription, Subscription};
 pub use crate::model::timeline::*;
 pub use crate::model::{
@@ -104,6 +105,8 @@ commands! {
     PersonErasure(PersonErasureView) for RequestPersonErasure;
     /// In the order of arrival.
     PersonErasures(Vec<PersonErasureView>) for PersonErasures;
+    /// By name.
+    ErasureBacklog(Vec<AwaitedOffice>) for ErasureBacklog;
     /// By when that was said.
     Erasures(Vec<ErasureView>) for Erasures;
     /// In order of arrival.

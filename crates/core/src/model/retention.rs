@@ -56,6 +56,8 @@ requests! {
         /// The person's name and addresses. The log receives only salted hashes.
         names: BTreeSet<String>,
     } for Admin;
+    /// The offices that keep erasures from finishing.
+    ErasureBacklog {} for Anyone, query = true;
     /// The progress of all person erasures.
     PersonErasures {} for Anyone, query = true;
     /// What was erased, and who has yet to hear of it.
@@ -139,4 +141,14 @@ pub enum ErasureState {
     Done,
     /// The requesting office was removed concurrently, so the data remains.
     Void,
+}
+
+/// An office that has not acknowledged erasures, whose content therefore stays on every disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AwaitedOffice {
+    /// Its name.
+    pub name: String,
+    /// The number of those erasures.
+    pub erasures: u64,
 }

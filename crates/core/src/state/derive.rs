@@ -148,7 +148,14 @@ fn note_private_changes(
     calendars: &mut CalendarState,
     edited: &mut Vec<(String, Changed)>,
 ) {
-    let uids = calendars.private_mut().take_changed();
+    let mut uids = calendars.private_mut().take_changed();
+    if log.graph().len() > 0 {
+        let salvaged = calendars.private_mut().take_unprojected();
+        // The others are projected when their entries arrive.
+        uids.extend(salvaged.into_iter().filter(|uid| {
+            calendars.private().is_secret(uid) || calendars.projection().row(uid).is_some()
+        }));
+    }
     if uids.is_empty() {
         return;
     }
@@ -234,8 +241,12 @@ fn project(
     } else {
         // Private details stay while a hold or a removal can still overturn the erasure.
         let erasures = history::erasures(log, calendars, uid);
-        if !erasures.is_empty() && erasures.iter().all(|at| !log.erasures().open().contains(at)) {
+        if calendars.private().contains(uid)
+            && !erasures.is_empty()
+            && erasures.iter().all(|at| !log.erasures().open().contains(at))
+        {
             calendars.private_mut().purge(uid);
+            calendars.cleanup_mut().note_destroyed();
         }
     }
     store(log, calendars, uid, versions, number);

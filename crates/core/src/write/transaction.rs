@@ -214,7 +214,12 @@ impl<'a> Transaction<'a> {
         }
         match private {
             Some(PrivateUpdate::Set(overlay)) => self.set_overlay(&uid, &overlay),
-            Some(PrivateUpdate::Remove) => self.calendars.private_mut().remove(&uid),
+            Some(PrivateUpdate::Remove) => {
+                if self.calendars.private().contains(&uid) {
+                    self.calendars.cleanup_mut().note_destroyed();
+                }
+                self.calendars.private_mut().remove(&uid);
+            }
             None => {}
         }
         let old = effect.before.as_ref().and_then(|before| address_of(&uid, before));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::ITEMS_PER_STEP;
 use crate::model::lists::{Batch, ListErasures, Page};
-use crate::model::{ErasureState, ErasureView, PersonErasureView};
+use crate::model::{AwaitedOffice, ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
@@ -30,6 +30,18 @@ pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
         waits_for: unaware.iter().map(|office| log.name_of(office)).collect(),
         held: calendars.cleanup().held_events(at),
     }
+}
+
+pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {
+    let Context { log, now, .. } = cx;
+    let open = log.erasures().open().iter().copied().filter(|at| log.is_accepted(*at)).collect();
+    let mut by_name: BTreeMap<String, u64> = BTreeMap::new();
+    for (office, unknown) in gossip.objectors(log, &open, now) {
+        let count = by_name.entry(log.name_of(office)).or_default();
+        *count = (*count).max(unknown.len() as u64);
+    }
+    by_name.retain(|_, count| *count > 0);
+    by_name.into_iter().map(|(name, erasures)| AwaitedOffice { name, erasures }).collect()
 }
 
 /// One step of a page: selects among the next erasures in order of arrival or, after the last, describes a few.

@@ -63,7 +63,7 @@ impl Gossip {
     ///
     /// What a member writes from now on has to lie over them, and over all removals that are known here. And who was removed
     /// may have removed others before it heard of that.
-    fn objectors<'a>(
+    pub(crate) fn objectors<'a>(
         &self,
         replica: &'a Replica,
         erasures: &BTreeSet<Index>,

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table, Write, read};
+use crate::base::disk::{Disk, DiskError, Pages, Table, Write, decoded, read};
 use crate::base::person::{Tag, User};
 use crate::events::personal::Personal;
 use crate::events::privacy::Privacy;
@@ -203,6 +203,25 @@ pub(crate) fn initial_rows() -> [Write; 2] {
         key: key.to_vec(),
         value: Some(Vec::new()),
     })
+}
+
+// ---- For a repair ----
+
+pub(crate) fn visibility_row(is_per_user: bool) -> Write {
+    Write { table: Table::Meta, key: PER_USER.to_vec(), value: is_per_user.then(Vec::new) }
+}
+
+/// A row of personal data for a disk that numbers its changes anew.
+pub(crate) fn without_change_number(row: &[u8]) -> Result<Vec<u8>, DiskError> {
+    let row = PersonalRow { number: 0, ..decoded(Table::Meta, row)? };
+    Ok(postcard::to_stdvec(&row).unwrap_or_default())
+}
+
+/// Gives a private event an owner that matches no user. Without any, it would belong to the whole office.
+pub(crate) fn with_unknown_owner(disk: &dyn Disk, uid: &str) -> Result<Write, DiskError> {
+    let people = EventPeople { owner: Some(Tag::of("\0")), ..read_people(disk, Tag::of(uid))? };
+    let value = postcard::to_stdvec(&people).ok();
+    Ok(Write { table: Table::Meta, key: people_key(Tag::of(uid)), value })
 }
 
 // ---- For readers of a snapshot ----

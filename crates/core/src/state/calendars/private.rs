@@ -7,17 +7,22 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Pages, Table};
+use crate::base::disk::{Pages, Table, key_text};
 use crate::base::error::CommandError;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::privacy::Privacy;
 use crate::replication::log::entry::Capacity;
+
+/// In [`Table::Meta`] after a repair: the UID after which the projection lacks the overlays.
+pub(crate) const UNPROJECTED: &[u8] = b"unprojected overlays";
+const PROJECTED_PER_STEP: usize = 200;
 
 /// The overlays of this office's private events and calendars.
 pub(crate) struct PrivateDetails {
     pages: Pages,
     /// The events whose overlay changed in this step.
     changed: BTreeSet<String>,
+    unprojected_after: Option<String>,
 }
 
 /// A row of [`Table::Own`], by UID.
@@ -31,7 +36,8 @@ pub(crate) struct Overlay {
 
 impl PrivateDetails {
     pub(super) fn new(pages: Pages) -> Self {
-        Self { pages, changed: BTreeSet::new() }
+        let unprojected_after = pages.read(Table::Meta, UNPROJECTED).map(|uid| key_text(&uid));
+        Self { pages, changed: BTreeSet::new(), unprojected_after }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -81,6 +87,22 @@ impl PrivateDetails {
     /// Removes the overlay of an event that readers already know to be gone.
     pub(crate) fn purge(&mut self, uid: &str) {
         self.pages.remove(Table::Own, uid.as_bytes());
+    }
+
+    pub(crate) fn has_unprojected(&self) -> bool {
+        self.unprojected_after.is_some()
+    }
+
+    /// The next overlays that a repair has salvaged. The caller projects them.
+    pub(crate) fn take_unprojected(&mut self) -> Vec<String> {
+        let Some(after) = self.unprojected_after.take() else { return Vec::new() };
+        let uids = self.uids_after(&after, PROJECTED_PER_STEP);
+        self.unprojected_after = uids.last().cloned();
+        match uids.last() {
+            Some(uid) => self.pages.put(Table::Meta, UNPROJECTED, uid.as_bytes().to_vec()),
+            None => self.pages.remove(Table::Meta, UNPROJECTED),
+        }
+        uids
     }
 
     pub(super) fn is_changed(&self, uid: &str) -> bool {

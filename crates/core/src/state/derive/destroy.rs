@@ -33,6 +33,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
             if is_last_open(log, calendars, &uid, erasure) && calendars.event(log, &uid).is_none() {
                 if calendars.private().contains(&uid) {
                     calendars.private_mut().purge(&uid);
+                    destroyed = true;
                 }
                 calendars.people_mut().purge(&uid);
                 calendars.imports_mut().purge(&uid);

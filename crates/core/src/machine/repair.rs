@@ -1,0 +1,211 @@
+//! Builds a consistent disk from the rows that survived damage.
+//!
+//! No derived row is trusted. The readable log entries pass the same checks as a peer's, which derives the calendar
+//! again. The rows that only this node has are then added. The result starts like a restored backup.
+
+mod replay;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Config, Core, Input, OpenError, backup};
+use crate::base::disk::{Disk, DiskError, Table, Write, decoded, key_text, read, scan};
+use crate::base::ids::OfficeId;
+use crate::base::person::Tag;
+use crate::base::time::Now;
+use crate::policy::parts;
+use crate::replication::notice::SignedNotice;
+use crate::state::calendars::people;
+use crate::state::calendars::private::{Overlay, UNPROJECTED};
+use crate::state::calendars::rows::Stored;
+
+/// The prefixes of the rows in [`Table::Meta`] that the log cannot rebuild. Such a row must not contain an entry's index.
+const LOCAL_ROWS: &[&[u8]] = &[
+    b"account/",
+    b"base/",
+    b"earlier key ",
+    b"expired/",
+    b"exported/",
+    b"import/",
+    b"people/",
+    b"person-erased/",
+    b"personal/",
+    b"receipts/acks/",
+    b"refresh-token/",
+    b"version",
+];
+
+/// Kept only if the log is whole. Otherwise a retry could be told that its lost write exists.
+const IDEMPOTENCY_ROWS: &[u8] = b"idempotency/";
+
+const BATCH_ROWS: usize = 2000;
+const BATCH_BYTES: usize = 8 << 20;
+
+/// The disks of a repair.
+pub struct Repair<'a> {
+    /// The rows that survived.
+    pub salvaged: &'a dyn Disk,
+    /// Whether rows of [`Table::Meta`] may be missing from them.
+    pub lacks_values: bool,
+    /// An empty disk.
+    pub target: Arc<dyn Disk>,
+    /// Writes to the target.
+    pub commit: &'a dyn Fn(&[Write]) -> Result<(), DiskError>,
+}
+
+/// The result of [`Repair::rebuild`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Rebuilt {
+    /// The number of log entries that were kept.
+    pub entries: u64,
+    /// The number of entries that are known to be unreadable, or to descend from an unreadable one.
+    pub missing_entries: u64,
+    /// The other offices that the node knew of.
+    pub peers: BTreeSet<OfficeId>,
+    /// The UIDs of the private events whose owner was lost. Only their author, invitees and the node's token see them.
+    pub ownerless: Vec<String>,
+}
+
+/// An event that the rebuilt disk lacks, or has in another version.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct AffectedEvent<'a> {
+    /// Its UID.
+    pub uid: &'a str,
+    /// Its last readable version, in JSCalendar.
+    pub text: &'a str,
+    /// Whether its private details are lost. No peer has those.
+    pub lost_private_details: bool,
+}
+
+impl Repair<'_> {
+    /// Fills the target.
+    ///
+    /// # Errors
+    /// If the target cannot be written or read.
+    pub fn rebuild(&self, config: impl Fn() -> Config, now: Now) -> Result<Rebuilt, OpenError> {
+        (self.commit)(&[backup::require_rebuild()])?;
+        let mut core = Core::open(config(), Arc::clone(&self.target), now)?;
+        let mut bytes = 0;
+        let known = replay::each_bundle(self.salvaged, |bundle| {
+            // A refused bundle descends from a lost entry.
+            let costs = core.log.accept(&mut core.calendars, bundle).unwrap_or_default();
+            bytes += costs.iter().map(|cost| cost.bytes).sum::<u64>();
+            // Edits stay in memory until the step ends, and take far more of it than their entries.
+            if bytes > BATCH_BYTES as u64 / 16 {
+                bytes = 0;
+                self.settle(&mut core, now)?;
+            }
+            Ok(())
+        })?;
+        self.settle(&mut core, now)?;
+        let entries = core.entries();
+        let missing_entries = known.saturating_sub(entries);
+        drop(core);
+
+        self.copy_local_rows(missing_entries == 0)?;
+        let ownerless = self.restrict_ownerless()?;
+        let mut core = Core::open(config(), Arc::clone(&self.target), now)?;
+        self.settle(&mut core, now)?;
+
+        let roster = core.log.roster();
+        let mut peers: BTreeSet<OfficeId> = config().bootstrap.into_keys().collect();
+        peers.extend(roster.members().keys());
+        self.salvaged.range(Table::Notices, &[], &mut |_, row| {
+            peers.extend(SignedNotice::decode(row).ok().map(|notice| notice.office));
+            true
+        })?;
+        peers.retain(|office| *office != core.office() && !roster.removed().contains_key(office));
+        if peers.is_empty() || missing_entries == 0 && roster.members().len() > 1 {
+            (self.commit)(&[backup::require_catch_up()])?;
+        }
+        Ok(Rebuilt { entries, missing_entries, peers, ownerless })
+    }
+
+    /// Compares the events after [`Self::rebuild`] with those that the node last showed, until `visit` returns false.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn each_affected(
+        &self,
+        mut visit: impl FnMut(AffectedEvent<'_>) -> bool,
+    ) -> Result<(), DiskError> {
+        scan(self.salvaged, Table::Views, &[], &[], |key, row| {
+            let (uid, old) = (key_text(key), decoded::<Stored>(Table::Views, row)?);
+            let new: Option<Stored> = read(&*self.target, Table::Views, key)?;
+            let overlay: Option<Overlay> = read(&*self.target, Table::Own, key)?;
+            if parts::is_part(&uid)
+                || new.is_some_and(|new| new.etag == old.etag)
+                || overlay.as_ref().is_some_and(Overlay::is_secret)
+            {
+                return Ok(true);
+            }
+            let was_private =
+                people::read_people(self.salvaged, Tag::of(&uid))?.is_secret.is_some();
+            Ok(visit(AffectedEvent {
+                uid: &uid,
+                text: Stored::text_in(row).unwrap_or_default(),
+                lost_private_details: was_private && overlay.is_none(),
+            }))
+        })
+    }
+
+    /// Commits steps until every event is merged and projected.
+    fn settle(&self, core: &mut Core, now: Now) -> Result<(), DiskError> {
+        loop {
+            core.handle(now, Input::Tick);
+            let mut writes = core.step(now).writes?;
+            // This core has no addresses or peers to announce.
+            writes.retain(|write| write.table != Table::Notices);
+            (self.commit)(&writes)?;
+            if !core.calendars.merge_queue().is_pending() && !core.has_unprojected() {
+                return Ok(());
+            }
+        }
+    }
+
+    fn copy_local_rows(&self, is_log_whole: bool) -> Result<(), DiskError> {
+        let prefixes = LOCAL_ROWS.iter().copied().chain(is_log_whole.then_some(IDEMPOTENCY_ROWS));
+        let tables =
+            [Table::Own, Table::Subscriptions, Table::Notices].map(|table| (table, &b""[..]));
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        for (table, prefix) in prefixes.map(|prefix| (Table::Meta, prefix)).chain(tables) {
+            scan(self.salvaged, table, prefix, &[], |rest, row| {
+                let key = [prefix, rest].concat();
+                let value = match prefix {
+                    b"personal/" => Some(people::without_change_number(row)?),
+                    _ => backup::row(table, &key, row)?,
+                };
+                batch.push(Write { table, key, value });
+                bytes += row.len();
+                if batch.len() >= BATCH_ROWS || bytes >= BATCH_BYTES {
+                    bytes = 0;
+                    (self.commit)(&std::mem::take(&mut batch))?;
+                }
+                Ok(true)
+            })?;
+        }
+        // A lost row must not reveal private events.
+        let is_per_user = self.lacks_values || people::is_private_per_user(self.salvaged)?;
+        batch.push(people::visibility_row(is_per_user));
+        batch.push(Write { table: Table::Meta, key: UNPROJECTED.into(), value: Some(Vec::new()) });
+        (self.commit)(&batch)
+    }
+
+    fn restrict_ownerless(&self) -> Result<Vec<String>, DiskError> {
+        let (mut uids, mut writes) = (Vec::new(), Vec::new());
+        scan(self.salvaged, Table::Own, &[], &[], |key, _| {
+            let uid = key_text(key);
+            if self.lacks_values
+                && people::read_people(self.salvaged, Tag::of(&uid))?.is_secret.is_none()
+            {
+                writes.push(people::with_unknown_owner(&*self.target, &uid)?);
+                uids.push(uid);
+            }
+            Ok(true)
+        })?;
+        (self.commit)(&writes)?;
+        Ok(uids)
+    }
+}

@@ -1,0 +1,53 @@
+//! Reads a damaged log as signed bundles.
+
+use std::collections::BTreeMap;
+
+use crate::base::disk::{Disk, DiskError, Table};
+use crate::replication::log::block::BLOCK;
+use crate::replication::log::entry::{Bundle, ENTRIES_MAX, Entry, Run};
+use crate::replication::log::{Entries, count};
+
+/// Passes on the readable entries in order, in the smallest bundles in which every run ends with a signature.
+/// Returns a lower bound on the log's length.
+pub(super) fn each_bundle(
+    disk: &dyn Disk,
+    mut accept: impl FnMut(&Bundle) -> Result<(), DiskError>,
+) -> Result<u64, DiskError> {
+    // The stored length may be lost. The blocks and the bodies also show how far the log went.
+    let mut length = count(disk)?;
+    for (table, entries_per_row) in [(Table::Entries, BLOCK), (Table::Young, 1)] {
+        // An incomplete block ends the scan, and is counted as missing below.
+        let _ = disk.range(table, &[], &mut |key, _| {
+            let number = key.first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
+            length = length.max(number.saturating_mul(entries_per_row).saturating_add(1));
+            true
+        });
+    }
+    let (mut entries, mut bundle, mut start) = (Entries::new(disk), Bundle::new(), 0);
+    // The runs that await a signature, by branch.
+    let mut open: BTreeMap<u32, Vec<Entry>> = BTreeMap::new();
+    let mut index = 0;
+    while index < length || entries.node(index).is_ok() {
+        match (entries.node(index).map(|node| node.branch), entries.row(index)) {
+            (Ok(branch), Ok(row)) if ((index - start) as usize) < ENTRIES_MAX => {
+                let mut run = open.remove(&branch).unwrap_or_default();
+                run.push(row.entry);
+                if let Some(signature) = row.signature {
+                    let Entry { log, seq: first, prev, .. } = run[0];
+                    let links = run.into_iter().map(|entry| entry.link).collect();
+                    bundle.push(Run { log, first, prev, links, signature });
+                } else {
+                    open.insert(branch, run);
+                }
+            }
+            _ => open.clear(),
+        }
+        index += 1;
+        if open.is_empty() {
+            accept(&std::mem::take(&mut bundle))?;
+            start = index;
+        }
+    }
+    accept(&bundle)?;
+    Ok(index.into())
+}
