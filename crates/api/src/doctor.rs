@@ -1,16 +1,18 @@
 //! Diagnostic checks for operators. Each is a function of facts that the caller has gathered.
 
 mod attempts;
+mod background;
 mod host;
 mod network;
 
-use fasti_core::command::{StatusView, SubscriptionView};
+use fasti_core::command::{AwaitedOffice, StatusView, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::background::database;
 pub use self::host::{backups, disk};
 pub use self::network::duplicate_names;
-use crate::services::{AuditFailures, Backups, HostFacts};
+use crate::services::{AuditFailures, BackgroundFacts, Backups, HostFacts};
 
 /// The maximum number of offices or systems that a summary names.
 const LISTED_MAX: usize = 10;
@@ -64,6 +66,8 @@ pub(crate) struct Facts {
     /// Unix milliseconds.
     pub(crate) now: i64,
     pub(crate) host: HostFacts,
+    pub(crate) background: BackgroundFacts,
+    pub(crate) erasures: Vec<AwaitedOffice>,
     pub(crate) schedule: Option<Backups>,
     pub(crate) not_admitted: Option<String>,
     pub(crate) is_catching_up: bool,
@@ -88,6 +92,9 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             network::membership(status, facts),
             network::admins(status),
             network::peers(status, facts),
+            background::erasures(&facts.erasures, |name| {
+                !status.members.iter().any(|member| member.name == name && member.connected)
+            }),
             network::clock(status),
             network::versions(status),
             network::time_zones(status),
@@ -101,10 +108,17 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
         Err(error) => vec![Check::error(
             "node",
             format!("The node cannot read its data: {error}."),
-            "See the disk check and the node's log.",
+            "See the database and disk checks and the node's log.",
         )],
     };
     checks.push(attempts::flagged(&facts.flagged));
+    checks.extend([
+        database(&facts.background),
+        background::compaction(&facts.background),
+        background::journal(&facts.background),
+        background::repairs(&facts.host.repairs),
+        background::log(&facts.background),
+    ]);
     checks.push(disk(&facts.host));
     checks.extend(backups(&facts.host, facts.schedule.as_ref(), facts.now));
     checks.push(host::certificate(&facts.host, facts.now));

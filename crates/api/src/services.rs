@@ -20,7 +20,9 @@ use tokio::sync::mpsc;
 
 pub use audit::{AuditFailures, AuditSink, Record};
 pub use backups::{BackupSource, Backups};
-pub use health::{BackupRecord, Health, HostFacts, Metric, MetricKind};
+pub use health::{
+    BackgroundFacts, BackupRecord, Health, HostFacts, Metric, MetricKind, RepairRecord,
+};
 pub use peers::{PeerAddressError, PeerAddresses, StaticAddresses};
 pub use targets::{CheckStep, InvalidTarget, Targets};
 

@@ -1,9 +1,16 @@
 //! Numbers for `/metrics`. Written from many tasks, so plain atomics; each stands alone, hence
 //! relaxed order.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::event::Lane;
+use crate::key::Key;
+
+/// Far more than a network has offices.
+const DIAL_ERRORS_MAX: usize = 1024;
+const DIAL_ERROR_CHARS_MAX: usize = 500;
 
 /// What went over one lane, all peers together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,6 +70,7 @@ pub(crate) struct Cells {
     pub(crate) dial_failures: AtomicU64,
     pub(crate) refused: AtomicU64,
     pub(crate) bad_frames: AtomicU64,
+    dial_errors: Mutex<BTreeMap<Key, String>>,
 }
 
 impl Cells {
@@ -76,6 +84,19 @@ impl Cells {
         let cells = &self.lanes[lane.index()];
         cells.frames_in.fetch_add(1, Relaxed);
         cells.bytes_in.fetch_add(bytes as u64, Relaxed);
+    }
+
+    pub(crate) fn dial_errors(&self) -> MutexGuard<'_, BTreeMap<Key, String>> {
+        self.dial_errors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether it is the first error since the last connection.
+    pub(crate) fn set_dial_error(&self, peer: Key, error: &str) -> bool {
+        let mut errors = self.dial_errors();
+        if errors.len() >= DIAL_ERRORS_MAX {
+            errors.pop_first();
+        }
+        errors.insert(peer, error.chars().take(DIAL_ERROR_CHARS_MAX).collect()).is_none()
     }
 
     pub(crate) fn increment(cell: &AtomicU64) {

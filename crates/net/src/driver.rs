@@ -219,14 +219,22 @@ impl Driver {
             Err(error) => {
                 tracing::debug!(%peer, %error, "cannot dial a peer");
                 Cells::increment(&self.cells.dial_failures);
-                self.dial_failed(&peer);
+                self.dial_failed(&peer, &error);
             }
         }
     }
 
-    fn dial_failed(&mut self, peer: &PeerId) {
+    fn dial_failed(&mut self, peer: &PeerId, error: &swarm::DialError) {
         if !self.swarm.behaviour().links.is_connected(peer) {
             self.redial.failed(peer, Instant::now(), random());
+            if !matches!(error, swarm::DialError::DialPeerConditionFalse(_))
+                && let Some(key) = identity::key_of(peer)
+            {
+                let error = crate::join::why(error);
+                if self.cells.set_dial_error(key, &error) {
+                    tracing::info!(peer = %key, error, "cannot connect to a peer; retrying");
+                }
+            }
         }
     }
 
@@ -254,6 +262,9 @@ impl Driver {
             SwarmEvent::Behaviour(event) => self.handle_behaviour_event(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } => {
                 Cells::increment(&self.cells.connections);
+                if let Some(key) = identity::key_of(&peer_id) {
+                    self.cells.dial_errors().remove(&key);
+                }
                 self.cells.open.fetch_add(1, Relaxed);
                 self.last_answers.insert(connection_id, (peer_id, Instant::now()));
             }
@@ -264,7 +275,7 @@ impl Driver {
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), error, .. } => {
                 tracing::debug!(%peer, %error, "dial failed");
                 Cells::increment(&self.cells.dial_failures);
-                self.dial_failed(&peer);
+                self.dial_failed(&peer, &error);
             }
             SwarmEvent::IncomingConnectionError { peer_id, send_back_addr, error, .. } => {
                 Cells::increment(&self.cells.refused);

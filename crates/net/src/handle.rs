@@ -145,6 +145,11 @@ impl Handle {
         self.desired.send_modify(|desired| desired.cut = peers);
     }
 
+    /// The last dial error of each peer that has not connected since.
+    pub fn dial_errors(&self) -> BTreeMap<Key, String> {
+        self.cells.dial_errors().clone()
+    }
+
     /// A reading of all counters; a few dozen atomic loads.
     pub fn counters(&self) -> Counters {
         self.cells.read()

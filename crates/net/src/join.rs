@@ -284,7 +284,7 @@ async fn ask(
 }
 
 /// The deepest cause for each address: that is where "connection refused" stands.
-fn why(error: &DialError) -> String {
+pub(crate) fn why(error: &DialError) -> String {
     let DialError::Transport(errors) = error else {
         return error.to_string();
     };

@@ -146,12 +146,16 @@ impl Retired {
 
 impl Reopenable {
     /// Opens the file at `path`.
-    pub(crate) fn open_file(path: PathBuf, cache_bytes: usize) -> Result<Self, OpenError> {
+    pub(crate) fn open_file(
+        path: PathBuf,
+        cache_bytes: usize,
+        first: Check,
+    ) -> Result<Self, OpenError> {
         let (file, same) = (path.clone(), path.clone());
         let repair = move || rewrite(&same);
         let opener = move |check| open_file(&file, cache_bytes, check);
         let journal = Location::beside(&path);
-        Self::open(path, Box::new(opener), Box::new(repair), journal)
+        Self::open(path, Box::new(opener), Box::new(repair), journal, first)
     }
 
     /// Opens whatever `make` gives, under a name for messages.
@@ -169,7 +173,7 @@ impl Reopenable {
             let database = builder(CACHE_BYTES, check).create_with_backend(backend);
             database.map_err(|error| open_error(&name, error))
         };
-        Self::open(path, Box::new(opener), Box::new(|| Ok(())), journal)
+        Self::open(path, Box::new(opener), Box::new(|| Ok(())), journal, Check::None)
     }
 
     fn open(
@@ -177,12 +181,17 @@ impl Reopenable {
         opener: Opener,
         repair: Repair,
         journal: Location,
+        first: Check,
     ) -> Result<Self, OpenError> {
         let (open, latest) = (Mutex::default(), RwLock::default());
         let it = Self { open, latest, opener, repair, path, journal, condition: Arc::default() };
-        let (new, now) = match guarded(|| it.make(Check::None)) {
+        let (new, now) = match guarded(|| it.make(first)) {
             // It may be damaged: then all of it is checked, which says more, and may mend it.
-            None | Some(Err(OpenError::Damaged { .. })) => it.make(Check::All)?,
+            None | Some(Err(OpenError::Damaged { .. })) => guarded(|| it.make(Check::All))
+                .ok_or_else(|| OpenError::Damaged {
+                    path: it.path.clone(),
+                    what: "its pages are inconsistent".into(),
+                })??,
             Some(made) => made?,
         };
         it.set_latest(Some(now));

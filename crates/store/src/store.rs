@@ -81,7 +81,15 @@ impl Store {
     /// See [`OpenError`]: each says what to do.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, OpenError> {
         renewal::clear_if_abandoned(&folder.join(FILE));
-        Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes)?, cache_bytes)
+        Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes, Check::None)?, cache_bytes)
+    }
+
+    /// Like [`Store::open`], but always verifies every page first, including redb's own.
+    ///
+    /// # Errors
+    /// As for [`Store::open`].
+    pub fn open_verified(folder: &Path, cache_bytes: usize) -> Result<Self, OpenError> {
+        Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes, Check::All)?, cache_bytes)
     }
 
     /// [`Store::create`] over any backend: what `make` gives is filled, and what it gives the next time
@@ -208,6 +216,9 @@ impl Store {
         if self.is_deleted() {
             return Err(CommitError::Deleted);
         }
+        // A copy would give damaged pages valid checksums.
+        let known = self.condition().damage().map(|what| ReadError::Damaged { what: what.into() });
+        known.map_or_else(|| self.check(), Err).map_err(DiskError::from)?;
         renewal::renew(&self.disk, self.cache_bytes)
     }
 

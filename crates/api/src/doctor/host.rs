@@ -182,7 +182,7 @@ pub(super) fn policy_versions(subscriptions: &[(SubscriptionView, Option<String>
     Check::warning(ID, summary, REMEDY)
 }
 
-fn date(milliseconds: i64) -> String {
+pub(super) fn date(milliseconds: i64) -> String {
     let time = Timestamp::from_millisecond(milliseconds).unwrap_or_default();
     time.strftime("%Y-%m-%d at %H:%M UTC").to_string()
 }

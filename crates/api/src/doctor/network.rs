@@ -81,7 +81,10 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
                           changed, run `fasti member address OFFICE ADDRESS`.";
     let others = status.members.iter().filter(|member| !member.this);
     let away: Vec<_> = others.clone().filter(|member| !member.connected).collect();
-    let names = list(away.iter().map(|member| &member.name));
+    let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
+        Some(error) => format!("{} (last dial: {error})", member.name),
+        None => member.name.clone(),
+    }));
     if others.clone().next().is_none() {
         Check::ok(ID, "No other offices are known.")
     } else if facts.host.write_error.is_some() {

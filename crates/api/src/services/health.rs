@@ -1,5 +1,10 @@
 //! Readiness and metrics.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fasti_core::OfficeId;
+
 /// Reports the node's condition to operators.
 pub trait Health: Send + Sync + 'static {
     /// The reason that the node is not ready, or `None` if it is.
@@ -15,6 +20,55 @@ pub trait Health: Send + Sync + 'static {
     fn host(&self) -> HostFacts {
         HostFacts::default()
     }
+
+    /// The results of background work. Never waits for the disk.
+    fn background(&self) -> BackgroundFacts {
+        BackgroundFacts::default()
+    }
+}
+
+/// The failures that no request would notice.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BackgroundFacts {
+    /// The first damage that was found in the database.
+    pub damage: Option<String>,
+    /// When the last integrity check ended (Unix milliseconds).
+    pub checked: Option<i64>,
+    /// The error of that check.
+    pub check_error: Option<String>,
+    /// The error of the last compaction.
+    pub compaction_error: Option<String>,
+    /// How long the current write has waited, if that is too long.
+    pub stalled: Option<Duration>,
+    /// Whether the database or its journal was deleted or moved.
+    pub is_deleted: bool,
+    /// The incomplete journal records that were discarded since startup.
+    pub torn_records: u64,
+    /// The log lines that could not be written since startup.
+    pub dropped_log_lines: u64,
+}
+
+impl BackgroundFacts {
+    /// The failure that stops service, if any.
+    pub fn unready(&self) -> Option<String> {
+        let reason = match self {
+            Self { stalled: Some(_), .. } => "the disk does not respond",
+            Self { is_deleted: true, .. } => "a database file was deleted or moved",
+            Self { damage: Some(_), .. } => "the database is damaged",
+            _ => return None,
+        };
+        Some(format!("{reason}; run `fasti doctor`"))
+    }
+}
+
+/// The files that a repair has left in the data directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RepairRecord {
+    /// The name of their directory.
+    pub directory: String,
+    /// The number of affected events that the node still lacks.
+    pub absent_events: usize,
 }
 
 /// The state of a node's machine, for [`crate::doctor`].
@@ -30,6 +84,10 @@ pub struct HostFacts {
     pub backups: Vec<BackupRecord>,
     /// When the first certificate in the HTTPS chain expires (Unix milliseconds).
     pub certificate_expires: Option<i64>,
+    /// The repairs whose files remain.
+    pub repairs: Vec<RepairRecord>,
+    /// The last dial error of each office that has not connected since.
+    pub dial_errors: BTreeMap<OfficeId, String>,
 }
 
 /// A backup that was taken.

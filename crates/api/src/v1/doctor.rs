@@ -5,13 +5,14 @@ use std::sync::Arc;
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions, SyncLoops,
+    ErasureBacklog, KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions, SyncLoops,
 };
 use fasti_core::outbox::{AttemptStatus, Target};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::probes::unless_stalled;
 use super::subscriptions::filter::FilterNames;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
@@ -27,6 +28,12 @@ pub(crate) const DIAGNOSE: Doc = Doc::new("diagnose", "Check the node and sugges
     .details("The response is 200 even if checks fail. Later releases may add checks.");
 
 pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> {
+    let checks = unless_stalled(&app, run_checks(&app)).await;
+    let checks = checks.unwrap_or_else(|facts| Ok(vec![doctor::database(&facts)]))?;
+    Ok(Json(Diagnosis { checks }))
+}
+
+async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
     let services = app.handle.services();
     let health = Arc::clone(&services.health);
     let host = tokio::task::spawn_blocking(move || health.host()).await;
@@ -47,12 +54,14 @@ pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> 
     };
     let status = app.handle.status().await.map_err(|error| error.to_string());
     let rules = status.as_ref().map_or(&[][..], |status| &status.kept);
-    let unmatched = unmatched_names(&app, &subscriptions, rules).await.unwrap_or_default();
+    let unmatched = unmatched_names(app, &subscriptions, rules).await.unwrap_or_default();
     let facts = Facts {
         host: host.map_err(|_| Problem::unexpected())?,
+        background: services.health.background(),
+        erasures: app.handle.ask(ErasureBacklog).await.unwrap_or_default(),
         schedule: services.backups.schedule(),
         not_admitted: services.health.not_admitted(),
-        is_catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
+        is_catching_up: super::backup::is_catching_up(app).await.unwrap_or(false),
         status,
         unmatched,
         loops: app.handle.ask(SyncLoops).await.unwrap_or_default(),
@@ -72,7 +81,7 @@ pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> 
     };
     let mut checks = doctor::run(&facts);
     checks.push(doctor::audit_log(&services.audit.failures()));
-    Ok(Json(Diagnosis { checks }))
+    Ok(checks)
 }
 
 async fn unmatched_names(

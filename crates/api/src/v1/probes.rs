@@ -4,14 +4,16 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::command::{StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions};
+use fasti_core::command::{
+    ErasureBacklog, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions,
+};
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{PlainText, Prometheus};
-use crate::services::Targets;
+use crate::services::{BackgroundFacts, Targets};
 use crate::state::AppState;
 use crate::{Metric, MetricKind};
 
@@ -25,7 +27,7 @@ pub(crate) async fn healthy() -> PlainText {
 }
 
 pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve requests")
-    .details("Fails while a full disk, a wrong clock or a lost membership blocks writes. A new node also reports the progress of its first sync.");
+    .details("Fails while a full or stalled disk, a wrong clock or a lost membership blocks writes, and while the database is damaged or deleted. A new node also reports the progress of its first sync.");
 
 pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     // A busy core is ready as well. The request also makes the engine notice a failed disk.
@@ -60,6 +62,30 @@ pub(crate) async fn metrics(app: AppState) -> Prometheus {
         value: app.handle.services().audit.failures().count as f64,
     });
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
+    metrics.extend(unless_stalled(&app, of_core(&app)).await.unwrap_or_default());
+    metrics.extend(of_background(&app.handle.services().health.background()));
+    Prometheus(exposition(&metrics).into())
+}
+
+/// Abandons work that needs the core once the core is stuck in a write.
+pub(super) async fn unless_stalled<T>(
+    app: &AppState,
+    work: impl Future<Output = T>,
+) -> Result<T, BackgroundFacts> {
+    let mut work = std::pin::pin!(work);
+    loop {
+        let facts = app.handle.services().health.background();
+        if facts.stalled.is_some() {
+            return Err(facts);
+        }
+        if let Ok(result) = tokio::time::timeout(PATIENCE, &mut work).await {
+            return Ok(result);
+        }
+    }
+}
+
+async fn of_core(app: &AppState) -> Vec<Metric> {
+    let mut metrics = Vec::new();
     if let Ok(status) = app.handle.status().await {
         metrics.extend(of_network(&status));
         metrics.extend(app.overdue.metrics(&app.handle, &status).await);
@@ -67,7 +93,48 @@ pub(crate) async fn metrics(app: AppState) -> Prometheus {
     if let Ok(all) = app.handle.ask(Subscriptions).await {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
-    Prometheus(exposition(&metrics).into())
+    if let Ok(offices) = app.handle.ask(ErasureBacklog).await {
+        let most = offices.iter().map(|office| office.erasures).max().unwrap_or_default();
+        let help = "Erasures that wait for the office that is furthest behind.";
+        metrics.push(Metric::gauge("fasti_erasures_waiting", help, most as f64));
+    }
+    metrics
+}
+
+fn of_background(facts: &BackgroundFacts) -> [Metric; 6] {
+    let flag = |name, help, is_set: bool| Metric::gauge(name, help, f64::from(u8::from(is_set)));
+    [
+        flag(
+            "fasti_database_damaged",
+            "1 if a read or the integrity check has found damage, or the check cannot finish.",
+            facts.damage.is_some() || facts.check_error.is_some(),
+        ),
+        flag(
+            "fasti_database_deleted",
+            "1 if a database file was deleted or moved.",
+            facts.is_deleted,
+        ),
+        flag(
+            "fasti_database_stalled",
+            "1 while a write has waited over 10 seconds for the disk.",
+            facts.stalled.is_some(),
+        ),
+        flag(
+            "fasti_compaction_failing",
+            "1 if the last compaction failed.",
+            facts.compaction_error.is_some(),
+        ),
+        Metric::counter(
+            "fasti_journal_discarded_total",
+            "Incomplete journal records that were discarded.",
+            facts.torn_records as f64,
+        ),
+        Metric::counter(
+            "fasti_log_dropped_total",
+            "Log lines that could not be written.",
+            facts.dropped_log_lines as f64,
+        ),
+    ]
 }
 
 fn of_network(status: &StatusView) -> Vec<Metric> {

@@ -26,7 +26,6 @@ pub use crate::model::read_plan::{
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
-pub use crate::model::retention::{AwaitedOffice, ErasureBacklog};
 use crate::model::systems::{self, NewSubscription, Subscription};
 pub use crate::model::timeline::*;
 pub use crate::model::{
@@ -54,6 +53,7 @@ pub use crate::model::{
     UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals,
     WinnerView, Withdraw, WrittenView,
 };
+pub use crate::model::{AwaitedOffice, ErasureBacklog};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
