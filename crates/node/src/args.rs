@@ -288,6 +288,7 @@ pub enum Call {
     /// as the office.
     ///
     ///   fasti backup denver.backup
+    ///   fasti backup denver.backup.age --recipient age1...
     ///   fasti backup - | ssh vault 'cat > denver.backup'
     #[command(verbatim_doc_comment)]
     Backup(BackupArgs),
@@ -307,6 +308,19 @@ pub enum Call {
     ///   fasti recover boston.example.org:8378 --dir D && fasti run --dir D
     #[command(verbatim_doc_comment)]
     Recover(RecoverArgs),
+    /// Repair a stopped node's damaged database
+    ///
+    /// Keeps the damaged files, salvages the readable data, and lists what is lost. After its next start, the node
+    /// fetches missing shared data from other offices. Needs free space of three times the database's size.
+    ///
+    ///   fasti repair --dry-run
+    ///   fasti repair && fasti run
+    #[command(verbatim_doc_comment)]
+    Repair {
+        /// Show what a repair would salvage and lose, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Check the node for problems and suggest remedies
     ///
     /// Checks admins, backups, peers, the clock, the disk, the HTTPS certificate, external systems and versions. If the
@@ -459,6 +473,14 @@ pub struct ManArgs {
 pub struct BackupArgs {
     /// The file to write, or - for standard output
     pub file: PathBuf,
+    /// Encrypt the backup to this age public key; repeat for several keys
+    #[arg(
+        long = "recipient",
+        env = "FASTI_BACKUP_RECIPIENT",
+        value_delimiter = ',',
+        value_name = "KEY"
+    )]
+    pub recipients: Vec<String>,
     /// Overwrite an existing file
     #[arg(long)]
     pub force: bool,
@@ -474,6 +496,9 @@ pub struct RestoreArgs {
         hide_default_value = true
     )]
     pub file: PathBuf,
+    /// Decrypt the backup with this key file from `age-keygen`
+    #[arg(long, value_name = "FILE", conflicts_with = "skip_catch_up")]
+    pub identity: Option<PathBuf>,
     /// Verify the backup by restoring it to a temporary file, and summarize its contents
     #[arg(long)]
     pub check: bool,

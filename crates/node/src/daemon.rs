@@ -1,6 +1,7 @@
 //! `fasti run`: an embedded node, plus everything that affects the whole process: signals, logging, systemd and the exit status.
 
 mod config;
+mod log_writer;
 #[cfg(feature = "full")]
 mod provider;
 mod sign_on;
@@ -17,6 +18,8 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use crate::args::{LogFormat, RunArgs};
 use crate::embed::{self, Config, Node, RunError};
 use crate::folder;
+use crate::runtime::DaemonOptions;
+use log_writer::LogWriter;
 use systemd::Prioritised;
 
 /// The exit status of a Rust program that panicked.
@@ -28,19 +31,29 @@ pub(crate) type Greet = fn(&Path) -> anyhow::Result<()>;
 /// Runs the node until it is told to stop.
 pub(crate) fn run(dir: &Path, args: RunArgs, greet: Greet) -> anyhow::Result<()> {
     folder::require_node(dir)?;
-    start_logging(&args);
+    folder::encryption::check(&args.backup_recipients)?;
+    let log = LogWriter::start()?;
+    start_logging(&args, log.clone());
+    if args.backup_dir.is_none() && !args.backup_recipients.is_empty() {
+        tracing::warn!("backup-recipient has no effect without backup-dir");
+    }
+    let options = DaemonOptions {
+        backup_recipients: args.backup_recipients.clone(),
+        dropped_log_lines: log.dropped.clone(),
+    };
     let greet = std::io::IsTerminal::is_terminal(&std::io::stdout()).then_some(greet);
     let config = config::from_args(dir, args)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let result = runtime.block_on(serve(config, greet));
+    let result = runtime.block_on(serve(config, options, greet));
     runtime.shutdown_background();
+    log.finish();
     result
 }
 
-async fn serve(config: Config, greet: Option<Greet>) -> anyhow::Result<()> {
+async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let dir = config.dir.clone();
-    let node = Node::start(config).await?;
+    let node = Node::start_with(config, options).await?;
     systemd::tell("READY=1");
     if let Some(greet) = greet {
         tokio::task::spawn_blocking(move || {
@@ -63,15 +76,16 @@ async fn serve(config: Config, greet: Option<Greet>) -> anyhow::Result<()> {
     Ok(result?)
 }
 
-fn start_logging(args: &RunArgs) {
+fn start_logging(args: &RunArgs, writer: LogWriter) {
     // It logs messages that a broker returns, with what is in them.
     let filter = args.log.clone().with_target("lapin", tracing::Level::ERROR);
     // With one node in the process, its span would only repeat the same prefix on every line.
     let filter = filter.with_target(embed::SPAN_TARGET, LevelFilter::OFF);
     // A log that can't be written, as its disk is full, must not end the node: the complaint about it, on the
     // same stderr, would panic.
-    let lines =
-        tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
+    let lines = tracing_subscriber::fmt::layer()
+        .with_writer(move || writer.clone())
+        .log_internal_errors(false);
     let lines = match (args.log_format, systemd::logs_to_journal()) {
         (LogFormat::Human, false) => {
             let colour = std::io::IsTerminal::is_terminal(&std::io::stderr())

@@ -2,6 +2,8 @@
 
 pub(crate) mod audit;
 pub(crate) mod backup;
+pub(crate) mod damaged;
+pub(crate) mod encryption;
 mod error;
 pub(crate) mod host;
 pub(crate) mod keys;

@@ -120,6 +120,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
             let recovered = block_on(through(&args.proxy, recovery))??;
             Ok(calls::join::recovered(&dir, &recovered, json))
         }
+        Call::Repair { dry_run } => calls::repair::repair(&dir, dry_run, json),
         Call::Doctor => calls::doctor::doctor(&dir, json),
         Call::Member { call } => calls::member::call(&client()?, call, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),

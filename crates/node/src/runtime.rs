@@ -29,4 +29,4 @@ mod services;
 mod successor;
 mod system_log;
 
-pub(crate) use node::{SPAN_TARGET, Started, spawn};
+pub(crate) use node::{DaemonOptions, SPAN_TARGET, Started, spawn};

@@ -41,6 +41,7 @@ const HEADINGS: [(&str, &[&str]); 3] = [
             "backup",
             "restore",
             "recover",
+            "repair",
             "demo",
             "completions",
             "man",

@@ -112,6 +112,14 @@ pub struct RunArgs {
     /// How long to keep scheduled backups; the latest good one is always kept
     #[arg(long, env = "FASTI_BACKUP_KEEP", default_value = "30d", value_parser = some_time, value_name = "DURATION")]
     pub backup_keep: Duration,
+    /// Encrypt scheduled backups to this age public key; repeat for several keys
+    #[arg(
+        long = "backup-recipient",
+        env = "FASTI_BACKUP_RECIPIENT",
+        value_delimiter = ',',
+        value_name = "KEY"
+    )]
+    pub backup_recipients: Vec<String>,
     /// Also send the audit log to syslog through this Unix socket (/dev/log if no value is given)
     #[arg(
         long,

@@ -21,6 +21,7 @@ pub(crate) mod member;
 mod member_address;
 mod plan;
 pub(crate) mod policy;
+pub(crate) mod repair;
 pub(crate) mod report;
 pub(crate) mod resource;
 pub(crate) mod restore;

@@ -35,7 +35,14 @@ impl Node {
     /// # Errors
     /// See [`StartError`].
     pub async fn start(config: Config) -> Result<Self, StartError> {
-        Ok(Self(Arc::new(runtime::spawn(config).await?)))
+        Self::start_with(config, runtime::DaemonOptions::default()).await
+    }
+
+    pub(crate) async fn start_with(
+        config: Config,
+        options: runtime::DaemonOptions,
+    ) -> Result<Self, StartError> {
+        Ok(Self(Arc::new(runtime::spawn(config, options).await?)))
     }
 
     /// This office.

@@ -172,6 +172,7 @@ impl Engine {
     /// sent what it failed at harms only who waited in the same step.
     fn turn(&mut self, take: impl FnOnce(&mut Self)) -> Result<(), Failure> {
         let work = || {
+            self.io.services.monitor.background.check_files();
             take(self);
             self.io.services.faults.panic_if_requested();
             self.step()
@@ -266,6 +267,10 @@ impl Engine {
             && let Some(why) = self.refusal()
         {
             let _ = reply.send(Err(CommandError::NotAllowed(why)));
+            return;
+        }
+        if !command.is_query() && self.io.services.monitor.background.is_deleted() {
+            let _ = reply.send(Err(CommandError::Storage(CommitError::Deleted.to_string())));
             return;
         }
         self.asked += 1;

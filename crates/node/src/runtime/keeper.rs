@@ -6,13 +6,13 @@
 mod schedule;
 
 use std::fs;
-use std::io::{self, BufWriter};
+use std::io::{self, BufWriter, Seek as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use fasti_store::{Meta, Snapshot, Store};
+use fasti_store::{Meta, ReadError, Snapshot, Store};
 use jiff::Timestamp;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::spawn_blocking;
@@ -20,7 +20,7 @@ use tokio::task::spawn_blocking;
 use super::config::BackupConfig;
 use super::services::BackupService;
 use crate::folder::audit::AuditLog;
-use crate::folder::{backup, host, keys, trial};
+use crate::folder::{backup, encryption, host, keys, trial};
 use schedule::Schedule;
 
 const REBUILD_POLL: Duration = Duration::from_secs(1);
@@ -29,6 +29,8 @@ const REBUILD_POLL: Duration = Duration::from_secs(1);
 struct Shelf {
     folder: PathBuf,
     schedule: Schedule,
+    data_dir: PathBuf,
+    recipients: Vec<String>,
     meta: Meta,
     audit: AuditLog,
 }
@@ -36,6 +38,7 @@ struct Shelf {
 /// Takes backups as long as the node runs.
 pub(crate) fn start(
     config: BackupConfig,
+    recipients: Vec<String>,
     dir: &Path,
     store: &Arc<Store>,
     service: &Arc<BackupService>,
@@ -43,6 +46,8 @@ pub(crate) fn start(
     let schedule = Schedule { every: config.interval.as_secs(), keep: config.retention.as_secs() };
     let shelf = Arc::new(Shelf {
         folder: config.dir,
+        data_dir: dir.to_owned(),
+        recipients,
         schedule,
         meta: store.meta().clone(),
         audit: AuditLog::new(dir, None),
@@ -98,6 +103,9 @@ impl Shelf {
         if fasti_core::backup::is_rebuilding(store)? {
             return Ok(REBUILD_POLL);
         }
+        if let Some(what) = store.condition().damage() {
+            bail!(ReadError::Damaged { what: what.into() });
+        }
         let turn = service.lock().await;
         let (shelf, snapshot, key) = (Arc::clone(self), store.snapshot()?, keys::read(dir)?);
         let dir = dir.to_owned();
@@ -149,17 +157,32 @@ impl Shelf {
     ) -> anyhow::Result<i64> {
         let (started, time) = (Instant::now(), now());
         let Meta { network, office, name } = &self.meta;
-        let file = self.folder.join(schedule::name(office, name, time));
+        let is_encrypted = !self.recipients.is_empty();
+        let suffix = if is_encrypted { encryption::SUFFIX } else { "" };
+        let file = self.folder.join(schedule::name(office, name, time) + suffix);
         let unfinished = backup::begin(&file).map_err(|error| self.unusable(error))?;
         let held = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
-        let sink = BufWriter::new(unfinished.as_file());
+        // The node cannot decrypt, so it verifies first. Unencrypted data must stay on the data's disk.
+        let (mut plain, room) = if is_encrypted {
+            (tempfile::tempfile_in(&self.data_dir)?, &self.data_dir)
+        } else {
+            (unfinished.as_file().try_clone()?, &self.folder)
+        };
+        let sink = BufWriter::new(&plain);
         let contents = backup::take_with_key(&snapshot, &self.audit.files()?, *key, sink)
             .with_context(|| format!("cannot write {}", file.display()))?;
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));
-        let restored = trial::restore(unfinished.as_file(), &contents, &self.folder)?;
+        let restored = trial::restore(&plain, &contents, room)?;
         if restored != held {
             bail!("its entries differ from the node's; please report this");
+        }
+        if is_encrypted {
+            plain.rewind()?;
+            encryption::encrypt(&self.recipients, unfinished.as_file(), |sink| {
+                Ok(io::copy(&mut plain, sink)?)
+            })
+            .with_context(|| format!("cannot write {}", file.display()))?;
         }
         backup::finish(unfinished, &file, false).map_err(|error| self.unusable(error))?;
         tracing::info!(

@@ -1,6 +1,7 @@
 //! A node's life cycle: starts its parts on a thread of their own, and stops them in order.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -36,6 +37,13 @@ pub(crate) const SPAN_TARGET: &str = "fasti_node::span";
 /// How long a shutdown waits for blocking tasks, such as the verification of a backup.
 const BLOCKING_TASKS_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The inputs that only `fasti run` has.
+#[derive(Default)]
+pub(crate) struct DaemonOptions {
+    pub(crate) backup_recipients: Vec<String>,
+    pub(crate) dropped_log_lines: Arc<AtomicU64>,
+}
+
 /// The caller's side of a node that is ready.
 pub(crate) struct Started {
     pub(crate) handle: Client,
@@ -50,7 +58,7 @@ pub(crate) struct Started {
 }
 
 /// Starts a node and waits until it is ready. Dropping the future stops the node.
-pub(crate) async fn spawn(config: Config) -> Result<Started, StartError> {
+pub(crate) async fn spawn(config: Config, options: DaemonOptions) -> Result<Started, StartError> {
     if let Some(backups) = config.backups.as_ref().filter(|backups| backups.interval.as_secs() == 0)
     {
         return Err(StartError::BackupInterval(backups.interval));
@@ -59,13 +67,17 @@ pub(crate) async fn spawn(config: Config) -> Result<Started, StartError> {
     let (ready, started) = oneshot::channel();
     std::thread::Builder::new()
         .name("node".into())
-        .spawn(move || span.in_scope(|| run(config, ready)))
+        .spawn(move || span.in_scope(|| run(config, options, ready)))
         .map_err(StartError::System)?;
     started.await.map_err(|_| StartError::Panicked)?
 }
 
 /// The body of the node's thread.
-fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
+fn run(
+    config: Config,
+    options: DaemonOptions,
+    ready: oneshot::Sender<Result<Started, StartError>>,
+) {
     // The engine does the heavy work. These tasks only move bytes, so more threads would cost more than they save.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -77,7 +89,7 @@ fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
         Ok(threads) => threads,
         Err(error) => return drop(ready.send(Err(StartError::System(error)))),
     };
-    let (parts, http) = match runtime.block_on(start(config, &readers)) {
+    let (parts, http) = match runtime.block_on(start(config, options, &readers)) {
         Ok(started) => started,
         Err(error) => {
             // The network's task may still hold a port.
@@ -107,14 +119,15 @@ fn run(config: Config, ready: oneshot::Sender<Result<Started, StartError>>) {
 /// Starts all parts and background tasks. After a failure, no thread is left running.
 async fn start(
     mut config: Config,
+    options: DaemonOptions,
     readers: &ReaderThreads,
 ) -> Result<(Parts, Option<HttpServer>), StartError> {
     let _starting = startup::mark(&config.dir);
     let opened = open::open(&config.dir, config.cache_bytes)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, &config.dir));
     let mut http = http.transpose()?;
-    let mut parts = Parts::start(&config, opened, readers).await?;
-    match parts.become_ready(config, http.as_mut()).await {
+    let mut parts = Parts::start(&config, &options, opened, readers).await?;
+    match parts.become_ready(config, options, http.as_mut()).await {
         Ok(()) => Ok((parts, http)),
         Err(error) => {
             drop(http);
@@ -141,6 +154,7 @@ impl Parts {
     /// Starts the network and the engine.
     async fn start(
         config: &Config,
+        options: &DaemonOptions,
         opened: Opened,
         readers: &ReaderThreads,
     ) -> Result<Self, StartError> {
@@ -158,8 +172,14 @@ impl Parts {
         let (deliverer, reports) =
             Deliverer::with_proxy(reach, config.proxy.clone(), Arc::clone(&disk));
         let audit = AuditLog::new(&config.dir, config.audit_syslog.clone());
-        let services =
-            NodeServices::new(&store, &network, deliverer.clone(), audit, config.allow_faults)?;
+        let services = NodeServices::new(
+            &store,
+            &network,
+            deliverer.clone(),
+            audit,
+            config.allow_faults,
+            Arc::clone(&options.dropped_log_lines),
+        )?;
         let services = Arc::new(services);
         let (handle, core_end) = Handle::with_services(services.for_api());
         let (handle, document_thread) =
@@ -208,6 +228,7 @@ impl Parts {
     async fn become_ready(
         &mut self,
         config: Config,
+        options: DaemonOptions,
         mut http: Option<&mut HttpServer>,
     ) -> Result<(), StartError> {
         let Self { store, services, handle, .. } = self;
@@ -216,7 +237,10 @@ impl Parts {
             _ = self.engine_finished.changed() => return Err(StartError::Panicked),
         }
         let predecessor = store.setting(settings::PREDECESSOR)?;
-        self.renewal = Some(Renewal::start(store, &config.dir).map_err(StartError::System)?);
+        self.renewal = Some(
+            Renewal::start(store, &config.dir, &services.monitor.background)
+                .map_err(StartError::System)?,
+        );
         let listen = services.addresses.own();
         if let Some(http) = &mut http {
             http.write_node_file(listen.clone())?;
@@ -235,7 +259,13 @@ impl Parts {
             tokio::spawn(Arc::clone(&services.peers).follow(config.peer_addresses, handle.clone()));
         }
         if let Some(backups) = config.backups {
-            keeper::start(backups, &config.dir, store, &services.backups);
+            keeper::start(
+                backups,
+                options.backup_recipients,
+                &config.dir,
+                store,
+                &services.backups,
+            );
         }
         let http = http.as_deref();
         let web_url = http.map(HttpServer::web_url);
@@ -287,11 +317,11 @@ impl Parts {
             };
             let _ = tokio::task::spawn_blocking(stop).await;
         }
-        self.store.close();
         if let Some(renewal) = self.renewal {
             // A compaction that outlived the node could remove the next node's temporary file.
             let _ = tokio::task::spawn_blocking(|| renewal.stop()).await;
         }
+        self.store.close();
         if finished { Ok(()) } else { Err(RunError::Panicked) }
     }
 }

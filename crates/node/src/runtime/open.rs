@@ -33,6 +33,12 @@ pub(super) fn open(dir: &Path, cache_bytes: usize) -> Result<Opened, StartError>
     folder::keep_private(dir)?;
     tracing::info!("starting: loading the database");
     let mut store = Store::open(dir, cache_bytes)?;
+    if store.condition().torn_records() > 0 {
+        tracing::warn!(
+            "discarded the journal's last record, which an interrupted write left incomplete"
+        );
+    }
+    store.upgrade()?;
     successor::use_successor(&mut store, dir)?;
     learn_name(&mut store)?;
     begin_anew_if_copied(&store, dir)?;

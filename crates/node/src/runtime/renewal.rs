@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use fasti_store::{ReadError, Store};
 
+use super::services::Background;
 use crate::folder::{self, settings};
 
 /// How often the file is looked at.
@@ -22,47 +23,78 @@ const CHECKED_EVERY: Duration = Duration::from_secs(86_400);
 /// A file of so many bytes may be as it is.
 const SMALL: u64 = 64 << 20;
 
+/// A compaction is followed by a pause this many times as long, so that frequent deletions cannot keep the disk busy.
+const PAUSE_FACTOR: u32 = 10;
+
 /// The thread that checks and compacts the database.
 pub(super) struct Renewal {
+    store: Arc<Store>,
     stop: mpsc::Sender<()>,
     thread: JoinHandle<()>,
 }
 
 impl Renewal {
-    pub(super) fn start(store: &Arc<Store>, dir: &Path) -> io::Result<Self> {
-        let (store, dir, span) = (Arc::clone(store), dir.to_owned(), tracing::Span::current());
-        let (stop, stopped) = mpsc::channel();
+    pub(super) fn start(
+        store: &Arc<Store>,
+        dir: &Path,
+        results: &Arc<Background>,
+    ) -> io::Result<Self> {
+        let (shared, dir, span) = (Arc::clone(store), dir.to_owned(), tracing::Span::current());
+        let ((stop, stopped), results) = (mpsc::channel(), Arc::clone(results));
         let thread = std::thread::Builder::new()
             .name("renewal".into())
-            .spawn(move || span.in_scope(|| run(&store, &dir, &stopped)))?;
-        Ok(Self { stop, thread })
+            .spawn(move || span.in_scope(|| run(&shared, &dir, &results, &stopped)))?;
+        Ok(Self { store: Arc::clone(store), stop, thread })
     }
 
-    /// Waits for the thread. Close the store first: that aborts a compaction, which the next start repeats.
+    /// Waits for the thread, which compacts a small database once more if that is due. A large one is closed first: that
+    /// aborts its compaction, which the next start repeats.
     pub(super) fn stop(self) {
         drop(self.stop);
+        if self.store.bytes() > SMALL {
+            self.store.close();
+        }
         let _ = self.thread.join();
     }
 }
 
-fn run(store: &Store, dir: &Path, stopped: &mpsc::Receiver<()>) {
-    let is_running = || stopped.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout);
+fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver<()>) {
+    let is_running_after = |pause| stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
     let mut checked: Option<Instant> = None;
-    let mut failure: Option<anyhow::Error> = None;
-    while is_running() {
-        // Logged one round late, because a shutdown also makes a compaction fail.
-        if let Some(error) = failure {
-            tracing::warn!(error = %format!("{error:#}"), "database compaction failed");
-        }
+    // Reading a large file would slow down the first requests.
+    let mut pause = if store.bytes() > SMALL { EVERY } else { Duration::ZERO };
+    while is_running_after(pause) {
         if checked.is_none_or(|last| last.elapsed() >= CHECKED_EVERY) {
-            checked = Some(Instant::now());
             match apart(|| store.check()) {
-                // The node stops.
-                Ok(()) | Err(ReadError::Closed) => {}
-                Err(error) => tracing::error!(%error, "database integrity check failed"),
+                // The node stops, or reopens the database.
+                Err(ReadError::Closed) => {}
+                result => {
+                    checked = Some(Instant::now());
+                    let error =
+                        result.err().map(|error| format!("{:#}", anyhow::Error::from(error)));
+                    if let Some(error) = &error {
+                        tracing::error!(error, "database integrity check failed");
+                    }
+                    results.record_check(error);
+                }
             }
         }
-        failure = look(store, dir).err();
+        let began = Instant::now();
+        let error = look(store, dir).err().map(|error| format!("{error:#}"));
+        pause =
+            if store.bytes() > SMALL { EVERY.max(began.elapsed() * PAUSE_FACTOR) } else { EVERY };
+        // A shutdown also makes a compaction fail.
+        if is_running_after(Duration::ZERO)
+            && results.record_compaction(error.clone())
+            && let Some(error) = error
+        {
+            tracing::warn!(error, "database compaction failed");
+        }
+    }
+    if store.bytes() <= SMALL
+        && let Err(error) = look(store, dir)
+    {
+        tracing::warn!(error = format!("{error:#}"), "database compaction failed");
     }
 }
 

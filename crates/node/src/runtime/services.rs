@@ -1,5 +1,6 @@
 //! The node's implementations of the API's services, and the state that they share with the engine.
 
+mod background;
 mod backups;
 mod faults;
 mod health;
@@ -11,12 +12,14 @@ mod streams;
 mod targets;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use fasti_core::DiskError;
 use fasti_delivery::Deliverer;
 use fasti_net as net;
 use fasti_store::Store;
 
+pub(crate) use background::Background;
 pub(crate) use backups::BackupService;
 use faults::FaultInjector;
 pub(crate) use health::Host;
@@ -49,10 +52,12 @@ impl NodeServices {
         deliverer: Deliverer,
         audit: AuditLog,
         allow_faults: bool,
+        dropped_log_lines: Arc<AtomicU64>,
     ) -> Result<Self, DiskError> {
         let audit = Arc::new(audit);
         let backups = Arc::new(BackupService::new(Arc::clone(store), Arc::clone(&audit)));
-        let monitor = Arc::new(Monitor::new(net.clone(), Arc::clone(&backups)));
+        let background = Arc::new(Background::new(Arc::clone(store), dropped_log_lines));
+        let monitor = Arc::new(Monitor::new(net.clone(), Arc::clone(&backups), background));
         Ok(Self {
             addresses: Arc::new(Addresses::new(store.meta().office)),
             peers: Arc::new(AddressBook::open(Arc::clone(store), net.clone())?),

@@ -8,26 +8,39 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use fasti_store::{CACHE_BYTES, Contents, OpenError, Store, seal};
+use fasti_store::{BackupError, CACHE_BYTES, Contents, OpenError, Store, seal};
 use serde_json::{Value, json};
 
 use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
-use crate::folder::{self, backup, host, keys};
+use crate::folder::{self, backup, encryption, host, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
 pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Result<String> {
-    folder::require_node(dir)?;
+    // A running node can still read a database that was deleted.
+    if !matches!(Client::find(dir), Ok(Some(_))) {
+        folder::require_node(dir)?;
+    }
+    let is_encrypted = !args.recipients.is_empty();
     let key = keys::read(dir)?;
+    let write = |sink: &mut dyn Write| {
+        if is_encrypted {
+            encryption::encrypt(&args.recipients, sink, |sink| take(dir, *key, sink))
+        } else {
+            take(dir, *key, sink)
+        }
+    };
     let file = &args.file;
     if file == Path::new("-") {
         let output = File::from(io::stdout().as_fd().try_clone_to_owned()?);
-        keep_private(&output)?;
-        let contents = take(dir, *key, io::stdout().lock())?;
+        if !is_encrypted {
+            keep_private(&output)?;
+        }
+        let contents = write(&mut io::stdout().lock())?;
         note(dir, &contents, output.metadata());
-        anstream::eprint!("{}", told("standard output", &contents, json));
+        anstream::eprint!("{}", told("standard output", &contents, is_encrypted, json));
         return Ok(String::new());
     }
     if !args.force && file.symlink_metadata().is_ok() {
@@ -36,11 +49,11 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     // Under its name there is only ever a whole one.
     let unfinished = backup::begin(file)
         .with_context(|| format!("cannot write {}; check its directory", file.display()))?;
-    let contents = take(dir, *key, io::BufWriter::new(unfinished.as_file()))?;
+    let contents = write(&mut io::BufWriter::new(unfinished.as_file()))?;
     backup::finish(unfinished, file, args.force)
         .with_context(|| format!("cannot write {}", file.display()))?;
     note(dir, &contents, file.metadata());
-    Ok(told(&file.display().to_string(), &contents, json))
+    Ok(told(&file.display().to_string(), &contents, is_encrypted, json))
 }
 
 /// Records the backup for `fasti doctor`. A full or read-only data directory must not fail the backup.
@@ -67,7 +80,12 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     if let Some(client) = Client::find(dir)?
         && let Some(stream) = client.stream("/v1/backup").context(failed)?
     {
-        return seal(stream, key, sink).context(failed);
+        return match seal(stream, key, sink) {
+            Err(BackupError::Short) => bail!(
+                "{failed}: the node stopped sending it; run `fasti doctor`, and see the node's log"
+            ),
+            result => result.context(failed),
+        };
     }
     // Nobody else has it open: that nobody writes to it meanwhile is the lock's part.
     let store = Store::open(dir, CACHE_BYTES).map_err(|error| match error {
@@ -77,15 +95,21 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
         ),
         error => error.into(),
     })?;
+    store.check().context(failed)?;
     let snapshot = store.snapshot()?;
     backup::take_with_key(&snapshot, &AuditLog::new(dir, None).files()?, key, sink).context(failed)
 }
 
-fn told(file: &str, contents: &Contents, json: bool) -> String {
+fn told(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> String {
     if json {
         let mut facts = facts(contents);
         facts["file"] = json!(file);
+        facts["encrypted"] = json!(is_encrypted);
         return print::pretty(&facts);
+    }
+    if is_encrypted {
+        return print::card(file, cells(contents))
+            + "the backup is encrypted; check it with `fasti restore --check FILE --identity KEY_FILE`\n";
     }
     print::card(file, cells(contents))
         + "the backup contains the office's private key; anyone who has it can act as this office, so store it securely\n"

@@ -75,18 +75,24 @@ fn offline(dir: &Path, error: &anyhow::Error) -> Vec<Check> {
 
 fn database(dir: &Path) -> Check {
     const ID: &str = "database";
-    match Store::open(dir, CACHE_BYTES) {
-        Ok(_) => Check::ok(ID, "The database opens."),
+    const REMEDY: &str =
+        "If it is damaged, check the disk, and run `fasti repair --dry-run`, then `fasti repair`.";
+    match Store::open_verified(dir, CACHE_BYTES) {
+        Ok(store) => match store.check() {
+            Err(error) => Check::error(ID, format!("{:#}.", anyhow::Error::from(error)), REMEDY),
+            Ok(()) if store.condition().torn_records() > 0 => Check::warning(
+                ID,
+                "The database is intact. The journal's last record was incomplete, and was discarded.",
+                "This is expected after a power failure during a write. Otherwise check the disk.",
+            ),
+            Ok(()) => Check::ok(ID, "The database passed its integrity check."),
+        },
         Err(OpenError::InUse { .. }) => Check::warning(
             ID,
             "Another process has the database open.",
             "Wait for a stopping node or a backup to finish. An embedded node needs HTTP to be checked.",
         ),
-        Err(error) => Check::error(
-            ID,
-            format!("{:#}.", anyhow::Error::from(error)),
-            "If it is damaged, use a new directory: `fasti restore` with a backup, or `fasti recover` with office.key.",
-        ),
+        Err(error) => Check::error(ID, format!("{:#}.", anyhow::Error::from(error)), REMEDY),
     }
 }
 

@@ -20,7 +20,9 @@ use crate::cli::calls::backup::{cells, facts};
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::{self, AuditLog};
-use crate::folder::{self, RESTORING, backup, has_node, is_half_restored, keys, settings, trial};
+use crate::folder::{
+    self, RESTORING, backup, encryption, has_node, is_half_restored, keys, settings, trial,
+};
 
 /// What the root of a file system may hold.
 const OF_THE_SYSTEM: &str = "lost+found";
@@ -32,6 +34,19 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     if !args.check && !args.dry_run {
         refuse_if_taken(dir)?;
     }
+    let room = if encryption::is_encrypted(&file) {
+        let Some(identity) = &args.identity else {
+            bail!("{name} is encrypted; add --identity with the file that has its age secret key");
+        };
+        file = encryption::decrypt(&file, identity).with_context(|| name.clone())?;
+        // Decrypted data must not reach the backup's disk.
+        env::temp_dir()
+    } else {
+        if args.identity.is_some() {
+            anstream::eprintln!("warning: {name} is not encrypted");
+        }
+        room_for(&args.file)
+    };
     // To its end before anything is written.
     let contents = check(BufReader::new(&file)).with_context(|| name.clone())?;
     let Some(key) = contents.key else {
@@ -41,7 +56,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         );
     };
     if args.check {
-        let frontier = trial::restore(&file, &contents, &room_for(&args.file))
+        let frontier = trial::restore(&file, &contents, &room)
             .with_context(|| format!("{name} failed verification"))?
             .to_string();
         if json {
@@ -55,7 +70,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         return Ok(print::card(&name, cells) + whole);
     }
     let plan = if args.dry_run {
-        Plan::of(&trial::open(&file, &contents, &room_for(&args.file))?.0)?
+        Plan::of(&trial::open(&file, &contents, &room)?.0)?
     } else {
         file.rewind()?;
         make(dir, &file, &contents, &key)

@@ -10,6 +10,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
 use crate::folder::backup::UNFINISHED;
+use crate::folder::encryption;
 
 /// Clocks are set and machines sleep, so it is looked again after an hour at the latest.
 const LOOK_EVERY: u64 = 3600;
@@ -71,6 +72,7 @@ pub(super) fn name(office: &OfficeId, called: &str, time: i64) -> String {
 
 /// When the backup was taken that has this name; none for files that are not this office's, or no backups.
 pub(super) fn time_of(name: &str, office: &OfficeId) -> Option<i64> {
+    let name = name.strip_suffix(encryption::SUFFIX).unwrap_or(name);
     let (rest, time) = name.strip_suffix(BACKUP)?.split_at_checked(name.len().checked_sub(25)?)?;
     rest.strip_suffix('-')?.strip_suffix(&key(office))?.strip_suffix('-')?;
     let time = DateTime::strptime(TIME, time).ok()?;

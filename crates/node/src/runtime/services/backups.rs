@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fasti_api::services::{BackupSource, Backups, ByteStream, ServiceError};
-use fasti_store::Store;
+use fasti_store::{ReadError, Store};
 use tokio::sync::OwnedMutexGuard;
 
 use super::streams;
@@ -39,6 +39,9 @@ impl BackupSource for BackupService {
         let Ok(guard) = Arc::clone(&self.running).try_lock_owned() else {
             return Err("another backup is in progress; try again when it finishes".into());
         };
+        if let Some(what) = self.store.condition().damage() {
+            return Err(ReadError::Damaged { what: what.into() }.into());
+        }
         let snapshot = self.store.snapshot()?;
         let audit = self.audit.files().map_err(|error| format!("{error:#}"))?;
         Ok(streams::begin("the backup", guard, move |sink| {

@@ -5,12 +5,15 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use fasti_api::services::{BackupRecord, BackupSource as _, Backups, Health, HostFacts, Metric};
+use fasti_api::services::{
+    BackgroundFacts, BackupRecord, BackupSource as _, Backups, Health, HostFacts, Metric,
+};
 use fasti_core::OfficeId;
 use fasti_net as net;
 
+use super::background::Background;
 use super::backups::BackupService;
-use crate::folder::host;
+use crate::folder::{damaged, host};
 use crate::runtime::certificate::Certificate;
 
 /// Where to find the facts about the node's machine.
@@ -24,6 +27,7 @@ pub(crate) struct Host {
 pub(crate) struct Monitor {
     net: net::Handle,
     backups: Arc<BackupService>,
+    pub(crate) background: Arc<Background>,
     ready: AtomicBool,
     /// The error of the last step, until the engine has recovered.
     failure: Mutex<Option<String>>,
@@ -38,10 +42,15 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(super) fn new(net: net::Handle, backups: Arc<BackupService>) -> Self {
+    pub(super) fn new(
+        net: net::Handle,
+        backups: Arc<BackupService>,
+        background: Arc<Background>,
+    ) -> Self {
         Self {
             net,
             backups,
+            background,
             ready: AtomicBool::default(),
             failure: Mutex::default(),
             not_admitted: Mutex::default(),
@@ -95,7 +104,10 @@ impl Monitor {
 
 impl Health for Monitor {
     fn unready(&self) -> Option<String> {
-        self.failure()
+        self.background
+            .facts()
+            .unready()
+            .or_else(|| self.failure())
             .or_else(|| self.not_admitted())
             .or_else(|| self.write_blocker.lock().unwrap_or_else(PoisonError::into_inner).clone())
             .or_else(|| (!self.ready.load(Relaxed)).then(|| "the node is starting".into()))
@@ -105,11 +117,22 @@ impl Health for Monitor {
         self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    fn background(&self) -> BackgroundFacts {
+        self.background.facts()
+    }
+
     fn host(&self) -> HostFacts {
         let Some(Host { dir, office, backup_dir, certificate }) = self.host.get() else {
             return HostFacts::default();
         };
         let mut facts = host::facts(dir, Some(*office));
+        facts.repairs = damaged::repairs(dir, &*self.background.store);
+        facts.dial_errors = self
+            .net
+            .dial_errors()
+            .into_iter()
+            .map(|(key, error)| (OfficeId(key.0), error))
+            .collect();
         facts.write_error = self.failure();
         facts.certificate_expires =
             certificate.as_ref().and_then(|certificate| certificate.expires());

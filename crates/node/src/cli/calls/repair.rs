@@ -1,0 +1,159 @@
+//! `fasti repair`: replaces a stopped node's damaged database with one built from its readable data.
+//!
+//! All work happens in a subdirectory. One rename then replaces the database, so an interrupted repair can be repeated.
+
+mod rebuild;
+mod report;
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::{Context as _, bail};
+use fasti_api::Record;
+use fasti_core::command::PersonRole;
+use fasti_store::{CACHE_BYTES, OpenError, Store};
+use jiff::Timestamp;
+
+use self::report::Report;
+use crate::cli::print;
+use crate::folder::audit::AuditLog;
+use crate::folder::{self, damaged, keys, trial};
+
+const WORK: &str = ".repairing";
+const DATABASE: &str = Store::FILES[0];
+const UNREPAIRABLE: &str = "too little of the database is readable, and nothing was changed; in a new directory, run `fasti \
+                            restore` with a backup, or `fasti recover` with a copy of office.key";
+
+pub(crate) fn repair(dir: &Path, dry_run: bool, json: bool) -> anyhow::Result<String> {
+    if !folder::has_node(dir) && keys::exists(dir) {
+        bail!(
+            "{DATABASE} is missing; put it back, or run `fasti restore` with a backup in a new directory, or `fasti recover`"
+        );
+    }
+    folder::require_node(dir)?;
+    let report = Store::while_locked(dir, || run(dir, dry_run))??;
+    Ok(if json {
+        print::pretty(&serde_json::to_value(&report)?)
+    } else {
+        report.text(report::SHOWN_MAX)
+    })
+}
+
+fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
+    let key = keys::read(dir)?;
+    folder::keep_private(dir)?;
+    if dir.join(WORK).exists() {
+        fs::remove_dir_all(dir.join(WORK))?;
+    }
+    let work = tempfile::Builder::new().prefix(WORK).rand_bytes(0).tempdir_in(dir);
+    let work = work.with_context(|| format!("cannot write to {}", dir.display()))?;
+    let [copy, salvage, rebuilt, kept] =
+        ["copy", "salvage", "rebuilt", "kept"].map(|name| work.path().join(name));
+    if work.path().metadata()?.uid() != dir.join(DATABASE).metadata()?.uid() {
+        bail!("run this command as the owner of {DATABASE}, as in `sudo -u fasti fasti repair`");
+    }
+    let mut report =
+        Report { dry_run, damage: find_damage(dir, &copy, &key)?, ..Report::default() };
+    if report.damage.is_none() {
+        return Ok(report);
+    }
+    fs::remove_dir_all(&copy)?;
+    folder::make(&kept)?;
+    let salvaged = Store::salvage(dir, &salvage)?.context(UNREPAIRABLE)?;
+    report.corrected_pages = salvaged.corrected_pages;
+    let result = if salvaged.is_complete() && opens(&salvaged.store, &key).is_ok() {
+        report.entries = fasti_core::log::count(&salvaged.store)?.into();
+        salvage
+    } else {
+        rebuild::rebuild(&salvaged, &key, &rebuilt, &kept, &mut report)?
+            .then_some(rebuilt)
+            .context(UNREPAIRABLE)?
+    };
+    drop(salvaged);
+    if result.join(folder::JOURNAL).exists() {
+        bail!("could not finish writing the database: free some disk space and try again");
+    }
+    if !dry_run {
+        install(dir, &result, &kept, &mut report)?;
+    }
+    Ok(report)
+}
+
+/// Checks a copy, because opening a database writes to it.
+fn find_damage(dir: &Path, copy: &Path, key: &[u8; 32]) -> anyhow::Result<Option<String>> {
+    use io::ErrorKind::{NotFound, PermissionDenied, QuotaExceeded, StorageFull};
+    folder::make(copy)?;
+    for name in Store::FILES {
+        let Err(error) = fs::copy(dir.join(name), copy.join(name)) else { continue };
+        match error.kind() {
+            NotFound => {}
+            StorageFull | QuotaExceeded => {
+                bail!("a repair needs free space of three times the size of {DATABASE}")
+            }
+            PermissionDenied => bail!("no permission to read {name}; check its owner"),
+            _ => return Ok(Some(format!("cannot read {name}: {error}"))),
+        }
+    }
+    let store = match Store::open_verified(copy, CACHE_BYTES) {
+        Ok(store) => store,
+        Err(OpenError::Damaged { what, .. }) => return Ok(Some(what)),
+        // The salvage tells a damaged format number from an unsupported one.
+        Err(OpenError::Foreign { .. } | OpenError::Older { .. } | OpenError::Newer { .. }) => {
+            return Ok(Some("its header is unreadable".into()));
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let error = store.check().map_err(anyhow::Error::from).and_then(|()| opens(&store, key)).err();
+    Ok(error.map(|error| {
+        store.condition().damage().map_or_else(|| format!("{error:#}"), str::to_owned)
+    }))
+}
+
+fn opens(store: &Store, key: &[u8; 32]) -> anyhow::Result<()> {
+    trial::frontier(Arc::new(store.snapshot()?), store.meta().network, key).map(drop)
+}
+
+/// Keeps the damaged files with the report, and then replaces them.
+fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyhow::Result<()> {
+    let now = Timestamp::now();
+    let destination =
+        dir.join(format!("{}{}", damaged::PREFIX, now.strftime("%Y-%m-%dT%H%M%S%.3fZ")));
+    report.kept = Some(destination.display().to_string());
+    let files: Vec<_> = Store::FILES.into_iter().filter(|name| dir.join(name).exists()).collect();
+    for name in &files {
+        let (from, to) = (dir.join(name), kept.join(name));
+        fs::hard_link(&from, &to)
+            .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))
+            .with_context(|| format!("cannot keep {name}"))?;
+    }
+    let mut file = File::create(kept.join(damaged::REPORT))?;
+    file.write_all(report.text(usize::MAX).as_bytes())?;
+    file.sync_all()?;
+    File::open(kept)?.sync_all()?;
+    fs::rename(kept, &destination)?;
+    File::open(dir)?.sync_all()?;
+    fs::rename(result.join(DATABASE), dir.join(DATABASE))?;
+    File::open(dir)?.sync_all()?;
+    for name in files.into_iter().rev().filter(|name| *name != DATABASE) {
+        fs::remove_file(dir.join(name))?;
+    }
+    File::open(dir)?.sync_all()?;
+    let record = Record {
+        time: now.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
+        person: None,
+        role: Some(PersonRole::Operator),
+        from: "local".into(),
+        request: "fasti repair".into(),
+        did: format!("repaired the database; the report is in {}", destination.display()),
+        status: 200,
+        refused: None,
+        unrecorded: 0,
+    };
+    if let Err(error) = AuditLog::new(dir, None).write(&record) {
+        anstream::eprintln!("warning: cannot write the audit log: {error}");
+    }
+    Ok(())
+}

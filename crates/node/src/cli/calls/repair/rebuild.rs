@@ -1,0 +1,114 @@
+//! Builds a database from an incomplete salvage, and records the losses.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufWriter, Write as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use fasti_core::entry::Signer;
+use fasti_core::repair::Repair;
+use fasti_core::{Config, DiskError, Instant, NetworkId, Now, OfficeId, Table, log, outbox};
+use fasti_store::{Meta, Salvaged, Store};
+use jiff::Timestamp;
+
+use super::report::{Loss, Report};
+use crate::folder::{self, damaged, settings};
+
+/// Creates the store in `target`, and saves the affected events in `kept`. Returns false if no node could run on it.
+pub(super) fn rebuild(
+    salvaged: &Salvaged,
+    key: &[u8; 32],
+    target: &Path,
+    kept: &Path,
+    report: &mut Report,
+) -> anyhow::Result<bool> {
+    let (old, signer) = (&salvaged.store, Signer::from_seed(key));
+    let meta = if salvaged.lost_meta {
+        let Ok(founding) = log::row(old, 0) else { return Ok(false) };
+        let network = NetworkId(founding.hash.0);
+        Meta { network, office: signer.office(), name: folder::UNKNOWN_NAME.into() }
+    } else {
+        old.meta().clone()
+    };
+    let store = Arc::new(Store::create(target, &meta, &[], &[])?);
+    for (name, value) in old.settings()? {
+        if !settings::OF_THIS_MACHINE.contains(&name.as_str()) {
+            store.set(&name, &value)?;
+        }
+    }
+    let bootstrap = old.setting(settings::BOOTSTRAP)?.unwrap_or_default();
+    let mut bootstrap: BTreeMap<OfficeId, Vec<String>> =
+        postcard::from_bytes(&bootstrap).unwrap_or_default();
+    let mut seed = [0; 32];
+    getrandom::fill(&mut seed).map_err(std::io::Error::from)?;
+    let config = || {
+        let mut config = Config::new(meta.network, signer.clone(), seed);
+        config.bootstrap.clone_from(&bootstrap);
+        config
+    };
+    let repair = Repair {
+        salvaged: old,
+        lacks_values: salvaged.lost_commits || salvaged.damaged_tables.contains(&Table::Meta),
+        target: store.clone(),
+        commit: &|writes| store.commit(writes).map_err(|error| DiskError(Arc::new(error))),
+    };
+    let now = Now { monotonic: Instant::default(), wall: Timestamp::now().as_millisecond() };
+    let rebuilt = repair.rebuild(config, now)?;
+    // A part of the log may not name the other offices yet.
+    for peer in &rebuilt.peers {
+        bootstrap.entry(*peer).or_default();
+    }
+    store.set(settings::BOOTSTRAP, &postcard::to_stdvec(&bootstrap)?)?;
+
+    report.rebuilt = true;
+    (report.entries, report.missing_entries) = (rebuilt.entries, rebuilt.missing_entries);
+    report.peers = rebuilt.peers.len();
+    report.add_all(Loss::Owners, rebuilt.ownerless);
+    note_local_losses(salvaged, report)?;
+    save_affected(&repair, &kept.join(damaged::EVENTS), report)?;
+    Ok(rebuilt.entries > 0 || report.peers > 0)
+}
+
+fn note_local_losses(salvaged: &Salvaged, report: &mut Report) -> anyhow::Result<()> {
+    let is_damaged = |table| salvaged.damaged_tables.contains(&table);
+    let log = [Table::Entries, Table::Bodies, Table::Young, Table::Branches];
+    for (is_lost, loss) in [
+        (salvaged.lost_commits, Loss::RecentWrites),
+        (report.missing_entries > 0 || log.into_iter().any(is_damaged), Loss::SharedChanges),
+        (is_damaged(Table::Own), Loss::PrivateDetails),
+        (is_damaged(Table::Meta), Loss::LocalRecords),
+    ] {
+        if is_lost {
+            report.add(loss, None);
+        }
+    }
+    if is_damaged(Table::Subscriptions) {
+        report.add(Loss::Subscriptions, None);
+        let remaining = outbox::subscriptions(&salvaged.store)?.into_iter();
+        report.add_all(Loss::Subscriptions, remaining.map(|subscription| subscription.name));
+    }
+    if salvaged.lost_settings {
+        report.add(Loss::Settings, None);
+        for name in [settings::USERS, settings::TOKENS, settings::FEEDS, settings::PEER_ADDRESSES] {
+            if salvaged.store.setting(name)?.is_none() {
+                report.add(Loss::Settings, Some(name.into()));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn save_affected(repair: &Repair<'_>, path: &Path, report: &mut Report) -> anyhow::Result<()> {
+    let (mut file, mut written) = (BufWriter::new(File::create(path)?), Ok(()));
+    repair.each_affected(|event| {
+        let loss =
+            if event.lost_private_details { Loss::PrivateDetails } else { Loss::SharedChanges };
+        report.add(loss, Some(event.uid.into()));
+        written = writeln!(file, "{}", event.text);
+        written.is_ok()
+    })?;
+    written?;
+    file.flush()?;
+    Ok(file.get_ref().sync_all()?)
+}

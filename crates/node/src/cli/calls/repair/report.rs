@@ -1,0 +1,129 @@
+//! The result of a repair, for people and for programs.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::cli::print::clean;
+use crate::folder::damaged::{EVENTS, REPORT};
+
+/// The names that the terminal shows for one kind of loss.
+pub(super) const SHOWN_MAX: usize = 20;
+/// The names that the report keeps. The file of events has all.
+const NAMES_MAX: usize = 10_000;
+
+#[derive(Default, Serialize)]
+pub(super) struct Report {
+    pub(super) dry_run: bool,
+    /// The first damage that was found.
+    pub(super) damage: Option<String>,
+    pub(super) corrected_pages: u64,
+    /// Whether the calendar was derived from the log again.
+    pub(super) rebuilt: bool,
+    pub(super) entries: u64,
+    pub(super) missing_entries: u64,
+    pub(super) peers: usize,
+    pub(super) lost: BTreeMap<Loss, Names>,
+    /// The directory with the damaged files.
+    pub(super) kept: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Loss {
+    RecentWrites,
+    SharedChanges,
+    PrivateDetails,
+    Owners,
+    Settings,
+    /// The names are those of the subscriptions that remain.
+    #[serde(rename = "subscriptions_except")]
+    Subscriptions,
+    LocalRecords,
+}
+
+#[derive(Default, Serialize)]
+pub(super) struct Names {
+    count: usize,
+    names: Vec<String>,
+}
+
+impl Report {
+    pub(super) fn add(&mut self, loss: Loss, name: Option<String>) {
+        let Names { count, names } = self.lost.entry(loss).or_default();
+        *count += usize::from(name.is_some());
+        names.extend(name.filter(|_| *count <= NAMES_MAX));
+    }
+
+    pub(super) fn add_all(&mut self, loss: Loss, names: impl IntoIterator<Item = String>) {
+        names.into_iter().for_each(|name| self.add(loss, Some(name)));
+    }
+
+    pub(super) fn text(&self, names_max: usize) -> String {
+        let Some(damage) = &self.damage else {
+            return "no damage found; nothing was changed\n".into();
+        };
+        let mut lines = vec![format!("damage: {}", clean(damage))];
+        if self.corrected_pages > 0 {
+            lines.push(format!("pages with a corrected bit: {}", self.corrected_pages));
+        }
+        lines.push(format!(
+            "log entries: {} salvaged, {} unusable",
+            self.entries, self.missing_entries
+        ));
+        if self.lost.is_empty() {
+            lines.push("no data is lost".into());
+        }
+        for (loss, Names { count, names }) in &self.lost {
+            lines.push(loss.describe(self.peers > 0).into());
+            let shown = names.len().min(names_max);
+            lines.extend(names[..shown].iter().map(|name| format!("  {}", clean(name))));
+            lines.extend((*count > shown).then(|| format!("  and {} more", count - shown)));
+        }
+        if self.rebuilt {
+            lines.push("as after a restore, the node catches up with any other offices and then replays every subscription".into());
+        }
+        match &self.kept {
+            None => lines.push("dry run: nothing was changed".into()),
+            Some(kept) => {
+                lines.push(format!("repaired; the damaged files and {REPORT} are in {kept}"));
+                if self.rebuilt {
+                    lines.push(format!(
+                        "{EVENTS} there has the last readable version of each affected event"
+                    ));
+                }
+                lines.push("check the disk, start the node, and run `fasti doctor`".into());
+            }
+        }
+        lines.join("\n") + "\n"
+    }
+}
+
+impl Loss {
+    fn describe(self, has_peers: bool) -> &'static str {
+        match self {
+            Self::RecentWrites => {
+                "lost: some of the last writes. Shared changes return if another office received them. Repeat recent changes to \
+                 private events, subscriptions, users, tokens and feeds, above all deletions; `fasti audit` lists the operators'"
+            }
+            Self::SharedChanges if has_peers => {
+                "to fetch: shared changes. They are lost only if no other office received them"
+            }
+            Self::SharedChanges => {
+                "lost: shared changes, because no other office is known. A backup may have more of them"
+            }
+            Self::PrivateDetails => "lost: confidential events and the details of private events",
+            Self::Owners => {
+                "lost: the owners of these private events, who may no longer see them. The node's token still reads them"
+            }
+            Self::Settings => {
+                "lost: settings, if this office had them. Add them again, or restore a backup instead"
+            }
+            Self::Subscriptions => "lost: all subscriptions except any listed here. Add them again",
+            Self::LocalRecords => {
+                "possibly lost: personal reminders, import history, write-back bases, OAuth refresh tokens, and stored \
+                 acknowledgments. Private events are now visible per user; see `fasti user privacy`"
+            }
+        }
+    }
+}
