@@ -13,4 +13,5 @@ pub(crate) mod scopes;
 pub(crate) mod sessions;
 pub(crate) mod sign_on;
 pub(crate) mod sockets;
+pub(crate) mod streams;
 pub(crate) mod tokens;

@@ -258,11 +258,11 @@ async fn dismiss(app: &AppState, asked: &Asked, name: String) -> Result<Response
         .read(move |view| {
             let person = &view.asked.person;
             let message = view.message(person, &name)?.ok_or_else(Refusal::not_found)?;
-            let all = inbox::all(view.reader, &view.address(person))?;
+            let all = inbox::all(view.reader, &view.addresses(person))?;
             Ok((message.id, all.into_iter().map(|it| it.id).collect()))
         })
         .await?;
-    let person = asked.person.clone();
+    let person = app.handle.viewer.name().to_owned();
     app.people.change(move |people| people.dismiss(&person, id, &all)).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }

@@ -44,6 +44,7 @@ mod v1;
 mod yielding;
 
 pub use access::identity::{Identity, is_group_id};
+pub use access::people::{MailRecipient, mail_recipients};
 pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use client::Client;

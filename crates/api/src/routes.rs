@@ -26,6 +26,7 @@ use crate::v1::{
     peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
     retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo, users,
 };
+use crate::v1::{credentials, hand_over, tickets};
 use crate::{caldav, openapi, page};
 
 /// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
@@ -173,6 +174,11 @@ fn routes() -> Vec<Route> {
         OPERATOR patch  "/v1/users/{name}"                 users::{edit, EDIT};
         OPERATOR delete "/v1/users/{name}"                 users::{remove, REMOVE};
         OPERATOR post   "/v1/users/{name}/password"        users::{reset_password, RESET_PASSWORD};
+        OPERATOR post   "/v1/users/{name}/hand-over"       hand_over::{hand_over, HAND_OVER};
+        OPERATOR get    "/v1/users/{name}/credentials"     credentials::{list, LIST};
+        OPERATOR delete "/v1/credentials/{id}"             credentials::{revoke, REVOKE};
+        OPERATOR get    "/v1/tickets"                      tickets::{list, LIST};
+        OPERATOR delete "/v1/tickets/{id}"                 tickets::{revoke, REVOKE};
         OPERATOR get    "/v1/tokens"                       tokens::{list, LIST};
         OPERATOR post   "/v1/tokens"                       tokens::{add, ADD};
         OPERATOR delete "/v1/tokens/{name}"                tokens::{remove, REMOVE};

@@ -72,9 +72,9 @@ pub async fn serve(
     let (stop, stopping) = watch::channel(false);
     let ending = stopping.clone();
     let app = ServerState::new(handle, &guard, stopping)?;
-    let people = Arc::clone(&app.people);
-    if !people.names().is_empty() {
-        tokio::spawn(async move { people.announce().await });
+    // Access to private events depends on the accounts, so the core needs them before the first request.
+    if let Err(error) = app.people.announce().await {
+        tracing::warn!(%error, "cannot provide the accounts to the core");
     }
     let router = router(app);
     let tls = guard.tls.map(TlsAcceptor::from);

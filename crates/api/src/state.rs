@@ -22,8 +22,10 @@ use crate::access::refusals::Refusals;
 use crate::access::sessions::Sessions;
 use crate::access::sign_on::SignOn;
 use crate::access::sockets::Sockets;
+use crate::access::streams::Streams;
 use crate::access::tokens::Tokens;
 use crate::http::operation::Input;
+use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
 
@@ -78,6 +80,11 @@ impl AppState {
         Person::token_name(self.handle.viewer.name())
     }
 
+    /// The office's name in its users' internal addresses.
+    pub(crate) async fn address_name(&self) -> Result<String, Problem> {
+        self.handle.read(|reader| Ok(reader.office_name()?)).await
+    }
+
     pub(crate) fn has_node_token(&self) -> bool {
         self.handle.viewer.name().is_empty()
     }
@@ -116,6 +123,7 @@ pub(crate) struct Shared {
     pub(crate) feeds: Feeds,
     pub(crate) tokens: Tokens,
     pub(crate) sockets: Sockets,
+    pub(crate) streams: Streams,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) large: Arc<Large>,
@@ -148,6 +156,7 @@ impl ServerState {
             feeds: Feeds::load(&handle)?,
             tokens: Tokens::load(&handle)?,
             sockets: Sockets::default(),
+            streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),
             large: Arc::default(),

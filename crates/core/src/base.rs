@@ -1,5 +1,6 @@
 //! IDs, time, errors, actors and the storage interface.
 
+pub(crate) mod account;
 pub(crate) mod actor;
 pub(crate) mod capacity;
 pub(crate) mod codec;

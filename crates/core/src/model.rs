@@ -27,6 +27,7 @@ mod single_import;
 mod status;
 pub(crate) mod systems;
 mod timeline;
+mod users;
 
 pub use bookings::*;
 pub use caldav::*;
@@ -44,3 +45,4 @@ pub use retention::*;
 pub use single_import::*;
 pub use status::*;
 pub(crate) use timeline::*;
+pub use users::*;

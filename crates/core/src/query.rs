@@ -9,7 +9,7 @@ pub(crate) mod report;
 pub(crate) mod viewer;
 pub(crate) mod views;
 
-pub use self::reader::{DocumentReference, Reader, Snapshot};
+pub use self::reader::{DocumentReference, Reader, Snapshot, Subject};
 pub use self::viewer::Viewer;
 pub use crate::model::lists::{
     Batch, Keyed, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page, PageRange,

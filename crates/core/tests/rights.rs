@@ -161,6 +161,25 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         RequestPersonErasure { names: ["Kim".into()].into() }.into(),
+        fasti_core::command::EraseUser {
+            erasure: ErasePerson {
+                names: ["Kim".into()].into(),
+                uids: BTreeSet::new(),
+                void_approvals: BTreeSet::new(),
+                dry_run: true,
+            },
+            account: None,
+        }
+        .into(),
+        fasti_core::command::HandOver {
+            uid: none(),
+            from: Default::default(),
+            address: none(),
+            author: None,
+            private: Default::default(),
+            dry_run: true,
+        }
+        .into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
         EditMember { office: by, name: None, role: None, approver: None }.into(),

@@ -18,6 +18,7 @@ mod systems;
 mod timeline;
 mod times;
 mod tokens;
+mod users;
 
 use std::path::PathBuf;
 
@@ -44,6 +45,7 @@ pub use self::systems::*;
 pub use self::timeline::{TermsQueryArgs, TimelineArgs};
 pub use self::times::*;
 pub use self::tokens::TokenCall;
+pub use self::users::AccountCall;
 
 /// A peer-to-peer calendar for policies, events and room bookings
 #[derive(Debug, Parser)]
@@ -391,6 +393,13 @@ pub enum MemberCall {
     ///   fasti member address Denver denver.example.org:8378
     #[command(verbatim_doc_comment)]
     Address(MemberAddressArgs),
+    /// List the tickets that can still admit an office
+    Tickets,
+    /// Revoke an unused ticket; requires an admin office
+    RevokeTicket {
+        /// An ID from `fasti member tickets`
+        id: String,
+    },
 }
 
 /// `fasti member activate-level`
@@ -621,6 +630,12 @@ pub enum UserCall {
         /// The user's role; each role includes those before it
         #[arg(long, value_name = "ROLE", value_parser = ROLES, default_value = "editor")]
         role: String,
+        /// A mail address of the user (repeatable); the first is the primary one
+        #[arg(long = "address", value_name = "ADDRESS")]
+        addresses: Vec<String>,
+        /// Accept addresses that another user has or had; their meetings, including private ones, pass to this user
+        #[arg(long)]
+        reuse_addresses: bool,
     },
     /// Change a user's role; passwords stay valid
     Edit {
@@ -641,11 +656,14 @@ pub enum UserCall {
         #[arg(value_parser = ["user", "office"])]
         visibility: String,
     },
-    /// Remove a user and revoke their passwords and sessions immediately
+    /// Remove a user and revoke their credentials; a new user with the same name inherits nothing
     Remove {
-        /// The user name
+        /// The user's name or ID
         name: String,
     },
+    /// Addresses, departures and credentials
+    #[command(flatten)]
+    Account(AccountCall),
 }
 
 /// JSON, or else a string.

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::http::StatusCode;
+use fasti_core::command::Account;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
@@ -30,6 +31,9 @@ pub(crate) struct Feed {
     /// For a personal feed: the user whose own events it has, from all calendars. For an Automerge URL: its creator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) user: Option<String>,
+    /// The author name of the user who created it.
+    #[serde(default)]
+    pub(crate) creator: String,
 }
 
 impl Feed {
@@ -37,8 +41,12 @@ impl Feed {
         self.calendar == AUTOMERGE
     }
 
-    pub(crate) fn is_personal_feed_of(&self, user: &str) -> bool {
-        self.user.as_deref() == Some(user) && !self.is_automerge()
+    pub(crate) fn is_personal_feed_of(&self, account: &Account) -> bool {
+        self.belongs_to(account) && !self.is_automerge()
+    }
+
+    pub(crate) fn belongs_to(&self, account: &Account) -> bool {
+        self.user.as_ref().is_some_and(|user| account.has_author(user))
     }
 }
 

@@ -1,5 +1,8 @@
 //! A user's identity at an identity provider or proxy.
 
+/// The prefix of the subject of a user whom the proxy names.
+pub(crate) const PROXY_SUBJECT: &str = "proxy ";
+
 /// Somebody, as they are known elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {

@@ -3,24 +3,29 @@
 //!
 //! Passwords are drawn here, with 140 random bits, and kept as SHA-256. Salt and slow hashes protect passwords that
 //! people choose (see [`super::chosen`]): these nobody finds by trying, not even with a list of the hashes.
+//!
+//! Methods identify a user by their author name, as in [`Person::name`], unless they say otherwise.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod registry;
+
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::command::{Person, PersonRole, SetUsers};
-use fasti_core::query::Viewer;
+use fasti_core::command::{Account, Person, PersonRole, SetAccounts, UnusedTickets};
+use fasti_core::query::{Reader, Viewer};
+use fasti_core::{CommandError, address};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
+use self::registry::{EACH_MAX, Office, Registry, digest};
 use crate::access::chosen::ChosenPassword;
-use crate::access::identity::Identity;
+use crate::access::identity::{Identity, PROXY_SUBJECT};
 use crate::http::problem::Problem;
 use crate::{Client, Handle};
 
@@ -42,8 +47,72 @@ const NAME_BYTES_MAX: usize = 64;
 /// How exactly it is known when somebody signed on last: it is written no more often.
 const SIGNED_ON_EXACTNESS_MS: i64 = 3_600_000;
 
-#[derive(Clone, Serialize, Deserialize)]
+/// The longest time for which a stream overlooks a jump of the clock.
+const RECHECK: Duration = Duration::from_secs(60);
+
+/// An enabled user who has a mail address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MailRecipient {
+    /// The user's author name, as in [`Person::name`].
+    pub name: String,
+    /// The user's role.
+    pub role: PersonRole,
+    /// The user's primary address.
+    pub address: String,
+}
+
+/// Reads the users whom the node can send mail. Blocks on the disk.
+///
+/// # Errors
+/// If the stored users cannot be read.
+pub fn mail_recipients(handle: &Handle) -> io::Result<Vec<MailRecipient>> {
+    let enabled = load(handle)?.current.into_iter().filter(|(_, user)| user.disabled.is_none());
+    let recipient = |(name, user): (String, User)| {
+        let address = address::of_account(&user.account, "")
+            .into_iter()
+            .find(|own| !address::is_of_network(own))?;
+        Some(MailRecipient { name, role: user.role, address })
+    };
+    Ok(enabled.filter_map(recipient).collect())
+}
+
+/// An operator's change to a user. Absent fields stay as they are.
+#[derive(Default, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "EditUserBody")]
+pub(crate) struct UserEdit {
+    pub(crate) role: Option<PersonRole>,
+    /// The new name for signing in. The user keeps their events, passwords and earlier addresses.
+    #[schemars(length(min = 1, max = 64))]
+    pub(crate) name: Option<String>,
+    /// Replaces the user's mail addresses. The first is the primary one.
+    #[schemars(length(max = EACH_MAX))]
+    pub(crate) addresses: Option<Vec<String>>,
+    /// Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
+    #[serde(default)]
+    pub(crate) reuse_addresses: bool,
+    /// Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials.
+    pub(crate) disabled: Option<bool>,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct User {
+    /// The name for signing in.
+    #[serde(default)]
+    pub(crate) name: String,
+    #[serde(default)]
+    pub(crate) account: Account,
+    /// Addresses that are no longer assigned, latest first. Reports still search for them.
+    #[serde(default)]
+    former_addresses: Vec<String>,
+    /// The time of disabling.
+    pub(crate) disabled: Option<i64>,
+    /// The time of removal.
+    pub(crate) removed: Option<i64>,
+    /// Whether single sign-on with the same subject restores this removed user.
+    #[serde(default)]
+    may_return: bool,
     pub(crate) role: PersonRole,
     /// Milliseconds since 1970, as all times here.
     pub(crate) added: i64,
@@ -66,16 +135,26 @@ pub(crate) struct User {
 
 impl User {
     fn new(role: PersonRole, passwords: Vec<AppPassword>, signs_on: Option<SignsOn>) -> Self {
-        Self {
-            role,
-            added: now(),
-            passwords,
-            chosen: None,
-            signs_on,
-            hidden: BTreeSet::new(),
-            dismissed: BTreeSet::new(),
-            syncs_only_mine: false,
-        }
+        Self { role, added: now(), passwords, signs_on, ..Self::default() }
+    }
+
+    /// The user's current and former addresses.
+    pub(crate) fn all_addresses(&self, office: &str) -> Vec<String> {
+        [address::of_account(&self.account, office), self.former_addresses.clone()].concat()
+    }
+
+    /// Identifies the user in messages and the audit log.
+    pub(crate) fn label(&self) -> String {
+        let state = if self.removed.is_some() { "removed " } else { "" };
+        format!("{state}user {:?} (ID {})", self.name, self.account.id())
+    }
+
+    pub(crate) fn has_chosen_password(&self) -> bool {
+        self.chosen.is_some()
+    }
+
+    fn has_subject(&self, subject: &str) -> bool {
+        self.signs_on.as_ref().is_some_and(|sign_on| sign_on.subject == subject)
     }
 
     fn accepts(&self, proof: &Proof) -> bool {
@@ -84,9 +163,7 @@ impl User {
                 self.passwords.iter().any(|it| it.hash.0.as_bytes().ct_eq(shown.as_bytes()).into())
             }
             Proof::Chosen { salt } => self.chosen.as_ref().is_some_and(|it| it.salt == *salt),
-            Proof::Subject(subject) => {
-                self.signs_on.as_ref().is_some_and(|it| it.subject == *subject)
-            }
+            Proof::Subject(subject) => self.has_subject(subject),
         }
     }
 }
@@ -156,6 +233,15 @@ pub(crate) enum PeopleError {
     Exists,
     /// Somebody else signed on by this name, or was added by it.
     Taken(String),
+    Address(String),
+    AddressTaken {
+        address: String,
+        by: String,
+        /// The address follows from that user's name.
+        is_fixed: bool,
+    },
+    TooMany(&'static str),
+    Disabled,
     Unknown,
     UnknownPassword,
     Full,
@@ -167,22 +253,22 @@ pub(crate) struct People {
     handle: Client,
     /// For how long app passwords of those who sign on are good afterwards.
     lapse: Duration,
-    users: Mutex<BTreeMap<String, User>>,
+    users: Mutex<Registry>,
     /// Changes whenever somebody may do less than before.
     removed: watch::Sender<()>,
-    announcing: tokio::sync::Mutex<()>,
+    /// The current and the removed accounts that the core has.
+    announced: tokio::sync::Mutex<[Vec<Account>; 2]>,
 }
 
 impl People {
     /// Those whom the node keeps.
     pub(crate) fn load(handle: &Handle, lapse: Duration) -> io::Result<Arc<Self>> {
-        let users = handle.services().access.load_users()?.map(|bytes| read(&bytes)).transpose()?;
         Ok(Arc::new(Self {
             handle: Client::new(handle, Viewer::Office),
             lapse,
-            users: Mutex::new(users.unwrap_or_default()),
+            users: Mutex::new(load(handle)?),
             removed: watch::Sender::new(()),
-            announcing: tokio::sync::Mutex::new(()),
+            announced: tokio::sync::Mutex::default(),
         }))
     }
 
@@ -191,58 +277,131 @@ impl People {
         self: &Arc<Self>,
         work: impl FnOnce(&Self) -> Result<T, PeopleError> + Send + 'static,
     ) -> Result<T, Problem> {
-        let (people, before) = (Arc::clone(self), self.names());
+        let people = Arc::clone(self);
         let done = tokio::task::spawn_blocking(move || work(&people)).await;
-        if self.names() != before {
-            self.announce().await;
-        }
+        // The change is durable. After a failure, the next change or start announces it.
+        let _ = self.announce().await;
         done.map_err(|_| Problem::unexpected())?.map_err(Problem::from)
     }
 
-    /// Gives the core the current names, which it needs for scheduling.
-    pub(crate) async fn announce(&self) {
-        let _in_order = self.announcing.lock().await;
-        // This fails only while the node stops, and the next start announces them again.
-        let _ = self.handle.ask(SetUsers { names: self.names().to_vec() }).await;
+    /// Gives the core the accounts, if they have changed.
+    pub(crate) async fn announce(&self) -> Result<(), CommandError> {
+        let mut announced = self.announced.lock().await;
+        let mut accounts = [Vec::new(), Vec::new()];
+        for user in self.users().all() {
+            accounts[usize::from(user.removed.is_some())].push(user.account.clone());
+        }
+        if *announced != accounts {
+            let [current, removed] = accounts.clone();
+            self.handle.ask(SetAccounts { current, removed }).await?;
+            *announced = accounts;
+        }
+        Ok(())
     }
 
-    /// All of them, by name.
-    pub(crate) fn list(&self) -> BTreeMap<String, User> {
-        self.users().clone()
+    /// The current users, and then the removed ones.
+    pub(crate) fn list(&self) -> Vec<User> {
+        self.users().all().cloned().collect()
     }
 
-    /// Their names alone.
+    /// The sign-in names of the enabled users.
     pub(crate) fn names(&self) -> Arc<[String]> {
-        self.users().keys().cloned().collect()
+        self.users()
+            .current
+            .values()
+            .filter(|user| user.disabled.is_none())
+            .map(|user| user.name.clone())
+            .collect()
     }
 
-    /// Adds a person; gives the password, which is kept nowhere. Blocks on the disk, as all that changes something here.
-    pub(crate) fn add(
-        &self,
-        name: &str,
-        role: PersonRole,
-    ) -> Result<Zeroizing<String>, PeopleError> {
-        if !is_name(name) {
-            return Err(PeopleError::Name);
-        }
-        let mut users = self.users();
-        if users.contains_key(name) {
-            return Err(PeopleError::Exists);
-        }
-        let (password, kept) = new_password(String::new())?;
-        let user = User::new(role, vec![kept], None);
-        self.insert(&mut users, name, user)?;
-        Ok(password)
+    /// The account with a sign-in name.
+    pub(crate) fn account_named(&self, name: &str) -> Option<Account> {
+        self.users().named(name).map(|user| user.account.clone())
     }
 
-    /// Gives a person another role. What is open for them ends, and begins again with that.
-    pub(crate) fn edit(&self, name: &str, role: PersonRole) -> Result<(), PeopleError> {
+    /// The author name for a sign-in name. Empty if there is no such user.
+    pub(crate) fn author_of(&self, name: &str) -> String {
+        self.users().named(name).map(|user| user.account.author().to_owned()).unwrap_or_default()
+    }
+
+    /// The sign-in name for a current or former author name. Any other text is returned unchanged.
+    pub(crate) fn name_of(&self, author: &str) -> String {
+        self.users().with_author(author).map_or(author, |user| &user.name).to_owned()
+    }
+
+    /// The account with a current or former author name.
+    pub(crate) fn account(&self, author: &str) -> Account {
+        self.users()
+            .with_author(author)
+            .map_or_else(|| Account::new(author), |user| user.account.clone())
+    }
+
+    /// The user with an ID, a sign-in name or an author name, in that order. Current users come before removed ones.
+    pub(crate) fn resolve(&self, text: &str) -> Option<User> {
+        let users = self.users();
+        let by_id = users.all().find(|user| user.account.id().to_string() == text);
+        by_id
+            .or_else(|| users.all().find(|user| user.name == text))
+            .or_else(|| users.all().find(|user| user.account.has_author(text)))
+            .cloned()
+    }
+
+    /// The current user with an ID, a sign-in name or a current author name.
+    pub(crate) fn current(&self, text: &str) -> Result<User, PeopleError> {
+        let is_former = |user: &User| {
+            user.name != text && user.account.author() != text && user.account.has_author(text)
+        };
+        self.resolve(text)
+            .filter(|user| user.removed.is_none() && !is_former(user))
+            .ok_or(PeopleError::Unknown)
+    }
+
+    /// Like [`Self::resolve`]. It also finds a user with private events whom an earlier release removed. Blocks on the disk.
+    pub(crate) fn resolve_any(&self, text: &str) -> Result<Option<User>, PeopleError> {
+        if let Some(user) = self.resolve(text) {
+            return Ok(Some(user));
+        }
+        let has_events = is_name(text)
+            && !address::is_of_network(text)
+            && self.office()?.private_owners.contains(&digest(text));
+        Ok(has_events.then(|| User {
+            name: text.into(),
+            account: Account::new(text),
+            removed: Some(0),
+            ..User::default()
+        }))
+    }
+
+    /// Adds a user, and returns their password, which is not stored. Like every change, it blocks on the disk.
+    pub(crate) fn add(&self, edit: &UserEdit) -> Result<(User, Zeroizing<String>), PeopleError> {
+        let (office, (password, kept)) = (self.office()?, new_password(String::new())?);
         let mut users = self.users();
         let mut changed = users.clone();
-        changed.get_mut(name).ok_or(PeopleError::Unknown)?.role = role;
+        let user =
+            apply(&mut changed, User::new(PersonRole::default(), vec![kept], None), edit, &office)?;
+        self.keep(&mut users, changed)?;
+        Ok((user, password))
+    }
+
+    /// Changes a user. Open streams end, and begin again with the new rights.
+    pub(crate) fn edit(&self, name: &str, edit: &UserEdit) -> Result<User, PeopleError> {
+        let office = self.office()?;
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let user = changed.current.remove(name).ok_or(PeopleError::Unknown)?;
+        let user = apply(&mut changed, user, edit, &office)?;
         self.keep(&mut users, changed)?;
         self.removed.send_replace(());
-        Ok(())
+        Ok(user)
+    }
+
+    /// Deletes the names and addresses of a removed user.
+    pub(crate) fn forget(&self, account: &Account) -> Result<(), PeopleError> {
+        let office = self.office()?;
+        let mut users = self.users();
+        let mut changed = users.clone();
+        changed.forget(account, &office.name);
+        self.keep(&mut users, changed)
     }
 
     /// Replaces all of a user's passwords with a new one. Returns it, and the user's role.
@@ -251,7 +410,10 @@ impl People {
         name: &str,
     ) -> Result<(Zeroizing<String>, PersonRole), PeopleError> {
         let mut users = self.users();
-        let user = users.get(name).ok_or(PeopleError::Unknown)?.clone();
+        let user = users.current.get(name).ok_or(PeopleError::Unknown)?.clone();
+        if user.disabled.is_some() {
+            return Err(PeopleError::Disabled);
+        }
         let (role, (password, kept)) = (user.role, new_password(String::new())?);
         self.insert(&mut users, name, User { passwords: vec![kept], chosen: None, ..user })?;
         self.removed.send_replace(());
@@ -271,7 +433,9 @@ impl People {
             user.accepts(current)
                 && user.chosen.is_some() == matches!(current, Proof::Chosen { .. })
         };
-        let Some(user) = users.get(name).filter(is_current).cloned() else { return Ok(None) };
+        let Some(user) = users.current.get(name).filter(is_current).cloned() else {
+            return Ok(None);
+        };
         let proof = Proof::Chosen { salt: chosen.salt.clone() };
         self.insert(&mut users, name, User { chosen: Some(chosen), ..user })?;
         self.removed.send_replace(());
@@ -279,18 +443,31 @@ impl People {
     }
 
     pub(crate) fn chosen_password(&self, name: &str) -> Option<ChosenPassword> {
-        self.users().get(name)?.chosen.clone()
+        self.users().current.get(name)?.chosen.clone()
     }
 
     pub(crate) fn uses_sign_on(&self, name: &str) -> bool {
-        self.users().get(name).is_some_and(|user| user.signs_on.is_some())
+        self.users().current.get(name).is_some_and(|user| user.signs_on.is_some())
     }
 
-    /// Takes a person's passwords back, at once.
-    pub(crate) fn remove(&self, name: &str) -> Result<(), PeopleError> {
+    /// Removes a user, and keeps their names and addresses from passing to another.
+    pub(crate) fn remove(&self, name: &str, has_left_groups: bool) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
-        changed.remove(name).ok_or(PeopleError::Unknown)?;
+        let user = changed.current.remove(name).ok_or(PeopleError::Unknown)?;
+        // A proxy's subject is only a name, which a new employee may get.
+        let may_return = has_left_groups
+            || user
+                .signs_on
+                .as_ref()
+                .is_some_and(|sign_on| !sign_on.subject.starts_with(PROXY_SUBJECT));
+        changed.removed.push(User {
+            passwords: Vec::new(),
+            chosen: None,
+            removed: Some(now()),
+            may_return,
+            ..user
+        });
         self.keep(&mut users, changed)?;
         self.removed.send_replace(());
         Ok(())
@@ -324,20 +501,19 @@ impl People {
         who: &Identity,
         role: Option<PersonRole>,
     ) -> Result<Person, PeopleError> {
+        let is_known = by_subject(&self.users(), &who.subject).is_some();
+        let office = if is_known { None } else { Some(self.office()?) };
         let mut users = self.users();
         let signs_on = Some(SignsOn { subject: who.subject.clone(), last: now() });
         let known = by_subject(&users, &who.subject).map(|(name, user)| (name.to_owned(), user));
         let Some((name, user)) = known else {
-            if !is_name(&who.name) {
-                return Err(PeopleError::Name);
-            }
-            if users.contains_key(&who.name) {
-                return Err(PeopleError::Taken(who.name.clone()));
-            }
-            let role = role.unwrap_or_default();
-            let user = User::new(role, Vec::new(), signs_on);
-            self.insert(&mut users, &who.name, user)?;
-            return Ok(Person { name: who.name.clone(), role });
+            let mut changed = users.clone();
+            let user = first_sign_on(&mut changed, who, &office.ok_or(PeopleError::Disabled)?)?;
+            let person =
+                Person { name: user.account.author().to_owned(), role: role.unwrap_or(user.role) };
+            changed.put(User { role: person.role, signs_on, ..user });
+            self.keep(&mut users, changed)?;
+            return Ok(person);
         };
         let role = role.unwrap_or(user.role);
         let is_less = role < user.role;
@@ -349,16 +525,28 @@ impl People {
         Ok(Person { name, role })
     }
 
-    /// Somebody signed on who has no business here any more. Gives their name, if they had.
-    pub(crate) fn sign_off(&self, who: &Identity) -> Result<Option<String>, PeopleError> {
-        let name = by_subject(&self.users(), &who.subject).map(|it| it.0.to_owned());
-        let Some(name) = name else { return Ok(None) };
-        self.remove(&name).map(|()| Some(name))
+    /// Somebody signed on who has no business here any more. Returns their account, if they had one.
+    pub(crate) fn sign_off(&self, who: &Identity) -> Result<Option<Account>, PeopleError> {
+        let account = by_subject(&self.users(), &who.subject).map(|(_, user)| user.account.clone());
+        let Some(account) = account else { return Ok(None) };
+        self.remove(account.author(), true).map(|()| Some(account))
+    }
+
+    /// Revokes the unused tickets that a user issued.
+    pub(crate) async fn revoke_tickets(&self, account: &Account) -> Result<(), CommandError> {
+        for ticket in self.handle.ask(UnusedTickets).await? {
+            if ticket.is_own
+                && ticket.by.person.as_ref().is_some_and(|author| account.has_author(author))
+            {
+                self.handle.ask(ticket.revocation()).await?;
+            }
+        }
+        Ok(())
     }
 
     /// A person's app passwords.
     pub(crate) fn passwords(&self, name: &str) -> Result<Vec<AppPassword>, PeopleError> {
-        self.users().get(name).map(|it| it.passwords.clone()).ok_or(PeopleError::Unknown)
+        self.users().current.get(name).map(|it| it.passwords.clone()).ok_or(PeopleError::Unknown)
     }
 
     /// Makes a password for one of a person's programs.
@@ -372,7 +560,7 @@ impl People {
         }
         let mut users = self.users();
         let mut changed = users.clone();
-        let user = changed.get_mut(name).ok_or(PeopleError::Unknown)?;
+        let user = changed.current.get_mut(name).ok_or(PeopleError::Unknown)?;
         if user.passwords.len() >= PASSWORDS_EACH_MAX {
             return Err(PeopleError::ManyPasswords);
         }
@@ -386,7 +574,7 @@ impl People {
     pub(crate) fn remove_password(&self, name: &str, id: &str) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
-        let passwords = &mut changed.get_mut(name).ok_or(PeopleError::Unknown)?.passwords;
+        let passwords = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.passwords;
         let before = passwords.len();
         passwords.retain(|it| it.id() != id);
         if passwords.len() == before {
@@ -401,14 +589,14 @@ impl People {
 
     /// Calendars that somebody doesn't.
     pub(crate) fn hidden(&self, name: &str) -> BTreeSet<String> {
-        self.users().get(name).map(|it| it.hidden.clone()).unwrap_or_default()
+        self.users().current.get(name).map(|it| it.hidden.clone()).unwrap_or_default()
     }
 
     /// Somebody wants to see a calendar no more, or again.
     pub(crate) fn hide(&self, name: &str, calendar: &str, hides: bool) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
-        let hidden = &mut changed.get_mut(name).ok_or(PeopleError::Unknown)?.hidden;
+        let hidden = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.hidden;
         let is_new = match hides {
             true => hidden.insert(calendar.to_owned()),
             false => hidden.remove(calendar),
@@ -416,25 +604,36 @@ impl People {
         if is_new { self.keep(&mut users, changed) } else { Ok(()) }
     }
 
-    /// When a user was added. `None` if there is no such user.
-    pub(crate) fn added(&self, name: &str) -> Option<i64> {
-        self.users().get(name).map(|user| user.added)
+    /// The current author name of the user who created a feed at a time, while that user has access.
+    pub(crate) fn feed_user(&self, author: &str, created: i64) -> Option<String> {
+        let users = self.users();
+        // Earlier releases left a removed user's feeds behind, and gave the name to a new user.
+        let user = users.with_author(author).filter(|user| user.added <= created)?;
+        self.time_left(user).map(|_| user.account.author().to_owned())
+    }
+
+    /// Waits until a user's sign-on lapses. Use [`Self::removals`] for other changes.
+    pub(crate) async fn lapsed(&self, author: &str) {
+        let time_left = || self.time_left(self.users().with_author(author)?);
+        while let Some(left) = time_left() {
+            tokio::time::sleep(left.clamp(Duration::from_millis(1), RECHECK)).await;
+        }
     }
 
     pub(crate) fn syncs_only_mine(&self, name: &str) -> bool {
-        self.users().get(name).is_some_and(|user| user.syncs_only_mine)
+        self.users().current.get(name).is_some_and(|user| user.syncs_only_mine)
     }
 
     pub(crate) fn set_syncs_only_mine(&self, name: &str, is_on: bool) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
-        changed.get_mut(name).ok_or(PeopleError::Unknown)?.syncs_only_mine = is_on;
+        changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.syncs_only_mine = is_on;
         self.keep(&mut users, changed)
     }
 
     /// The messages that somebody has deleted.
     pub(crate) fn dismissed(&self, name: &str) -> BTreeSet<String> {
-        self.users().get(name).map(|it| it.dismissed.clone()).unwrap_or_default()
+        self.users().current.get(name).map(|it| it.dismissed.clone()).unwrap_or_default()
     }
 
     /// Somebody deletes one of all the messages that there are. Those that are no more are forgotten.
@@ -446,7 +645,7 @@ impl People {
     ) -> Result<(), PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
-        let dismissed = &mut changed.get_mut(name).ok_or(PeopleError::Unknown)?.dismissed;
+        let dismissed = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.dismissed;
         dismissed.retain(|it| all.contains(it));
         dismissed.insert(id);
         self.keep(&mut users, changed)
@@ -457,13 +656,11 @@ impl People {
     /// Whoever has this name and proves to be them.
     pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Person, Unknown> {
         let users = self.users();
-        let user = users.get(name).ok_or(Unknown::Wrong)?;
-        if !user.accepts(proof) {
+        let user = users.current.get(name).ok_or(Unknown::Wrong)?;
+        if !user.accepts(proof) || user.disabled.is_some() {
             return Err(Unknown::Wrong);
         }
-        let lapse = i64::try_from(self.lapse.as_millis()).unwrap_or(i64::MAX);
-        let has_lapsed = |it: &SignsOn| now().saturating_sub(it.last) > lapse;
-        if user.signs_on.as_ref().is_some_and(has_lapsed) {
+        if self.time_left(user).is_none() {
             return Err(Unknown::Lapsed);
         }
         // It lies in phones, and is for calendars: who signs on does so to approve, or to operate.
@@ -478,25 +675,37 @@ impl People {
         self.removed.subscribe()
     }
 
-    fn insert(
-        &self,
-        users: &mut BTreeMap<String, User>,
-        name: &str,
-        user: User,
-    ) -> Result<(), PeopleError> {
+    /// `None` if the user is disabled, or their sign-on has lapsed.
+    fn time_left(&self, user: &User) -> Option<Duration> {
+        let age = |sign_on: &SignsOn| {
+            Duration::from_millis(now().saturating_sub(sign_on.last).max(0).unsigned_abs())
+        };
+        let left = user
+            .signs_on
+            .as_ref()
+            .map_or(Some(Duration::MAX), |sign_on| self.lapse.checked_sub(age(sign_on)));
+        left.filter(|_| user.disabled.is_none())
+    }
+
+    fn office(&self) -> Result<Office, PeopleError> {
+        let read = || -> Result<Office, CommandError> {
+            let disk = crate::client::snapshot(&*self.handle.services().storage)?;
+            let reader = Reader::office(&*disk);
+            Ok(Office { name: reader.office_name()?, private_owners: reader.private_owners()? })
+        };
+        read().map_err(|error| PeopleError::Storage(io::Error::other(error.to_string())))
+    }
+
+    fn insert(&self, users: &mut Registry, name: &str, user: User) -> Result<(), PeopleError> {
         let mut changed = users.clone();
-        changed.insert(name.to_owned(), user);
-        if changed.len() > USERS_MAX {
-            return Err(PeopleError::Full);
-        }
+        changed.current.insert(name.to_owned(), user);
         self.keep(users, changed)
     }
 
-    fn keep(
-        &self,
-        users: &mut BTreeMap<String, User>,
-        changed: BTreeMap<String, User>,
-    ) -> Result<(), PeopleError> {
+    fn keep(&self, users: &mut Registry, changed: Registry) -> Result<(), PeopleError> {
+        if changed.current.len() > USERS_MAX {
+            return Err(PeopleError::Full);
+        }
         let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
         bytes
             .and_then(|bytes| self.handle.services().access.save_users(&bytes))
@@ -505,7 +714,7 @@ impl People {
         Ok(())
     }
 
-    fn users(&self) -> MutexGuard<'_, BTreeMap<String, User>> {
+    fn users(&self) -> MutexGuard<'_, Registry> {
         self.users.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -526,8 +735,32 @@ impl From<PeopleError> for Problem {
             PeopleError::Taken(name) => (
                 StatusCode::CONFLICT,
                 "name-taken",
-                format!("the name {name:?} belongs to another user or was added by an operator; ask an operator to remove it \
-                 (fasti user remove), then sign in again"),
+                format!("the name {name:?} belongs to another user or was added by an operator; ask an operator to rename that user \
+                 (fasti user rename), then sign in again"),
+            ),
+            PeopleError::Address(text) => (
+                StatusCode::UNPROCESSABLE_ENTITY,
+                "invalid",
+                format!("addresses: expected a person's mail address, such as sam@example.org, not {text:?}"),
+            ),
+            PeopleError::AddressTaken { address, by, is_fixed: true } => (
+                StatusCode::CONFLICT,
+                "address-taken",
+                format!("{address} follows from the name of {by}; rename or remove that user first"),
+            ),
+            PeopleError::AddressTaken { address, by, is_fixed: false } => (
+                StatusCode::CONFLICT,
+                "address-taken",
+                format!("{address} is or was an address of {by}; to pass it on with its meetings, including private ones, \
+                 use --reuse-addresses"),
+            ),
+            PeopleError::TooMany(what) => {
+                (StatusCode::UNPROCESSABLE_ENTITY, "full", format!("a user can have at most {EACH_MAX} {what}"))
+            }
+            PeopleError::Disabled => (
+                StatusCode::FORBIDDEN,
+                "disabled",
+                "this user is disabled; an operator can run fasti user enable NAME".into(),
             ),
             PeopleError::UnknownPassword => (
                 StatusCode::NOT_FOUND,
@@ -542,7 +775,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Exists => (
                 StatusCode::CONFLICT,
                 "exists",
-                "a user with this name already exists; choose another name, reset their password in Settings, or run fasti user remove NAME".into(),
+                "a user with this name already exists; choose another name, or run fasti user reset-password NAME".into(),
             ),
             PeopleError::Unknown => (
                 StatusCode::NOT_FOUND,
@@ -571,26 +804,79 @@ fn is_name(name: &str) -> bool {
         && !name.contains(|c: char| c.is_control() || c == ':')
 }
 
-fn by_subject<'a>(users: &'a BTreeMap<String, User>, subject: &str) -> Option<(&'a str, &'a User)> {
-    let is_them = |user: &User| user.signs_on.as_ref().is_some_and(|it| it.subject == subject);
-    users.iter().find(|(_, user)| is_them(user)).map(|(name, user)| (name.as_str(), user))
+/// The enabled user with a subject.
+fn by_subject<'a>(users: &'a Registry, subject: &str) -> Option<(&'a str, &'a User)> {
+    let user =
+        users.current.values().find(|user| user.has_subject(subject) && user.disabled.is_none())?;
+    Some((user.account.author(), user))
+}
+
+/// Edits a user who is not in the registry, and puts them there.
+fn apply(
+    users: &mut Registry,
+    mut user: User,
+    edit: &UserEdit,
+    office: &Office,
+) -> Result<User, PeopleError> {
+    if let Some(name) = edit.name.as_ref().filter(|name| name.is_empty() || **name != user.name) {
+        users.set_name(&mut user, name, office)?;
+    }
+    if let Some(addresses) = &edit.addresses {
+        users.set_addresses(&mut user, addresses, edit.reuse_addresses, &office.name)?;
+    }
+    user.role = edit.role.unwrap_or(user.role);
+    match edit.disabled {
+        Some(true) => {
+            user.disabled.get_or_insert_with(now);
+            (user.passwords, user.chosen) = (Vec::new(), None);
+        }
+        Some(false) => user.disabled = None,
+        None => {}
+    }
+    users.put(user.clone());
+    Ok(user)
+}
+
+/// The new or returning user for an identity that has no enabled user. A removal never raises their role.
+fn first_sign_on(
+    users: &mut Registry,
+    who: &Identity,
+    office: &Office,
+) -> Result<User, PeopleError> {
+    // A proxy may pass a name as it was typed, so another spelling must not evade the block.
+    let is_same = |user: &User| {
+        let subject = user.signs_on.as_ref().map(|sign_on| sign_on.subject.to_lowercase());
+        user.has_subject(&who.subject)
+            || who.subject.starts_with(PROXY_SUBJECT) && subject == Some(who.subject.to_lowercase())
+    };
+    if users.current.values().any(|user| user.disabled.is_some() && is_same(user)) {
+        return Err(PeopleError::Disabled);
+    }
+    let mut user = User::new(PersonRole::default(), Vec::new(), None);
+    if let Some(position) = users.removed.iter().rposition(is_same) {
+        let former = &users.removed[position];
+        user.role = user.role.min(former.role);
+        if former.may_return && former.has_subject(&who.subject) {
+            let User { account, former_addresses, .. } = users.removed.remove(position);
+            user = User { account, former_addresses, ..user };
+        }
+    }
+    match users.set_name(&mut user, &who.name, office) {
+        Err(PeopleError::Exists) => Err(PeopleError::Taken(who.name.clone())),
+        named => named.map(|()| user),
+    }
 }
 
 fn now() -> i64 {
     jiff::Timestamp::now().as_millisecond()
 }
 
-/// Those of an earlier version kept passwords in another way, and need new ones.
-fn read(bytes: &[u8]) -> io::Result<BTreeMap<String, User>> {
-    let kept: BTreeMap<String, Value> = serde_json::from_slice(bytes)?;
-    let known = |(name, user)| {
-        let user = serde_json::from_value(user).ok();
-        if user.is_none() {
-            tracing::warn!(name, "has no app password left; create one with fasti user add");
-        }
-        Some((name, user?))
-    };
-    Ok(kept.into_iter().filter_map(known).collect())
+fn load(handle: &Handle) -> io::Result<Registry> {
+    handle
+        .services()
+        .access
+        .load_users()?
+        .map_or_else(|| Ok(Registry::default()), |bytes| Registry::parse(&bytes))
 }
 
 fn new_password(label: String) -> Result<(Zeroizing<String>, AppPassword), PeopleError> {
@@ -637,7 +923,7 @@ mod tests {
         let role = PersonRole::Approver;
         let user = User::new(role, vec![password.clone()], None);
         let kept = json!({ "ann": user, "bob": { "phc": "$argon2id$", "added": 1 } }).to_string();
-        let read = read(kept.as_bytes()).unwrap();
+        let read = Registry::parse(kept.as_bytes()).unwrap().current;
         assert_eq!(read.keys().collect::<Vec<_>>(), ["ann"]);
         assert_eq!(read["ann"].passwords[0].hash, password.hash);
     }

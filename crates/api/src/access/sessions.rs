@@ -78,6 +78,13 @@ fn limits_of(whose: &Whose, role: PersonRole) -> &'static Limits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SessionId([u8; 32]);
 
+impl SessionId {
+    /// The form that lists show. It does not reveal the cookie.
+    pub(crate) fn short(self) -> String {
+        hex::encode(&self.0[..6])
+    }
+}
+
 struct Session {
     whose: Whose,
     limits: &'static Limits,
@@ -150,6 +157,14 @@ impl Sessions {
     pub(crate) fn end(&self, id: SessionId) {
         self.lock().sessions.remove(&id);
         self.ended.send_replace(());
+    }
+
+    /// The open sessions, with their ages.
+    pub(crate) fn list(&self, now: Instant) -> Vec<(SessionId, Whose, Duration)> {
+        let kept = self.lock();
+        let open = kept.sessions.iter().filter(|(_, session)| !session.is_over(now));
+        open.map(|(id, session)| (*id, session.whose.clone(), now.duration_since(session.begun)))
+            .collect()
     }
 
     /// Ends every session of a user.

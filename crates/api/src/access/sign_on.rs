@@ -95,7 +95,11 @@ impl SignOn {
                 false => "",
             };
             let gone = people.change(move |people| people.sign_off(&who)).await?;
-            if let Some(name) = gone {
+            if let Some(account) = gone {
+                let name = account.author();
+                if let Err(error) = people.revoke_tickets(&account).await {
+                    tracing::warn!(name, %error, "cannot revoke the tickets of a removed user");
+                }
                 tracing::info!(name, "no longer belongs to an authorized group, and was removed");
             }
             let detail = format!(

@@ -30,6 +30,9 @@ pub(crate) struct Token {
     pub(crate) added: i64,
     /// Unix milliseconds.
     pub(crate) expires: Option<i64>,
+    /// The author name of the user who created it.
+    #[serde(default)]
+    pub(crate) creator: String,
 }
 
 impl Token {

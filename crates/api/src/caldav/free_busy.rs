@@ -3,7 +3,7 @@
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use fasti_core::address;
-use fasti_core::command::RemoteUsers;
+use fasti_core::command::UserAddresses;
 use fasti_core::resource::SPAN_MAX;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -76,9 +76,10 @@ pub(crate) async fn free_busy(
     if addresses.len() > ATTENDEES_MAX {
         return Err(Problem::malformed(format!("give at most {ATTENDEES_MAX} addresses")));
     }
-    let mut asked = Asked::new(&app, &caller, &HeaderMap::new());
-    asked.remote_users = app.handle.ask(RemoteUsers).await?.into();
-    let found = asked.read(move |view| of_people(view, &addresses, &range, except.as_deref()));
+    let asked = Asked::new(&app, &caller, &HeaderMap::new());
+    let users = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    let found =
+        asked.read(move |view| of_people(view, &addresses, &users, &range, except.as_deref()));
     let found = found.await.map_err(|refusal| match refusal {
         Refusal::Problem(problem) => problem,
         Refusal::Answer(_) => {

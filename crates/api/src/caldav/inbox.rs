@@ -1,6 +1,8 @@
 //! A person's scheduling inbox (RFC 6638, section 2.2). Nothing is delivered: its messages follow from the events that are not over.
 //! They are the invitations that the person has yet to answer, and the answers to their own. Only which were deleted is kept.
 
+use std::collections::BTreeSet;
+
 use fasti_calendar::ical::{Component, Line, components_of};
 use fasti_core::domain::Status;
 use fasti_core::query::Reader;
@@ -34,11 +36,14 @@ pub(crate) struct Message {
     pub(crate) event: Event,
 }
 
-/// All messages to an address, deleted or not.
-pub(crate) fn all(reader: Reader<'_>, to: &str) -> Result<Vec<Message>, DiskError> {
+/// All messages to some addresses, deleted or not.
+pub(crate) fn all(reader: Reader<'_>, to: &[String]) -> Result<Vec<Message>, DiskError> {
     let mut all = Vec::new();
-    for uid in reader.near_naming(&(Timestamp::now()..Timestamp::MAX), &[to])?.concat() {
-        all.extend(about(reader, to, &uid, None)?);
+    let addresses: Vec<&str> = to.iter().map(String::as_str).collect();
+    let uids = reader.near_naming(&(Timestamp::now()..Timestamp::MAX), &addresses)?.concat();
+    let mut seen = BTreeSet::new();
+    for uid in uids.iter().filter(|uid| seen.insert(*uid)) {
+        all.extend(about(reader, to, uid, None)?);
     }
     Ok(all)
 }
@@ -46,7 +51,7 @@ pub(crate) fn all(reader: Reader<'_>, to: &str) -> Result<Vec<Message>, DiskErro
 /// One of them, by its name: that says which event it is about.
 pub(crate) fn named(
     reader: Reader<'_>,
-    to: &str,
+    to: &[String],
     name: &str,
 ) -> Result<Option<Message>, DiskError> {
     let Some((id, uid)) = name.strip_suffix(".ics").and_then(|it| it.split_once('-')) else {
@@ -58,7 +63,7 @@ pub(crate) fn named(
 
 fn about(
     reader: Reader<'_>,
-    to: &str,
+    to: &[String],
     uid: &str,
     only: Option<&str>,
 ) -> Result<Vec<Message>, DiskError> {
@@ -79,7 +84,7 @@ fn about(
             let attendee = address::in_uri(&line.value);
             let answer =
                 line.param("PARTSTAT").filter(|it| !it.eq_ignore_ascii_case("NEEDS-ACTION"));
-            match (organizer == to, attendee == to, answer) {
+            match (to.contains(&organizer), to.contains(&attendee), answer) {
                 (true, false, Some(_)) => {}
                 (false, true, None) if !is_invited => is_invited = true,
                 _ => continue,

@@ -6,6 +6,7 @@ use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Zone;
+use fasti_calendar::ical::components_of;
 use fasti_core::CommandError;
 use fasti_core::collection::{CalendarObject, ObjectError, Place, is_name};
 use fasti_core::command::{
@@ -146,6 +147,23 @@ fn refused(refusal: CommandError) -> Refusal {
     Refusal::Answer(Box::new(error(status, precondition, &content.text, &detail)))
 }
 
+/// Replaces the user's principal URL, which some apps write as the organizer, with the user's address.
+fn without_own_principal(view: &View<'_>, body: &[u8]) -> Option<String> {
+    if !String::from_utf8_lossy(body).replace("\r\n ", "").contains("/dav/principals/") {
+        return None;
+    }
+    let (name, mut calendar) = (&view.asked.person, components_of(body).pop()?);
+    let uri = format!("mailto:{}", view.addresses(name).first()?);
+    for line in calendar.components.iter_mut().flat_map(|component| &mut component.lines) {
+        if (line.name == "ORGANIZER" || line.name == "ATTENDEE")
+            && Target::of(line.value.trim()) == Some(Target::Principal(name.clone()))
+        {
+            line.text = format!("{}{uri}", line.text.strip_suffix(line.value.as_str())?);
+        }
+    }
+    Some(calendar.text())
+}
+
 pub(crate) async fn put(
     asked: &Asked,
     target: &Target,
@@ -174,15 +192,26 @@ pub(crate) async fn put(
     let (condition, calendar) = (condition(headers)?, place.calendar.clone());
     // Parsing runs on a reader's thread, so that a large body does not delay other writes.
     let parse = move |view: &View<'_>| {
-        let object = CalendarObject::parse(&body).map_err(|problem| invalid_object(&problem))?;
+        let parse =
+            |body: &[u8]| CalendarObject::parse(body).map_err(|problem| invalid_object(&problem));
+        let mut object = parse(&body)?;
+        if object.has_organizer()
+            && let Some(text) = without_own_principal(view, &body)
+        {
+            object = parse(text.as_bytes())?;
+        }
         let zone = object.has_attendees().then(|| zone_of_calendar(view, &calendar)).transpose()?;
         Ok((Box::new(object), zone.and_then(|zone| Zone::iana(zone.name()))))
     };
     let (object, zone) = asked.read(parse).await?;
     let has_organizer = object.has_organizer();
     let scheduling = SchedulingContext {
-        user: asked.person.clone(),
-        users: asked.people.clone(),
+        user: Some(asked.handle.viewer.name())
+            .filter(|name| !name.is_empty())
+            .unwrap_or(&asked.person)
+            .to_owned(),
+        // The core has the accounts.
+        users: [].into(),
         zone: zone.as_ref().unwrap_or(&asked.zone).name().to_owned(),
     };
     let schedule_tag = expected_tag(headers);

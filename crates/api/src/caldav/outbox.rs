@@ -7,7 +7,7 @@ use axum::response::Response;
 use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_core::address;
-use fasti_core::command::{Free, FreeView, Person, PersonRole};
+use fasti_core::command::{Free, FreeView, Person, PersonRole, UserAddresses};
 use fasti_core::domain::{self, Participant};
 use fasti_core::query::{Snapshot, Viewer};
 use fasti_core::reader::Commitments;
@@ -42,9 +42,10 @@ pub(crate) async fn post(asked: &Asked, body: &[u8]) -> Result<Response, Refusal
         let (_, free) = asked.handle.ask(Free { resource: it.id.to_string(), from, to }).await?;
         busy.insert(it.address.clone(), between(&free, &range));
     }
+    let users = asked.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
     asked
         .read(move |view| {
-            busy.extend(of_people(view, &addresses, &range, None)?);
+            busy.extend(of_people(view, &addresses, &users, &range, None)?);
             Ok(answer(&question, &range, &busy))
         })
         .await
@@ -75,51 +76,60 @@ fn between(free: &[FreeView], range: &TimeRange) -> Vec<Busy> {
 }
 
 /// A user is busy with their own appointments, their office's policy meetings, and the meetings that they have not declined, `except` one.
+/// `users` has all addresses of the user with each of `addresses`.
 pub(super) fn of_people(
     view: &View<'_>,
     addresses: &[String],
+    users: &[Vec<String>],
     range: &TimeRange,
     except: Option<&str>,
 ) -> Result<Vec<(String, Vec<Busy>)>, Refusal> {
-    let local: BTreeMap<String, &String> =
-        view.asked.people.iter().map(|name| (view.address(name), name)).collect();
-    let is_known = |address: &&String| {
-        local.contains_key(*address) || view.asked.remote_users.binary_search(address).is_ok()
-    };
-    let people: Vec<&str> = addresses.iter().filter(is_known).map(String::as_str).collect();
-    if people.is_empty() {
+    let all: Vec<&str> = users.iter().flatten().map(String::as_str).collect();
+    if all.is_empty() {
         return Ok(Vec::new());
     }
+    let mut local = BTreeMap::new();
+    for name in view.asked.people.iter() {
+        local.extend(view.addresses(name).into_iter().map(|address| (address, name)));
+    }
+    let mut found = view.reader.commitments(range, &all)?.into_iter();
     let required = view.reader.policy_meetings(range)?;
-    let of_one = |(person, commitments): (&&str, Commitments)| {
+    let of_one = |(person, own): (&String, &Vec<String>)| {
         // Only times leave this function, so it can read a local user's own settings and private events.
-        let user = local
-            .get(*person)
-            .map(|name| Person { name: (*name).clone(), role: PersonRole::Reader });
+        let user = local.get(person).map(|name| Person {
+            name: view.asked.accounts.author_of(name),
+            role: PersonRole::Reader,
+        });
         let theirs =
             Snapshot::new(view.reader.disk(), &user.map_or(Viewer::Office, Viewer::Person))?;
         let view = View::new(theirs.reader(), view.asked)?;
         let takes_part = |event: &Object| {
-            let own =
-                Participant::all(event).into_iter().find(|one| one.address() == Some(*person));
+            let mut listed = Participant::all(event);
+            listed.retain(|one| own.iter().any(|address| one.address() == Some(address.as_str())));
             let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
-            own.map_or_else(
-                || organizer.is_some_and(|uri| address::in_uri(uri) == *person),
-                |own| own.response() != domain::Response::Declined,
-            )
+            if listed.is_empty() {
+                return organizer.is_some_and(|uri| own.contains(&address::in_uri(uri)));
+            }
+            listed.iter().all(|one| one.response() != domain::Response::Declined)
         };
-        let Commitments { mut meetings, mut appointments } = commitments;
+        let Commitments { mut meetings, mut appointments } = Commitments::default();
+        for of_address in found.by_ref().take(own.len()) {
+            meetings.extend(of_address.meetings);
+            appointments.extend(of_address.appointments);
+        }
+        meetings.sort();
+        meetings.dedup();
         let applicable =
-            required.iter().filter(|(_, is_for_all)| *is_for_all || local.contains_key(*person));
+            required.iter().filter(|(_, is_for_all)| *is_for_all || local.contains_key(person));
         appointments.extend(applicable.map(|(uid, _)| uid.clone()));
         for uids in [&mut meetings, &mut appointments] {
             uids.retain(|uid| Some(uid.as_str()) != except);
         }
         let mut busy = busy::taken(&view, &Target::Home, meetings, range, takes_part)?;
         busy.extend(busy::taken(&view, &Target::Home, appointments, range, |_| true)?);
-        Ok(((*person).to_owned(), busy))
+        Ok((person.clone(), busy))
     };
-    people.iter().zip(view.reader.commitments(range, &people)?).map(of_one).collect()
+    addresses.iter().zip(users).filter(|(_, own)| !own.is_empty()).map(of_one).collect()
 }
 
 fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<Busy>>) -> Response {

@@ -98,7 +98,7 @@ pub(crate) async fn search(asked: &Asked, body: Element) -> Result<Response, Ref
         let fits = |(names, text): &(Vec<Name>, String)| {
             names
                 .iter()
-                .filter_map(|it| searched(view, of, it))
+                .flat_map(|it| searched(view, of, it))
                 .any(|it| it.to_lowercase().contains(text))
         };
         if any_will_do { wanted.iter().any(fits) } else { wanted.iter().all(fits) }
@@ -106,14 +106,15 @@ pub(crate) async fn search(asked: &Asked, body: Element) -> Result<Response, Ref
     tell(asked, names, fits).await
 }
 
-/// The text of one of those properties.
-fn searched(view: &View<'_>, of: &Resource, name: &Name) -> Option<String> {
+/// The values of one of those properties.
+fn searched(view: &View<'_>, of: &Resource, name: &Name) -> Vec<String> {
+    let addresses = || view.addresses_of(of).unwrap_or_default();
     match (name.local.as_str(), &of.target) {
-        ("displayname", Target::Principal(name)) => Some(name.clone()),
-        ("displayname", _) => of.bookable().map(|it| it.description.name.clone()),
-        ("calendar-user-type", _) => view.value(of, name),
-        ("email-address-set", _) => view.address_of(of),
-        _ => view.address_of(of).map(|it| format!("mailto:{it}")),
+        ("displayname", Target::Principal(name)) => vec![name.clone()],
+        ("displayname", _) => Vec::from_iter(of.bookable().map(|it| it.description.name.clone())),
+        ("calendar-user-type", _) => Vec::from_iter(view.value(of, name)),
+        ("email-address-set", _) => addresses(),
+        _ => addresses().iter().map(|address| format!("mailto:{address}")).collect(),
     }
 }
 

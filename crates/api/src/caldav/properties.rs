@@ -111,9 +111,9 @@ impl View<'_> {
             (DAV, local) => self.of_dav(of, local, &mut xml),
             (CALDAV, local) => self.of_caldav(of, local, &mut xml),
             (CALENDARSERVER, "getctag") => self.of_dav(of, "sync-token", &mut xml),
-            (CALENDARSERVER, "email-address-set") => {
-                self.address_of(of).map(|it| xml.leaf("cs:email-address", &it))
-            }
+            (CALENDARSERVER, "email-address-set") => self
+                .addresses_of(of)
+                .map(|all| all.iter().for_each(|address| xml.leaf("cs:email-address", address))),
             (APPLE, "calendar-color") => say(&mut xml, text(of.calendar()?, "color")),
             (APPLE, "calendar-order") => {
                 say(&mut xml, of.calendar()?.get(ORDER).map(Value::to_string).as_deref())
@@ -241,7 +241,9 @@ impl View<'_> {
                 href(xml, &Target::Outbox(name.clone()));
             }
             (_, "calendar-user-address-set") => {
-                xml.leaf("d:href", &format!("mailto:{}", self.address_of(of)?));
+                for address in self.addresses_of(of)? {
+                    xml.leaf("d:href", &format!("mailto:{address}"));
+                }
             }
             (Target::Bookable(_), "calendar-user-type") => {
                 xml.say(user_type(of.bookable()?.description.kind));
@@ -295,10 +297,10 @@ impl View<'_> {
     }
 
     /// By what a principal is invited.
-    pub(crate) fn address_of(&self, of: &Resource) -> Option<String> {
+    pub(crate) fn addresses_of(&self, of: &Resource) -> Option<Vec<String>> {
         match &of.target {
-            Target::Principal(name) => Some(self.address(name)),
-            _ => of.bookable().map(|it| it.address.clone()),
+            Target::Principal(name) => Some(self.addresses(name)),
+            _ => of.bookable().map(|it| vec![it.address.clone()]),
         }
     }
 

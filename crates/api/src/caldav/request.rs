@@ -13,6 +13,7 @@ use super::data::Wanted;
 use super::multistatus;
 use super::xml::{DAV, Element, Name};
 use crate::Client;
+use crate::access::people::People;
 use crate::guard::auth::Caller;
 use crate::http::problem::Problem;
 use crate::state::AppState;
@@ -94,6 +95,7 @@ pub(crate) struct Asked {
     pub(crate) resources: Arc<[ResourceView]>,
     /// All who may.
     pub(crate) people: Arc<[String]>,
+    pub(crate) accounts: Arc<People>,
     /// The sorted addresses of other offices' users, if the request may be about them.
     pub(crate) remote_users: Arc<[String]>,
     /// Whether the user syncs only their own events and the office's policies.
@@ -108,12 +110,17 @@ impl Asked {
     pub(crate) fn new(app: &AppState, caller: &Caller, headers: &HeaderMap) -> Self {
         Self {
             handle: app.handle.clone(),
-            person: if caller.name.is_empty() { super::OPERATOR } else { &caller.name }.to_owned(),
+            person: if caller.name.is_empty() {
+                super::OPERATOR.to_owned()
+            } else {
+                app.people.name_of(&caller.name)
+            },
             role: caller.role,
             hidden: Arc::new(app.people.hidden(&caller.name)),
             dismissed: Arc::new(app.people.dismissed(&caller.name)),
             resources: Arc::default(),
             people: app.people.names(),
+            accounts: Arc::clone(&app.people),
             remote_users: Arc::default(),
             only_mine: app.people.syncs_only_mine(&caller.name),
             is_minimal: prefers(headers, "return=minimal")

@@ -109,14 +109,17 @@ impl<'a> View<'a> {
         Ok(Self { reader, asked, may_write, may_respond, office: reader.office_name()? })
     }
 
-    /// By what one of the office's people is invited.
-    pub(crate) fn address(&self, person: &str) -> String {
-        address::of_person(person, &self.office)
+    /// The addresses of a principal, starting with the primary one.
+    pub(crate) fn addresses(&self, person: &str) -> Vec<String> {
+        match self.asked.accounts.account_named(person) {
+            Some(account) => address::of_account(&account, &self.office),
+            None => vec![address::of_person(person, &self.office)],
+        }
     }
 
     /// A message in somebody's inbox. Each has their own to look into.
     pub(crate) fn message(&self, person: &str, name: &str) -> Result<Option<Message>, DiskError> {
-        let found = inbox::named(self.reader, &self.address(person), name)?;
+        let found = inbox::named(self.reader, &self.addresses(person), name)?;
         Ok(found.filter(|it| self.shows(person, it)))
     }
 
@@ -195,7 +198,7 @@ impl<'a> View<'a> {
             }
             Target::Home => self.calendars()?.into_iter().map(Target::Calendar).collect(),
             Target::Inbox(person) => {
-                let all = inbox::all(self.reader, &self.address(person))?.into_iter();
+                let all = inbox::all(self.reader, &self.addresses(person))?.into_iter();
                 let shown = all.filter(|it| self.shows(person, it));
                 shown.map(|it| Target::Message(person.clone(), it.event.place.name)).collect()
             }

@@ -18,7 +18,7 @@ use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
 use crate::access::attempts::Source;
-use crate::access::identity::Identity;
+use crate::access::identity::{Identity, PROXY_SUBJECT};
 use crate::access::large::Room;
 use crate::access::people::{Hash, Proof, Unknown};
 use crate::access::places::Place;
@@ -222,7 +222,7 @@ pub(crate) async fn identify(
         return Err(refused("it contains neither a token nor a user name and password"));
     };
     let hash = Hash::of(&password);
-    let person = check_password(app, &name, &hash, source)?;
+    let person = check_password(app, &app.people.author_of(&name), &hash, source)?;
     Ok(Known::new(person.into(), By::Password, Some(Proof::Password(hash))))
 }
 
@@ -267,7 +267,8 @@ async fn by_proxy(
         return Err(foreign());
     }
     let groups = groups.split([',', ';']).map(|it| it.trim().to_owned()).collect();
-    let who = Identity { subject: format!("proxy {name}"), name, groups, groups_unknown: false };
+    let who =
+        Identity { subject: format!("{PROXY_SUBJECT}{name}"), name, groups, groups_unknown: false };
     let proof = Proof::Subject(who.subject.clone());
     let (person, is_new) = app.sign_on.admit(&app.people, who).await?;
     Ok(Some(Known { is_new, ..Known::new(person.into(), By::Proxy, Some(proof)) }))
@@ -369,7 +370,7 @@ pub(crate) fn claimed_account(app: &ServerState, authorization: &HeaderValue) ->
 
 /// An unknown name is not recorded, because it may be a password in the wrong field.
 pub(crate) fn claimed_user(app: &ServerState, name: &str) -> Option<Claimed> {
-    app.people.added(name).map(|_| Claimed(name.to_owned()))
+    app.people.account_named(name).map(|account| Claimed(account.author().to_owned()))
 }
 
 fn credentials(headers: &HeaderMap) -> Option<(&str, &str)> {

@@ -71,9 +71,9 @@ pub(crate) async fn remove_url(
     Id(id): Id,
 ) -> Result<(Extension<Did>, NoContent), Problem> {
     let done = audit::did(format!("removed Automerge URL {id}"));
+    let account = app.people.account(&caller.name);
     let may_remove = move |feed: &Feed| {
-        feed.is_automerge()
-            && (caller.role == PersonRole::Operator || feed.user.as_ref() == Some(&caller.name))
+        feed.is_automerge() && (caller.role == PersonRole::Operator || feed.belongs_to(&account))
     };
     let removed = tokio::task::spawn_blocking(move || {
         app.feeds
@@ -110,14 +110,15 @@ pub(crate) async fn connect(
     Ok(response)
 }
 
-/// Completes with the reason when the URL is revoked, its user is removed, or the server stops.
+/// Completes with the reason when the URL is revoked, its user loses access, or the server stops.
 async fn access_ended(app: &AppState, secret: &str) -> &'static str {
     let (mut urls, mut users, mut stopping) =
         (app.feeds.changes(), app.people.removals(), app.stopping.clone());
-    while feeds::find(app, AUTOMERGE, secret).is_some() {
+    while let Some(Feed { user, .. }) = feeds::find(app, AUTOMERGE, secret) {
         tokio::select! {
             _ = urls.changed() => {}
             _ = users.changed() => {}
+            () = app.people.lapsed(user.as_deref().unwrap_or_default()), if user.is_some() => {}
             _ = stopping.wait_for(|stopping| *stopping) => return "the node is shutting down",
         }
     }

@@ -81,6 +81,7 @@ async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
     };
     let mut checks = doctor::run(&facts);
     checks.push(doctor::audit_log(&services.audit.failures()));
+    checks.extend(super::users::check_ambiguous(app).await);
     Ok(checks)
 }
 

@@ -78,7 +78,7 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<FeedList>
         id,
         calendar: feed.calendar,
         added: feed.added,
-        user: feed.user,
+        user: feed.user.map(|author| app.people.name_of(&author)),
     };
     let all = app.feeds.list().into_iter().map(summary).collect();
     let (feeds, next) = paging.page(all, |feed| feed.id.clone())?;
@@ -123,13 +123,15 @@ pub(super) async fn store(
     let secret = BASE64URL_NOPAD.encode(&random);
     let id = hex::encode(&Sha256::digest(format!("id {secret}"))[..4]);
     let added = jiff::Timestamp::now().as_millisecond();
-    let feed = Feed { calendar, hash: hash(&secret), added, user };
+    let creator = app.handle.viewer.name().to_owned();
+    let account = app.people.account(&creator);
+    let feed = Feed { calendar, hash: hash(&secret), added, user, creator };
     let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
     let kept = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
             if feed.user.is_some() {
                 feeds.retain(|_, old| {
-                    old.user != feed.user || old.is_automerge() != feed.is_automerge()
+                    !old.belongs_to(&account) || old.is_automerge() != feed.is_automerge()
                 });
             } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
                 return Err(Problem::unprocessable(format!(
@@ -144,12 +146,13 @@ pub(super) async fn store(
     Ok((id, secret))
 }
 
-/// The feed that a secret opens. A user's feed ends with the user, even if another user later gets the same name.
+/// The feed that a secret opens. A user's feed works only while the user has access.
 pub(super) fn find(app: &AppState, calendar: &str, secret: &str) -> Option<Feed> {
-    app.feeds.find(calendar, secret).filter(|feed| {
-        let added = |user: &String| app.people.added(user);
-        feed.user.as_ref().is_none_or(|user| added(user).is_some_and(|time| time <= feed.added))
-    })
+    let mut feed = app.feeds.find(calendar, secret)?;
+    if let Some(user) = &mut feed.user {
+        *user = app.people.feed_user(user, feed.added)?;
+    }
+    Some(feed)
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeFeed", "Remove a feed")

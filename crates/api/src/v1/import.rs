@@ -105,7 +105,7 @@ pub(crate) async fn items(
     Query(mut query): Query<ItemsQuery>,
     Items(items): Items,
 ) -> Result<ImportResponse, Problem> {
-    source::check_owner(&app, &query.context()).await?;
+    query.owner = source::resolve_owner(&app, &query.context()).await?;
     let warning = source::resolve_calendar(&app, &mut query.calendar).await?;
     let (mut result, mut groups) = (ImportResult::default(), group(items, &query).into_iter());
     while groups.len() > 0 && result.stopped.is_none() {
@@ -128,7 +128,7 @@ pub(crate) async fn finish(
     if query.source.as_ref().is_none_or(String::is_empty) {
         return Err(Problem::malformed("the parameter source is required"));
     }
-    source::check_owner(&app, &query.context()).await?;
+    query.owner = source::resolve_owner(&app, &query.context()).await?;
     source::resolve_calendar(&app, &mut query.calendar).await?;
     let mut result = ImportResult::default();
     finish_source(&app, body, &query, &mut result).await;
@@ -205,11 +205,11 @@ async fn import_file(
     let is_preview = query.preview;
     let (mut options, mut query) = query.split(subject)?;
     let warning = source::resolve_calendar(app, &mut query.calendar).await?;
+    query.owner = source::resolve_owner(app, &query.context()).await?;
     let (query, has_source) = (&query, query.source.as_ref().is_some_and(|name| !name.is_empty()));
     if query.cancel_missing && !has_source {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));
     }
-    source::check_owner(app, &query.context()).await?;
     let mut next = has_source.then(String::new);
     while let Some(from) = next {
         let page = source::page(app, query.context(), from, None).await?;

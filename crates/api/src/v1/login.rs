@@ -191,6 +191,7 @@ async fn log_in(
 ) -> Result<LoggedIn, Problem> {
     let (caller, by, whose) = match credentials {
         Credentials::Password { name, password } => {
+            let name = app.people.author_of(&name);
             let (person, proof) = auth::check_sign_in(app, &name, password, source).await?;
             (person.into(), By::of_session(&proof), Whose::Person { name, proof })
         }
@@ -280,7 +281,7 @@ async fn session(app: &AppState, caller: &Caller, by: By) -> Result<Session, Pro
     let writes = app.handle.read(|it| Ok::<_, Problem>(it.may_write()?)).await?;
     Ok(Session {
         role: Some(caller.role),
-        name: Some(Some(caller.name.clone()).filter(|name| !name.is_empty())),
+        name: Some(Some(app.people.name_of(&caller.name)).filter(|name| !name.is_empty())),
         office: Some(app.handle.services().network.office()),
         writes: Some(writes),
         by: Some(match by {

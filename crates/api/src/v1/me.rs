@@ -21,7 +21,13 @@ const FEED_NAME: &str = "mine";
 /// The calling user.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Me {
+    /// The user's permanent ID at this office.
+    id: String,
     name: String,
+    /// The name in the user's new changes.
+    author: String,
+    /// All addresses by which meetings can name the user, starting with `address`.
+    addresses: Vec<String>,
     /// The address by which meetings invite the user.
     address: String,
     /// Whether the user's calendar apps get only their own events and the office's policies.
@@ -45,13 +51,17 @@ pub(crate) async fn read(
     Extension(caller): Extension<Caller>,
 ) -> Result<Json<Me>, Problem> {
     let name = user(&caller.name)?.to_owned();
-    let office = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
+    let account = app.people.account(&name);
+    let addresses = address::of_account(&account, &app.address_name().await?);
     Ok(Json(Me {
-        address: address::of_person(&name, &office),
+        id: account.id().to_string(),
+        address: addresses.first().cloned().unwrap_or_default(),
+        addresses,
         sync_only_mine: app.people.syncs_only_mine(&name),
         has_chosen_password: app.people.chosen_password(&name).is_some(),
-        has_feed: app.feeds.list().values().any(|feed| feed.is_personal_feed_of(&name)),
-        name,
+        has_feed: app.feeds.list().values().any(|feed| feed.is_personal_feed_of(&account)),
+        name: app.people.name_of(&name),
+        author: name,
     }))
 }
 
@@ -86,10 +96,10 @@ pub(crate) async fn remove_feed(
     app: AppState,
     Extension(caller): Extension<Caller>,
 ) -> Result<NoContent, Problem> {
-    let name = user(&caller.name)?.to_owned();
+    let account = app.people.account(user(&caller.name)?);
     let removed = tokio::task::spawn_blocking(move || {
         app.feeds.change(&app.handle, |feeds| {
-            feeds.retain(|_, feed| !feed.is_personal_feed_of(&name));
+            feeds.retain(|_, feed| !feed.is_personal_feed_of(&account));
             Ok(NoContent)
         })
     });

@@ -106,7 +106,7 @@ pub(crate) async fn add(
     let done = audit::did(format!("created an app password for {label:?}"));
     let added = app.people.change(move |people| {
         let password = people.add_password(&name, label)?;
-        Ok(AddedPassword { name, password })
+        Ok(AddedPassword { name: people.name_of(&name), password })
     });
     Ok((done, Created(Json(added.await?))))
 }

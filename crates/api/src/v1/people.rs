@@ -62,10 +62,11 @@ pub(crate) async fn list(
     let office_by_domain: BTreeMap<String, &String> = (members.iter())
         .map(|member| (domain(&address::of_person("user", &member.name)).to_owned(), &member.name))
         .collect();
-    let names = app.people.names();
-    let local = names.iter().map(|name| Colleague {
-        address: address::of_person(name, &here),
-        name: Some(name.clone()),
+    let enabled =
+        app.people.list().into_iter().filter(|user| user.disabled.or(user.removed).is_none());
+    let local = enabled.map(|user| Colleague {
+        address: address::of_account(&user.account, &here).into_iter().next().unwrap_or_default(),
+        name: Some(user.name),
         office: Some(here.clone()),
     });
     let remote = app.handle.ask(RemoteUsers).await?.into_iter().map(|address| Colleague {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ClaimKey, ErasePerson, ErasurePlan, ErasureView, Once, PERSON_EVENTS_AT_ONCE,
+    ClaimKey, ErasePerson, EraseUser, ErasurePlan, ErasureView, Once, PERSON_EVENTS_AT_ONCE,
     PersonErasureView, RequestPersonErasure, StatusWithoutConflicts,
 };
 use fasti_core::query::{ListErasures, PageRange};
@@ -23,11 +23,12 @@ use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::records::{check_person, other_offices};
+use crate::v1::subject::{self, Match};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ErasePersonBody {
-    /// A full name or an email address.
+    /// A full name, an email address or a user's ID.
     #[schemars(length(min = 2))]
     person: String,
     /// The UIDs of events that may lose their approvals. Other events with approvals are kept.
@@ -48,6 +49,10 @@ pub(crate) struct PersonOutcome {
     other_records: u64,
     /// The offices whose private events this node cannot search.
     other_offices: Vec<String>,
+    /// Describes the user of this office whom `person` matched, if any.
+    matched: Option<String>,
+    /// Messages to show to the operator.
+    warnings: Vec<String>,
     /// Why the other offices cannot be asked.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
@@ -75,7 +80,7 @@ responses! {
 pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every office")
     .details(
         "Requires an admin's node. Removes the person from participants and preserved iCalendar lines, erases the history of \
-         those events, and asks every office to do the same in its private events. Repeating the request is safe.",
+         those events, and asks every office to do the same in its private events. A user's own private appointments are erased entirely. Repeating the request is safe.",
     )
     .outcomes(&[(200, "The plan of a dry run."), (202, "The result at this office.")]).errors(&[422]);
 
@@ -98,13 +103,18 @@ pub(crate) async fn add(
         }
         None => false,
     };
-    let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&person)?));
+    let Match { subject, user, warnings } = subject::find(&app, &person).await?;
+    let account = subject.account.clone();
+    let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
     let PersonMatches { names, uids, other_records } = search.await?;
-    let batch = |uids: &[String]| ErasePerson {
-        names: names.clone(),
-        uids: uids.iter().cloned().collect(),
-        void_approvals: void_approvals.clone(),
-        dry_run: dry_run || replayed,
+    let batch = |uids: &[String]| EraseUser {
+        account: account.clone(),
+        erasure: ErasePerson {
+            names: names.clone(),
+            uids: uids.iter().cloned().collect(),
+            void_approvals: void_approvals.clone(),
+            dry_run: dry_run || replayed,
+        },
     };
     // The empty batch checks the names and the office's role, even if nothing matches.
     let mut plan = app.handle.ask(batch(&[])).await?;
@@ -125,6 +135,8 @@ pub(crate) async fn add(
         plan,
         other_records,
         other_offices: offices,
+        matched: user.as_ref().map(|user| user.label()),
+        warnings,
         not_requested: None,
         request: None,
         erasure: None,
@@ -154,6 +166,12 @@ pub(crate) async fn add(
         let mut erasures =
             app.handle.page(ListErasures::new(PageRange::default())).await?.items.into_iter();
         outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
+        // An incomplete erasure is repeated later, and needs the addresses again.
+        if let Some(user) =
+            user.filter(|user| user.removed.is_some() && outcome.plan.kept.is_empty())
+        {
+            app.people.change(move |people| people.forget(&user.account)).await?;
+        }
     }
     Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))
 }

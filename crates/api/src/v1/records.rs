@@ -18,11 +18,12 @@ use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
+use crate::v1::subject::{self, Match};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RecordsQuery {
-    /// A name or an email address.
+    /// A name, an email address or a user's ID.
     #[schemars(length(min = 2))]
     person: String,
     /// Only records written on or after this day (UTC).
@@ -46,6 +47,10 @@ pub(crate) struct PersonRecords {
     more: bool,
     /// The offices whose private events this node cannot search.
     other_offices: Vec<String>,
+    /// Describes the user of this office whom `person` matched, if any.
+    matched: Option<String>,
+    /// Messages to show to the operator.
+    warnings: Vec<String>,
     #[serde(flatten)]
     next: Next,
 }
@@ -94,15 +99,20 @@ pub(crate) async fn read(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
+    let Match { subject, user, warnings } = subject::find(&app, &person).await?;
+    let matched = user.map(|user| user.label());
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.records_index().await;
     let found = app.handle.read(move |it| {
-        Ok::<_, Problem>(it.records(&mut index, &person, &(from..=to), skip, limit)?)
+        Ok::<_, Problem>(it.records(&mut index, &subject, &(from..=to), skip, limit)?)
     });
     let Page { items: records, next } = found.await?;
     let (more, next) = (next.is_some(), Next::at(next));
     let offices = other_offices(&app).await?;
     // Not of whom: what is erased of them must not stand there.
     let done = audit::did("exported a person's data");
-    Ok((done, Json(PersonRecords { records, more, other_offices: offices, next })))
+    Ok((
+        done,
+        Json(PersonRecords { records, more, other_offices: offices, matched, warnings, next }),
+    ))
 }

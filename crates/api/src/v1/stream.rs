@@ -185,10 +185,13 @@ pub(crate) async fn stream(
             (None, None) => std::future::pending().await,
         }
     };
+    let (people, listed) = (Arc::clone(&app.people), app.streams.open(&caller.name));
     let end = async move {
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => {}
             _ = removals.changed(), if is_user => {}
+            () = people.lapsed(&listed.author), if is_user => {}
+            () = listed.revoked.notified() => {}
             () = session_over => {}
         }
     };

@@ -117,7 +117,13 @@ pub(crate) async fn add(
     let secret = Zeroizing::new(format!("fasti_{}", hex::encode(bytes)));
     let added = Timestamp::now().as_millisecond();
     let expires = ttl_s.map(|seconds| added + i64::from(seconds) * 1000);
-    let token = Token { scope, hash: hash(&secret), added, expires };
+    let token = Token {
+        scope,
+        hash: hash(&secret),
+        added,
+        expires,
+        creator: app.handle.viewer.name().to_owned(),
+    };
     let summary = TokenSummary::new(name.clone(), &token);
     let validity = ttl_s.map(|seconds| format!(", valid for {seconds} s")).unwrap_or_default();
     let done =

@@ -55,8 +55,11 @@ pub(crate) async fn undo(
     Extension(caller): Extension<Caller>,
     JsonBody(asked): JsonBody<UndoBody>,
 ) -> Result<(Option<Extension<Did>>, Json<UndoResult>), Problem> {
+    let author = |name: String| {
+        app.people.resolve(&name).map_or(name, |user| user.account.author().to_owned())
+    };
     let mut undo = Undo {
-        person: asked.person.unwrap_or_else(|| caller.name.clone()),
+        person: asked.person.map_or_else(|| caller.name.clone(), author),
         since: moment("since", &asked.since)?,
         // What is done by this is not to be undone by it.
         until: match &asked.until {

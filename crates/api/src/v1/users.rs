@@ -1,18 +1,22 @@
-//! People's app passwords, as the operator manages them.
+//! The office's users, as operators manage them.
 
 use axum::{Extension, Json};
-use fasti_core::command::PersonRole;
+use fasti_core::address;
+use fasti_core::command::{PersonRole, PrivateHandOver};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use crate::access::people::User;
+use super::credentials::{self, Revocations};
+use super::hand_over;
+use crate::access::people::{User, UserEdit};
+use crate::doctor::Check;
 use crate::guard::audit::{self, Did};
-use crate::http::extract::Id;
+use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
-use crate::http::paging::{Next, Paging};
+use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::Created;
 use crate::state::AppState;
@@ -21,7 +25,20 @@ use crate::state::AppState;
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "User")]
 pub(crate) struct UserSummary {
+    /// The user's permanent ID at this office. Routes accept it in place of the name.
+    id: String,
     name: String,
+    /// The name in the user's new changes. It has a number if another user has or had a similar name.
+    author: String,
+    /// The assigned mail addresses, starting with the primary one.
+    addresses: Vec<String>,
+    /// All addresses by which meetings can name the user, starting with the primary one.
+    calendar_addresses: Vec<String>,
+    /// Whether the user shares an address with another user, because an earlier release confused their names.
+    ambiguous: bool,
+    disabled: bool,
+    /// The time of removal (Unix milliseconds). Null for a current user.
+    removed: Option<i64>,
     role: PersonRole,
     /// The creation time (Unix milliseconds).
     added: i64,
@@ -29,6 +46,37 @@ pub(crate) struct UserSummary {
     passwords: usize,
     /// The time of the last single sign-on, to the hour (Unix milliseconds). Null for users that an operator added.
     signed_on: Option<i64>,
+}
+
+impl UserSummary {
+    fn new(user: User, office: &str) -> Self {
+        Self {
+            id: user.account.id().to_string(),
+            name: user.name,
+            author: user.account.author().to_owned(),
+            calendar_addresses: address::of_account(&user.account, office),
+            ambiguous: address::shared_by(&user.account, office).is_some(),
+            addresses: user.account.addresses,
+            disabled: user.disabled.is_some(),
+            removed: user.removed,
+            role: user.role,
+            added: user.added,
+            passwords: user.passwords.len(),
+            signed_on: user.signs_on.map(|sign_on| sign_on.last),
+        }
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct UsersQuery {
+    /// List the removed users instead.
+    #[serde(default)]
+    removed: bool,
+    /// The maximum number of items. The default is all of them.
+    #[schemars(range(min = 1, max = LIMIT_MAX))]
+    limit: Option<usize>,
+    /// The value of `next` from the previous page.
+    after: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -41,17 +89,16 @@ pub(crate) struct UserList {
 
 pub(crate) const LIST: Doc = Doc::new("listUsers", "List this node's users");
 
-pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<UserList>, Problem> {
-    let summary = |(name, user): (String, User)| UserSummary {
-        name,
-        role: user.role,
-        added: user.added,
-        passwords: user.passwords.len(),
-        signed_on: user.signs_on.map(|sign_on| sign_on.last),
-    };
-    let people = app.people.change(|people| Ok(people.list())).await?;
-    let all = people.into_iter().map(summary).collect();
-    let (users, next) = paging.page(all, |user| user.name.clone())?;
+pub(crate) async fn list(
+    app: AppState,
+    Query(query): Query<UsersQuery>,
+) -> Result<Json<UserList>, Problem> {
+    let (mut all, office) = (app.people.list(), app.address_name().await?);
+    all.retain(|user| user.removed.is_some() == query.removed);
+    let key = |user: &User| format!("{}\0{}", user.name, user.account.id());
+    all.sort_by_cached_key(key);
+    let (users, next) = Paging::new(query.limit, query.after).page(all, key)?;
+    let users = users.into_iter().map(|user| UserSummary::new(user, &office)).collect();
     Ok(Json(UserList { users, next }))
 }
 
@@ -62,14 +109,23 @@ pub(crate) struct AddUserBody {
     name: String,
     #[serde(default)]
     role: PersonRole,
+    /// The user's mail addresses. The first is the primary one.
+    #[serde(default)]
+    addresses: Vec<String>,
+    /// Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
+    #[serde(default)]
+    reuse_addresses: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct AddedUser {
+    id: String,
     name: String,
     role: PersonRole,
     #[schemars(with = "String")]
     password: Zeroizing<String>,
+    /// Messages to show to the operator.
+    warnings: Vec<String>,
 }
 
 pub(crate) const ADD: Doc = Doc::new("addUser", "Add a user with an app password")
@@ -77,78 +133,154 @@ pub(crate) const ADD: Doc = Doc::new("addUser", "Add a user with an app password
 
 pub(crate) async fn add(
     app: AppState,
-    JsonBody(AddUserBody { name, role }): JsonBody<AddUserBody>,
+    JsonBody(AddUserBody { name, role, addresses, reuse_addresses }): JsonBody<AddUserBody>,
 ) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
-    let done = audit::did(format!("added user {name:?} with the role {}", json!(role)));
-    let added = app.people.change(move |people| {
-        let password = people.add(&name, role)?;
-        Ok(AddedUser { name, role, password })
-    });
-    Ok((done, Created(Json(added.await?))))
-}
-
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct EditUserBody {
-    role: PersonRole,
+    let edit = UserEdit {
+        name: Some(name),
+        role: Some(role),
+        addresses: Some(addresses),
+        reuse_addresses,
+        ..UserEdit::default()
+    };
+    let (user, password) = app.people.change(move |people| people.add(&edit)).await?;
+    let (id, warnings) = (user.account.id().to_string(), Vec::from_iter(namesake_warning(&user)));
+    let done = audit::did(format!(
+        "added user {:?} with the role {}, the addresses {:?} and the ID {id}",
+        user.name,
+        json!(role),
+        user.account.addresses
+    ));
+    Ok((done, Created(Json(AddedUser { id, name: user.name, role, password, warnings }))))
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct EditedUser {
-    name: String,
-    role: PersonRole,
+    #[serde(flatten)]
+    user: UserSummary,
+    #[serde(flatten)]
+    effects: Revocations,
 }
 
-pub(crate) const EDIT: Doc = Doc::new("editUser", "Change a user's role")
-    .details("The role applies immediately. The password stays valid.")
-    .errors(&[404]);
+pub(crate) const EDIT: Doc = Doc::new("editUser", "Change, rename, disable or enable a user")
+    .details("Changes apply immediately. Passwords stay valid unless the user is disabled. Renaming ends the user's sessions.")
+    .errors(&[404, 409, 422]);
 
 pub(crate) async fn edit(
     app: AppState,
     Id(name): Id,
-    JsonBody(EditUserBody { role }): JsonBody<EditUserBody>,
+    JsonBody(edit): JsonBody<UserEdit>,
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
-    let done = audit::did(format!("gave user {name:?} the role {}", json!(role)));
-    let edited = app.people.change(move |people| {
-        people.edit(&name, role)?;
-        Ok(EditedUser { name, role })
-    });
-    Ok((done, Json(edited.await?)))
+    let before = app.people.current(&name)?;
+    let name = &before.name;
+    let actions = [
+        edit.role.map(|role| format!("gave user {name:?} the role {}", json!(role))),
+        edit.name.as_ref().map(|new| format!("renamed {} to {new:?}", before.label())),
+        edit.addresses.as_ref().map(|all| format!("gave {} the addresses {all:?}", before.label())),
+        edit.disabled.map(|is_off| {
+            format!("{} {}", if is_off { "disabled" } else { "enabled" }, before.label())
+        }),
+    ];
+    let actions: Vec<String> = actions.into_iter().flatten().collect();
+    if actions.is_empty() {
+        return Err(Problem::unprocessable("expected at least one field to change"));
+    }
+    let (author, disabled) = (before.account.author().to_owned(), edit.disabled);
+    let held = credentials::local(&app);
+    let user = app.people.change(move |people| people.edit(&author, &edit)).await?;
+    let mut effects = Revocations::default();
+    if disabled == Some(true) {
+        effects = depart(&app, &user, held).await;
+    } else if disabled.is_some() && user.passwords.is_empty() && user.signs_on.is_none() {
+        effects
+            .warnings
+            .push("the user has no password; create one with fasti user reset-password".into());
+    }
+    if user.name != before.name {
+        app.sessions.end_all(before.account.author());
+        effects.warnings.extend(namesake_warning(&user));
+    }
+    app.people.announce().await?;
+    let done = audit::did(actions.join("; ") + &effects.for_audit());
+    Ok((
+        done,
+        Json(EditedUser { user: UserSummary::new(user, &app.address_name().await?), effects }),
+    ))
 }
 
 pub(crate) const RESET_PASSWORD: Doc = Doc::new("resetPassword", "Reset a user's password")
-    .details("The new password is shown only in this response. The old ones, and their sessions, stop working immediately.")
+    .details("The new password is shown only in this response. The old ones, their sessions and the user's personal feeds stop working immediately.")
     .errors(&[404]);
 
 pub(crate) async fn reset_password(
     app: AppState,
     Id(name): Id,
 ) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
-    let done = audit::did(format!("reset the password of user {name:?}"));
-    let reset = app.people.change(move |people| {
-        let (password, role) = people.reset_password(&name)?;
-        Ok(AddedUser { name, role, password })
-    });
-    Ok((done, Created(Json(reset.await?))))
+    let User { name, account, .. } = app.people.current(&name)?;
+    let (done, id) =
+        (audit::did(format!("reset the password of user {name:?}")), account.id().to_string());
+    let author = account.author().to_owned();
+    let (password, role) = app.people.change(move |people| people.reset_password(&author)).await?;
+    credentials::remove_feeds(&app, move |_, feed| feed.belongs_to(&account)).await?;
+    Ok((done, Created(Json(AddedUser { id, name, role, password, warnings: Vec::new() }))))
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct RemovedUser {
     name: String,
+    id: String,
+    #[serde(flatten)]
+    effects: Revocations,
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeUser", "Remove a user")
-    .details("The user's passwords stop working immediately.")
+    .details("All of the user's credentials stop working immediately. A new user with the same name inherits nothing.")
     .errors(&[404]);
 
 pub(crate) async fn remove(
     app: AppState,
     Id(name): Id,
 ) -> Result<(Extension<Did>, Json<RemovedUser>), Problem> {
-    let done = audit::did(format!("removed user {name:?}"));
-    let removed = app.people.change(move |people| {
-        people.remove(&name)?;
-        Ok(RemovedUser { name })
-    });
-    Ok((done, Json(removed.await?)))
+    let (user, held) = (app.people.current(&name)?, credentials::local(&app));
+    let author = user.account.author().to_owned();
+    app.people.change(move |people| people.remove(&author, false)).await?;
+    let mut effects = depart(&app, &user, held).await;
+    if user.signs_on.is_some() {
+        effects.warnings.push("single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here".into());
+    }
+    let done = audit::did(format!("removed {}{}", user.label(), effects.for_audit()));
+    Ok((done, Json(RemovedUser { id: user.account.id().to_string(), name: user.name, effects })))
+}
+
+/// Lists the accounts that share an address, if there are any.
+pub(super) async fn check_ambiguous(app: &AppState) -> Option<Check> {
+    let office = app.address_name().await.ok()?;
+    let current = app.people.list().into_iter().filter(|user| user.removed.is_none());
+    let describe = |user: User| {
+        Some(format!("{:?} ({})", user.name, address::shared_by(&user.account, &office)?))
+    };
+    let listed: Vec<String> = current.filter_map(describe).collect();
+    let summary = format!(
+        "users share an address, and none of them sees private invitations to it: {}",
+        listed.join(", ")
+    );
+    let remedy =
+        "give each address to one user: fasti user addresses NAME --add ADDRESS --reuse-addresses";
+    (!listed.is_empty()).then(|| Check::warning("ambiguous_users", summary, remedy))
+}
+
+/// Revokes the credentials of a disabled or removed user, and lists the remaining work.
+async fn depart(app: &AppState, user: &User, held: Vec<credentials::Credential>) -> Revocations {
+    let mut effects = credentials::revoke_all(app, &user.account, held).await;
+    let placeholder = (address::of_person("successor", "office"), None);
+    let left = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
+    if let Some(count) = left.ok().map(|events| events.len()).filter(|count| *count > 0) {
+        let id = user.account.id();
+        effects.warnings.push(format!("upcoming meetings and private events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
+    }
+    effects
+}
+
+fn namesake_warning(user: &User) -> Option<String> {
+    let author = user.account.author();
+    (author != user.name).then(|| format!("another user has or had this name or a similar one; this user gets none of their events or addresses, and appears in history as {author:?}"))
 }

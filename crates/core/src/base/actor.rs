@@ -1,18 +1,21 @@
 //! The user or process on whose behalf a command runs.
 
+use crate::base::account::Account;
 use crate::base::error::{CommandError, Who, only};
-use crate::base::person::{PERSON_BYTES_MAX, Person, PersonRole, SYSTEM_PREFIX, is_person};
+use crate::base::person::{
+    PERSON_BYTES_MAX, Person, PersonRole, SYSTEM_PREFIX, is_author, is_person,
+};
 
 /// The name in the entries that retention writes.
 pub(crate) const RETENTION: &str = "fasti:retention";
 
 /// Determines the permission checks, and the name in the entries that a command writes.
 #[derive(Clone, Debug)]
-pub(crate) struct Actor(Option<Person>);
+pub(crate) struct Actor(Option<Person>, Option<Account>);
 
 impl Actor {
     /// The node itself, which only its office's roles limit.
-    pub(crate) const NODE: Self = Self(None);
+    pub(crate) const NODE: Self = Self(None, None);
 
     pub(crate) fn user(person: Person) -> Result<Self, CommandError> {
         if !is_person(&person.name) {
@@ -21,23 +24,40 @@ impl Actor {
             );
             return Err(CommandError::Invalid { path: "person".into(), problem });
         }
-        Ok(Self(Some(person)))
+        let account = is_user_name(&person.name).then(|| Account::new(&person.name));
+        Ok(Self(Some(person), account))
+    }
+
+    /// The same name and role, with the events and addresses of an account. Only a user can have one.
+    pub(crate) fn with_account(self, account: Account) -> Self {
+        Self(self.0, self.1.and(Some(account)))
+    }
+
+    /// `None` for the node, its tokens and external systems.
+    pub(crate) fn account(&self) -> Option<&Account> {
+        self.1.as_ref()
+    }
+
+    /// Whether an author name at this office is the actor's, now or formerly.
+    pub(crate) fn wrote(&self, author: &str) -> bool {
+        is_author(author, self.name().unwrap_or_default())
+            || self.account().is_some_and(|account| account.has_author(author))
     }
 
     /// The external system behind a subscription.
     pub(crate) fn system(subscription: &str) -> Self {
         let mut name = format!("{SYSTEM_PREFIX}{subscription}");
         name.truncate(name.floor_char_boundary(PERSON_BYTES_MAX));
-        Self(Some(Person { name, role: PersonRole::Editor }))
+        Self(Some(Person { name, role: PersonRole::Editor }), None)
     }
 
     pub(crate) fn retention() -> Self {
-        Self(Some(Person { name: RETENTION.into(), role: PersonRole::Operator }))
+        Self(Some(Person { name: RETENTION.into(), role: PersonRole::Operator }), None)
     }
 
     /// The same permissions without a name.
     pub(crate) fn anonymous(&self) -> Self {
-        Self(self.0.as_ref().map(|person| Person { name: String::new(), role: person.role }))
+        Self(self.0.as_ref().map(|person| Person { name: String::new(), role: person.role }), None)
     }
 
     /// `None` for [`Self::NODE`]. Empty for a request with the node's token.

@@ -71,11 +71,18 @@ impl Tag {
 }
 
 /// One of this office's users.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct User {
-    address: String,
-    address_tag: Tag,
-    name_tag: Tag,
+    /// The calendar addresses, starting with the primary one.
+    pub(crate) addresses: Vec<String>,
+    /// The tags of `addresses`.
+    pub(crate) address_tags: Vec<Tag>,
+    /// An address that other users have too. It gives no access to private events.
+    pub(crate) shared_tag: Option<Tag>,
+    /// The addresses that follow from no other user's author names. The last is the current one.
+    pub(crate) author_tags: Vec<Tag>,
+    /// The author names, oldest first.
+    pub(crate) name_tags: Vec<Tag>,
 }
 
 /// The name of a viewer who takes part in no event. User names cannot contain a colon.
@@ -83,24 +90,21 @@ pub(crate) const PUBLIC: &str = "fasti:public";
 
 impl User {
     pub(crate) fn public() -> Self {
-        Self::new(PUBLIC, PUBLIC.into())
+        Self::default()
     }
 
-    pub(crate) fn new(name: &str, address: String) -> Self {
-        Self { address_tag: Tag::of(&address), name_tag: Tag::of(name), address }
-    }
-
-    /// The calendar address, by which meetings invite the user.
+    /// The primary calendar address.
     pub(crate) fn address(&self) -> &str {
-        &self.address
+        self.addresses.first().map_or(PUBLIC, String::as_str)
     }
 
-    pub(crate) fn address_tag(&self) -> Tag {
-        self.address_tag
+    pub(crate) fn has_address(&self, address: &str) -> bool {
+        self.addresses.iter().any(|own| own == address)
     }
 
-    pub(crate) fn name_tag(&self) -> Tag {
-        self.name_tag
+    /// The key of the user's personal data.
+    pub(crate) fn key(&self) -> Tag {
+        self.name_tags.first().copied().unwrap_or_else(|| Tag::of(PUBLIC))
     }
 }
 

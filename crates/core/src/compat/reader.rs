@@ -11,6 +11,7 @@ use crate::model::lists::Page;
 use crate::model::{
     AgendaQuery, AgendaView, Appended, EventText, EventView, EventsQuery, RecordView, Version,
 };
+use crate::query::Subject;
 use crate::query::reader;
 pub use crate::query::reader::{
     Commitments, Item, ItemHead, News, PersonMatches, RECORDS_MAX, RecordsIndex, SearchIndex,
@@ -217,7 +218,7 @@ impl Reader<'_> {
         skip: usize,
         limit: usize,
     ) -> Result<(Vec<RecordView>, bool), DiskError> {
-        self.current().records(index, person, time, skip, limit).map(with_more)
+        self.current().records(index, &Subject::named(person), time, skip, limit).map(with_more)
     }
 
     /// Finds the events from which to erase a person, given a name or an address.
@@ -225,7 +226,7 @@ impl Reader<'_> {
     /// # Errors
     /// [`DiskError`]
     pub fn find_person(&self, person: &str) -> Result<PersonMatches, DiskError> {
-        self.current().find_person(person)
+        self.current().find_person(&Subject::named(person))
     }
 
     /// Events that have all of these words: in title or notes (of single occurrences too), places, participants, or a

@@ -4,8 +4,10 @@
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
+use crate::base::account::Account;
 use crate::base::error::Object;
 use crate::base::ids::ResourceId;
+use crate::base::person::{Tag, User};
 
 const DOMAIN: &str = "fasti.invalid";
 
@@ -35,6 +37,46 @@ pub fn of_person(name: &str, office: &str) -> String {
     match name.contains('@') && !name.contains(' ') {
         true => name.to_lowercase(),
         false => format!("{}@{}.{DOMAIN}", typed(name), typed(office)),
+    }
+}
+
+/// All addresses of a user, starting with the primary one. Mail addresses come before internal ones.
+pub fn of_account(account: &Account, office: &str) -> Vec<String> {
+    let derived = account.authors.iter().rev().map(|author| of_person(author, office));
+    let derived = derived.filter(|address| !account.lost_addresses.contains(address));
+    let assigned = account.addresses.iter().cloned();
+    let mail = assigned.clone().filter(|address| !is_of_network(address));
+    let mut all = Vec::new();
+    for address in mail.chain(derived).chain(assigned) {
+        if !all.contains(&address) {
+            all.push(address);
+        }
+    }
+    let shared = shared_by(account, office);
+    all.sort_by_key(|address| is_of_network(address) || Some(address) == shared.as_ref());
+    all
+}
+
+/// The address that a user has shared with others since an earlier release, until an operator assigns it.
+pub fn shared_by(account: &Account, office: &str) -> Option<String> {
+    let address = account.is_ambiguous.then(|| of_person(account.first_author(), office))?;
+    let is_assigned =
+        account.addresses.contains(&address) || account.lost_addresses.contains(&address);
+    (!is_assigned).then_some(address)
+}
+
+/// Derives the values by which events refer to a user.
+pub(crate) fn user(account: &Account, office: &str) -> User {
+    let addresses = of_account(account, office);
+    let shared = account.is_ambiguous.then(|| of_person(account.first_author(), office));
+    let derived = account.authors.iter().map(|author| of_person(author, office));
+    let own = derived.filter(|address| Some(address) != shared.as_ref());
+    User {
+        address_tags: addresses.iter().map(|address| Tag::of(address)).collect(),
+        addresses,
+        shared_tag: shared_by(account, office).as_deref().map(Tag::of),
+        author_tags: own.map(|address| Tag::of(&address)).collect(),
+        name_tags: account.authors.iter().map(|author| Tag::of(author)).collect(),
     }
 }
 

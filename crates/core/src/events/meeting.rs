@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::address;
 use super::participant::Participant;
 use crate::base::error::Object;
+use crate::base::person::User;
 
 /// The participants of an event.
 pub(crate) struct Meeting {
@@ -30,6 +31,18 @@ impl Meeting {
     /// The organizer's address.
     pub(crate) fn organizer(&self) -> Option<&str> {
         self.organizer.as_deref()
+    }
+
+    pub(crate) fn is_organized_by(&self, user: &User) -> bool {
+        self.organizer().is_some_and(|address| user.has_address(address))
+    }
+
+    /// The first of a user's addresses that takes part, or else the primary one.
+    pub(crate) fn address_among<'a>(&self, addresses: &'a [String]) -> &'a str {
+        let takes_part = |own: &&String| {
+            self.attendees().chain(self.organizer()).any(|address| address == own.as_str())
+        };
+        addresses.iter().find(takes_part).or(addresses.first()).map_or("", String::as_str)
     }
 
     /// The participants of one occurrence, or of the series.

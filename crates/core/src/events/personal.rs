@@ -147,13 +147,14 @@ impl Personal {
         }
     }
 
-    /// Like [`Self::apply`], for the calendar apps of the user with this address. `None` if they deleted the event.
-    pub(crate) fn apply_for_app(&self, mut event: Object, address: &str) -> Option<Object> {
+    /// Like [`Self::apply`], for the calendar apps of the user with these addresses. `None` if they deleted the event.
+    pub(crate) fn apply_for_app(&self, mut event: Object, addresses: &[String]) -> Option<Object> {
         if self.is_deleted || !self.deleted_occurrences.is_empty() {
-            if self.hides(&event, address) {
+            if self.hides(&event, addresses) {
                 return None;
             }
             let meeting = Meeting::of(&event);
+            let address = meeting.address_among(addresses);
             for id in &self.deleted_occurrences {
                 if has_declined(&meeting, Some(id), address)
                     && let Some(patch) = event.get_mut(OVERRIDES).and_then(|all| all.get_mut(id))
@@ -173,11 +174,12 @@ impl Personal {
     }
 
     /// Whether the user deleted the invitation, and nothing has asked them to respond again since.
-    pub(crate) fn hides(&self, event: &Object, address: &str) -> bool {
+    pub(crate) fn hides(&self, event: &Object, addresses: &[String]) -> bool {
         if !self.is_deleted {
             return false;
         }
         let meeting = Meeting::of(event);
+        let address = meeting.address_among(addresses);
         let places = std::iter::once(None).chain(meeting.occurrences().map(Some));
         let mut invited = places.filter(|id| meeting.find(*id, address).is_some()).peekable();
         Status::of(event) == Status::Canceled

@@ -14,6 +14,7 @@ use super::place::says_when;
 use super::timing;
 use crate::base::error::Object;
 use crate::base::level::Level;
+use crate::base::person::User;
 
 /// The member that holds the stamps, by the path of their response.
 pub(crate) const STAMPS: &str = "fasti:responses";
@@ -124,7 +125,7 @@ pub(crate) fn settle(mut fields: Flat) -> Flat {
 pub(crate) fn reset(
     before: &Flat,
     edits: &mut FieldEdits,
-    editor: Option<&str>,
+    editor: Option<&User>,
     keeps_written: bool,
 ) {
     let after = event::edited(before.clone(), edits);
@@ -145,7 +146,9 @@ pub(crate) fn reset(
             let slot = Slot::new(occurrence, attendee.id());
             let path = slot.path(&after);
             let keeps = attendee.response() == Response::NeedsAction
-                || editor.is_some() && attendee.address() == editor
+                || editor
+                    .zip(attendee.address())
+                    .is_some_and(|(user, address)| user.has_address(address))
                 || keeps_written && edits.contains_key(&path)
                 || is_rescheduled && !after.contains_key(&path);
             if !keeps {

@@ -1,7 +1,5 @@
 //! Exchanges the addresses of users with other offices.
 
-use std::collections::BTreeSet;
-
 use crate::base::level::Level;
 use crate::base::time::Now;
 use crate::events::address;
@@ -34,14 +32,17 @@ impl DirectorySync {
         if versions[..2] == [0, 0] || std::mem::replace(&mut self.seen, inputs) == inputs {
             return;
         }
-        let (office, names) = (log.address_name_of(&log.office()), directory.names());
-        let local: BTreeSet<String> =
-            names.into_iter().flatten().map(|name| address::of_person(name, &office)).collect();
+        let (office, accounts) = (log.address_name_of(&log.office()), directory.accounts());
+        let local: Vec<Vec<String>> = accounts
+            .into_iter()
+            .flatten()
+            .map(|account| address::of_account(account, &office))
+            .collect();
         let others = members.keys().filter(|office| **office != log.office());
         let lists = others
             .filter_map(|office| latest.about(office, Topic::Users).and_then(SignedNotice::users));
         let remote = lists.flat_map(Users::into_addresses).collect();
-        if names.is_some()
+        if accounts.is_some()
             && log.levels().active() >= LEVEL
             && levels::below(log, gossip, LEVEL).is_empty()
         {

@@ -22,8 +22,8 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{self, history};
 use crate::write::handlers::{
-    approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import, import,
-    levels, members, plan, resources, retention, settings, sign_off, split, undo,
+    approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import, hand_over,
+    import, levels, members, plan, resources, retention, settings, sign_off, split, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -58,7 +58,8 @@ impl Dispatcher<'_> {
         let resource = |tx: &Transaction<'_>, id| views::bookings::resource(tx.context(), &id);
         match command {
             Command::By { person, command } => {
-                let actor = Actor::user(person)?;
+                let account = calendars.people().account(&person.name);
+                let actor = Actor::user(person)?.with_account(account);
                 actor.require(command.user_role(), "do this")?;
                 self.execute(&actor, *command)
             }
@@ -76,12 +77,37 @@ impl Dispatcher<'_> {
                 Ok(Answer::Done(()))
             }
             Command::SetUsers(request) => request.reply(|request| {
-                self.calendars.directory_mut().set_names(request.names);
+                let accounts = request
+                    .names
+                    .iter()
+                    .map(|name| self.calendars.people().account(name))
+                    .collect();
+                self.calendars.directory_mut().set_accounts(accounts);
                 Ok(())
             }),
-            Command::RemoteUsers(query) => {
-                query.reply(|_| Ok(calendars.directory().remote().iter().cloned().collect()))
+            Command::SetAccounts(request) => request.reply(|request| {
+                self.calendars
+                    .people_mut()
+                    .set_accounts(request.current.iter().chain(&request.removed));
+                self.calendars.directory_mut().set_accounts(request.current);
+                Ok(())
+            }),
+            Command::UserAddresses(query) => query.reply(|query| {
+                Ok(query
+                    .addresses
+                    .iter()
+                    .map(|address| calendars.directory().addresses_of(address).to_vec())
+                    .collect())
+            }),
+            Command::OwnKeys(query) => query.reply(|_| Ok(log.roster().keys(&log.origin()))),
+            Command::UnusedTickets(query) => {
+                query.reply(|_| Ok(views::unused_tickets(log, now.wall)))
             }
+            Command::HandOver(request) => {
+                self.write(actor, request, |tx, request| Ok(hand_over::hand_over(tx, &request)))
+            }
+            Command::RemoteUsers(query) => query
+                .reply(|_| Ok(calendars.directory().remote_users().into_iter().cloned().collect())),
             Command::SetPrivateVisibility(request) => {
                 request.reply(|request| self.set_private_visibility(request.visibility))
             }
@@ -213,8 +239,11 @@ impl Dispatcher<'_> {
                 plan::retention(tx, request.edit, &request.after)
             }),
             Command::ErasePerson(request) => {
-                self.write(actor, request, |tx, request| erase_person::erase(tx, &request))
+                self.write(actor, request, |tx, request| erase_person::erase(tx, &request, None))
             }
+            Command::EraseUser(request) => self.write(actor, request, |tx, request| {
+                erase_person::erase(tx, &request.erasure, request.account.as_ref())
+            }),
             Command::RequestPersonErasure(request) => {
                 self.write(actor, request, |tx, request| erase_person::request(tx, &request.names))
             }

@@ -14,6 +14,7 @@ pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
     ScanConflicts, SelectConflicts,
 };
+pub use crate::base::account::{Account, UserId};
 pub use crate::base::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::base::ids::{NetworkId, ResourceId};
 pub use crate::base::person::{Person, PersonRole};
@@ -54,6 +55,10 @@ pub use crate::model::{
     WinnerView, Withdraw, WrittenView,
 };
 pub use crate::model::{AwaitedOffice, ErasureBacklog};
+pub use crate::model::{
+    EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
+    UnusedTicket, UnusedTickets, UserAddresses,
+};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
@@ -96,7 +101,7 @@ commands! {
     /// How far it is.
     Erased(ErasureView) for Erase;
     /// The affected events.
-    ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson;
+    ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson, EraseUser;
     /// The plan for one page of events, and the cursor of the next page.
     RetentionPlan((ErasurePlan, Option<String>)) for PlanRetention;
     /// The preview for one page of events, and the cursor of the next page.
@@ -151,7 +156,7 @@ commands! {
     Invited(NetworkId) for Invite;
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), FourEyes, ActivateLevel, Succeed,
-        SkipCatchUp, SetUsers, SetPrivateVisibility, SaveRefreshToken, Unsubscribe;
+        SkipCatchUp, SetUsers, SetAccounts, SetPrivateVisibility, SaveRefreshToken, Unsubscribe;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.
@@ -190,6 +195,14 @@ commands! {
     PolicySettings(PolicySettingsView) for PolicySettings, EditPolicySettings;
     /// Sorted.
     Addresses(Vec<String>) for RemoteUsers;
+    /// For each address: its user's addresses, starting with the primary one. Empty if there is no such user.
+    UserAddresses(Vec<Vec<String>>) for UserAddresses;
+    /// The keys.
+    OwnKeys(std::collections::BTreeSet<crate::base::ids::OfficeId>) for OwnKeys;
+    /// By ID.
+    UnusedTickets(Vec<UnusedTicket>) for UnusedTickets;
+    /// `None` if the event is not the user's, or needs no hand-over.
+    HandedOver(Option<HandedEvent>) for HandOver;
     /// Policy IDs, sorted.
     SyncLoops(Vec<String>) for SyncLoops;
     /// The signed entries.
@@ -216,7 +229,9 @@ impl Command {
             | Self::PutObject(_)
             | Self::DeleteObject(_)
             | Self::EditCalendar(_) => PersonRole::Reader,
-            Self::SetPrivateVisibility(_) => PersonRole::Operator,
+            Self::SetPrivateVisibility(_) | Self::SetAccounts(_) | Self::HandOver(_) => {
+                PersonRole::Operator
+            }
             other => other.right().of_people(),
         }
     }

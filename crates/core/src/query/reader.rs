@@ -32,6 +32,7 @@ use crate::model::{
     Version,
 };
 use crate::state::calendars::imports;
+use crate::state::calendars::people::read_account;
 use crate::state::calendars::private::Overlay;
 use crate::state::calendars::rows::{
     EFFECTIVE_SPAN, EffectiveRow, Stored, UNDATED, effective_key, time_key, time_of,
@@ -41,7 +42,7 @@ use crate::state::present::{self as presentation, Audience, Presented};
 pub use collections::{Item, ItemHead, News};
 pub use documents::DocumentReference;
 pub use preview::present;
-pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex};
+pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
 pub use search::{SearchIndex, SearchQuery};
 pub use users::{Commitments, Snapshot};
 
@@ -162,6 +163,8 @@ impl Reader<'_> {
         from: &str,
         limit: Option<usize>,
     ) -> Result<ImportSourcePage, DiskError> {
+        let account = read_account(self.disk, user)?;
+        let user = account.first_author();
         imports::page(self.disk, source.tag(user), source.group(user), from, limit)
     }
 

@@ -20,7 +20,7 @@ use crate::events::parsed::Event;
 use crate::model::lists::Page;
 use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
-    WrittenView,
+    UnusedTicket, WrittenView,
 };
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
@@ -267,4 +267,15 @@ pub(crate) fn status(
         systems: systems::systems(log, gossip),
         deliveries,
     }
+}
+
+pub(crate) fn unused_tickets(log: &Replica, now: i64) -> Vec<UnusedTicket> {
+    let unused = log.roster().unused_tickets(now).into_iter();
+    unused
+        .map(|(at, invite)| UnusedTicket {
+            invite: invite.clone(),
+            by: history::signature(log, at),
+            is_own: log.origin_of(at) == log.origin(),
+        })
+        .collect()
 }

@@ -91,32 +91,63 @@ impl Presence {
 const TZDB_TAG: &str = "+tzdb.";
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
+///
+/// Those are the primary addresses. A key without parts, which release 0.2 ignores, is a table of users with several
+/// addresses: a line of domains, and a line of parts for each user, both separated by spaces.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Users(BTreeMap<String, Vec<String>>);
 
 impl Users {
-    /// Takes as many addresses as fit into a notice.
-    pub(crate) fn new(addresses: &BTreeSet<String>) -> Self {
+    /// Takes as many addresses as fit into a notice. Each user's first one has priority.
+    pub(crate) fn new(all: &[Vec<String>]) -> Self {
+        let addresses: BTreeSet<&String> = all.iter().filter_map(|own| own.first()).collect();
         // Each length takes up to two bytes.
         let (mut users, mut bytes) = (Self::default(), 2);
         for (name, domain) in addresses.iter().filter_map(|address| address.rsplit_once('@')) {
             let is_new = !users.0.contains_key(domain);
-            bytes += name.len() + 1 + if is_new { domain.len() + 4 } else { 0 };
+            bytes += name.len() + 1 + name.len() / 128 + if is_new { domain.len() + 4 } else { 0 };
             if bytes > NOTICE_BYTES_MAX {
                 break;
             }
             users.0.entry(domain.to_owned()).or_default().push(name.to_owned());
         }
+        let mut tables: BTreeMap<String, String> = BTreeMap::new();
+        for own in all.iter().filter(|own| own.len() > 1) {
+            let (names, domains): (Vec<&str>, Vec<&str>) =
+                own.iter().filter_map(|address| address.rsplit_once('@')).unzip();
+            let (head, line) = (domains.join(" "), format!("\n{}", names.join(" ")));
+            bytes += line.len() + if tables.contains_key(&head) { 0 } else { head.len() + 3 };
+            if bytes > NOTICE_BYTES_MAX {
+                break;
+            }
+            tables.entry(head).or_default().push_str(&line);
+        }
+        users.0.extend(tables.into_iter().map(|(head, lines)| (head + &lines, Vec::new())));
         users
     }
 
-    pub(crate) fn into_addresses(self) -> impl Iterator<Item = String> {
+    /// Each primary address alone, and then all addresses of each user who has several.
+    pub(crate) fn into_addresses(self) -> impl Iterator<Item = Vec<String>> {
         /// RFC 1035, section 2.3.4. A longer one would multiply the size of the list.
         const DOMAIN_BYTES_MAX: usize = 255;
-        let domains = self.0.into_iter().filter(|(domain, _)| domain.len() <= DOMAIN_BYTES_MAX);
-        domains.flat_map(|(domain, names)| {
-            names.into_iter().map(move |name| format!("{name}@{domain}"))
-        })
+        let join = |name: &str, domain: &str| {
+            (domain.len() <= DOMAIN_BYTES_MAX).then(|| format!("{name}@{domain}"))
+        };
+        let (mut primary, mut several) = (Vec::new(), Vec::<Vec<String>>::new());
+        for (key, names) in &self.0 {
+            primary.extend(names.iter().filter_map(|name| Some(vec![join(name, key)?])));
+            let mut lines = key.lines();
+            let domains: Vec<&str> = lines.next().unwrap_or_default().split(' ').collect();
+            for line in lines {
+                several.push(
+                    line.split(' ')
+                        .zip(&domains)
+                        .filter_map(|(name, domain)| join(name, domain))
+                        .collect(),
+                );
+            }
+        }
+        primary.into_iter().chain(several)
     }
 }
 

@@ -91,6 +91,11 @@ pub struct Invite {
     pub expires: i64,
 }
 
+impl Invite {
+    /// A further invitation with this expiration time revokes the ticket.
+    pub(crate) const REVOKED: i64 = 0;
+}
+
 /// A member's statement that an invited office came with its ticket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admit {

@@ -65,7 +65,7 @@ pub(crate) struct Versions {
 pub(crate) struct UserInput {
     pub(crate) access: Access,
     pub(crate) personal: Personal,
-    pub(crate) address: String,
+    pub(crate) addresses: Vec<String>,
 }
 
 /// How much of an event one user or subscription of this office sees.
@@ -156,7 +156,7 @@ fn personalize(
     user: &UserInput,
     audience: Audience,
 ) -> Option<(String, Content)> {
-    let UserInput { access, personal, address } = user;
+    let UserInput { access, personal, addresses } = user;
     match access {
         Access::None => None,
         Access::Busy => {
@@ -167,7 +167,7 @@ fn personalize(
         Access::Full => {
             let mut event = event.into_object();
             if matches!(audience, Audience::CalendarApp | Audience::Feed) {
-                event = personal.apply_for_app(event, address)?;
+                event = personal.apply_for_app(event, addresses)?;
             } else {
                 personal.apply(&mut event);
             }
@@ -207,8 +207,8 @@ impl Versions {
 
     /// Limits what a subscription sees.
     pub(crate) fn with_access(self, access: Access) -> Self {
-        let (personal, address) = (Personal::default(), String::new());
-        self.with_user(Some(UserInput { access, personal, address }))
+        let (personal, addresses) = (Personal::default(), Vec::new());
+        self.with_user(Some(UserInput { access, personal, addresses }))
     }
 
     /// Without this, audiences of the effective version see nothing.

@@ -11,6 +11,7 @@ pub(crate) mod erase_person;
 pub(crate) mod events;
 pub(crate) mod file_import;
 pub(crate) mod found;
+pub(crate) mod hand_over;
 pub(crate) mod import;
 pub(crate) mod levels;
 mod meeting_rooms;

@@ -366,7 +366,7 @@ fn complete_responses(
     }
     // A system that sends the invitations also collects the responses.
     if !(writer.is_from_system && before.contains_key(INVITE)) {
-        responses::reset(before, edits, writer.user.map(User::address), !writer.is_from_app);
+        responses::reset(before, edits, writer.user, !writer.is_from_app);
     }
     let stored = calendars.local_fields(log.graph(), target.uid());
     let after = event::edited(before.clone(), edits);

@@ -259,9 +259,15 @@ impl<'a> Transaction<'a> {
         self.calendars.projection_mut().renumber(uid, number);
     }
 
-    /// Gives the continuation of a split series each user's personal data about the original.
+    /// Gives the continuation of a split series the original's owner, and each user's personal data.
     pub(crate) fn continue_series(&mut self, original: &str, continuation: &str) {
         self.calendars.people_mut().copy_personal(original, continuation);
+        let first = self.calendars.people().of(original);
+        if first.is_restricted() && self.calendars.private().contains(continuation) {
+            self.calendars
+                .people_mut()
+                .update(continuation, |people| people.owner = first.owner.or(first.author));
+        }
     }
 
     /// Records an upload that the actor's next request may complete.
@@ -280,14 +286,13 @@ impl<'a> Transaction<'a> {
         self.calendars.imports_mut()
     }
 
-    /// Gives an imported private event to a user.
-    pub(crate) fn set_import_owner(&mut self, uid: &str, name: &str) {
+    /// Gives a private event or calendar to a user.
+    pub(crate) fn set_owner(&mut self, uid: &str, name: &str) {
         let owner = Some(Tag::of(name));
         if self.calendars.private().contains(uid) && self.calendars.people().of(uid).owner != owner
         {
             self.calendars.people_mut().update(uid, |people| people.owner = owner);
-            let number = self.calendars.changes_mut().store_without_entry(vec![uid.to_owned()]);
-            self.calendars.projection_mut().touch(uid, number);
+            self.list_again(uid);
         }
     }
 
@@ -388,7 +393,7 @@ impl<'a> Transaction<'a> {
         self.calendars.people_mut().update(uid, |people| {
             if is_new {
                 (people.author, people.invited) =
-                    (author.map(|user| user.address_tag()), BTreeSet::new());
+                    (author.and_then(|user| user.author_tags.last().copied()), BTreeSet::new());
             }
             if let Some(overlay) = overlay {
                 (people.owner, people.is_secret) = (owner, Some(overlay.is_secret()));

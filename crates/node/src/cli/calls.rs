@@ -28,6 +28,7 @@ pub(crate) mod restore;
 pub(crate) mod sign_off;
 pub(crate) mod status;
 pub(crate) mod system;
+mod ticket;
 pub(crate) mod token;
 pub(crate) mod undo;
 pub(crate) mod user;

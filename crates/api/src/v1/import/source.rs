@@ -56,8 +56,8 @@ pub(crate) async fn source(
     resolve_calendar(&app, &mut calendar).await?;
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
     let source = ImportSource { name, calendar, has_policies: subject == Subject::Policies };
-    let context = ImportContext { source, owner, ..ImportContext::default() };
-    check_owner(&app, &context).await?;
+    let mut context = ImportContext { source, owner, ..ImportContext::default() };
+    context.owner = resolve_owner(&app, &context).await?;
     Ok(Json(page(&app, context, after.unwrap_or_default(), limit).await?))
 }
 
@@ -105,16 +105,19 @@ pub(super) async fn resolve_calendar(
     Ok(Some(Message { source: None, line: 0, item: None, reason, is_error: false }))
 }
 
-/// Refuses an owner who does not exist, or whom the caller may not name.
-pub(super) async fn check_owner(app: &AppState, context: &ImportContext) -> Result<(), Problem> {
-    let Some(owner) = &context.owner else { return Ok(()) };
+/// The owner's author name. Refuses an owner who does not exist, or whom the caller may not name.
+pub(super) async fn resolve_owner(
+    app: &AppState,
+    context: &ImportContext,
+) -> Result<Option<String>, Problem> {
+    let Some(owner) = &context.owner else { return Ok(None) };
     // The core decides about permissions.
     let (item, context) = (Box::new(SourceItem::Mapping(String::new())), Box::new(context.clone()));
     app.handle
         .ask(SourceImport { item, dry_run: true, predictions: Predictions::default(), context })
         .await?;
-    if app.people.names().contains(owner) {
-        return Ok(());
+    if let Ok(user) = app.people.current(owner) {
+        return Ok(Some(user.account.author().to_owned()));
     }
     let detail = format!("there is no user {owner:?}; `fasti user list` shows the names");
     Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail))

@@ -13,12 +13,14 @@ use self::index::Identifiers;
 pub use self::index::RecordsIndex;
 use self::word_filter::Words;
 use super::Reader;
+use crate::base::account::Account;
 use crate::base::disk::{DiskError, Table, read};
 use crate::base::ids::OfficeId;
-use crate::events::event;
+use crate::base::person::{Tag, User};
 use crate::events::names::{Names, normalize, tokens};
 use crate::events::people::Search;
 use crate::events::place::is_calendar;
+use crate::events::{address, event};
 use crate::model::RecordView;
 use crate::model::lists::Page;
 use crate::replication::bodies::resource::Reservation;
@@ -26,6 +28,7 @@ use crate::replication::log::Entries;
 use crate::replication::log::entry::Link;
 use crate::replication::statement::{Statement, is_erasable};
 use crate::state::approvals::{Approval, object};
+use crate::state::calendars::people::read_people;
 use crate::state::calendars::private::Overlay;
 
 /// Most records in an answer.
@@ -45,6 +48,40 @@ pub struct PersonMatches {
     pub other_records: u64,
 }
 
+/// The person whom a report or an erasure is about.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Subject {
+    /// The names and addresses to search for, together with the addresses that events give them.
+    pub names: BTreeSet<String>,
+    /// Further addresses, which are searched for exactly.
+    pub addresses: BTreeSet<String>,
+    /// The addresses of other users.
+    pub excluded: BTreeSet<String>,
+    /// The person's account at this office, whose entries and private events match too.
+    pub account: Option<Account>,
+    /// This office's current and former keys.
+    pub keys: BTreeSet<OfficeId>,
+}
+
+impl Subject {
+    /// A person without an account.
+    pub fn named(person: &str) -> Self {
+        Self { names: [person.to_owned()].into(), ..Self::default() }
+    }
+
+    fn search_terms(&self, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
+        let found = self.names.iter().flat_map(|name| aliases(name, people));
+        let all = found.chain(self.addresses.iter().map(|address| normalize(address)));
+        all.filter(|term| !self.excluded.contains(term)).collect()
+    }
+
+    fn wrote(&self, office: &OfficeId, author: &str) -> bool {
+        self.keys.contains(office)
+            && self.account.as_ref().is_some_and(|account| account.has_author(author))
+    }
+}
+
 impl Reader<'_> {
     /// A page of the records by or about a person, after skipping some in order of arrival. Only a new index reads the whole log.
     ///
@@ -53,31 +90,34 @@ impl Reader<'_> {
     pub fn records(
         &self,
         index: &mut RecordsIndex,
-        person: &str,
+        subject: &Subject,
         time: &RangeInclusive<i64>,
         skip: usize,
         limit: usize,
     ) -> Result<Page<RecordView, usize>, DiskError> {
         index.update(Reader::office(self.disk))?;
         let people = index.people();
-        let mut own = aliases(person, &people);
+        let mut own = subject.search_terms(&people);
         // A report by address also covers the names used with that address.
-        let given = normalize(person);
-        own.extend(
-            people.iter().copied().filter(|names| names.contains(&given)).flatten().cloned(),
-        );
+        for given in subject.names.iter().map(|name| normalize(name)) {
+            let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
+            own.extend(used.filter(|name| !subject.excluded.contains(*name)).cloned());
+        }
         let others =
             Names::new(people.iter().copied().flatten().filter(|name| !own.contains(*name)));
         let names = Names::new(&own);
         let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
-        self.each_record(index, &own, time, |mut record, _| {
+        self.each_record(index, subject, &own, time, |mut record, _| {
             matches += usize::from(time.contains(&record.time));
             if matches > skip && time.contains(&record.time) {
                 more = records.len() >= limit.min(RECORDS_MAX);
                 if !more {
                     black_out(&mut record.said, &others, &names);
                     record.event = record.said["event"].as_str().map(str::to_owned);
-                    if !record.person.is_empty() && !names.contains(&record.person) {
+                    if !record.person.is_empty()
+                        && !names.contains(&record.person)
+                        && !subject.wrote(&record.office, &record.person)
+                    {
                         record.person = BLACK.into();
                     }
                     records.push(record);
@@ -93,12 +133,12 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// [`DiskError`]
-    pub fn find_person(&self, person: &str) -> Result<PersonMatches, DiskError> {
+    pub fn find_person(&self, subject: &Subject) -> Result<PersonMatches, DiskError> {
         let mut index = RecordsIndex::default();
         index.update(*self)?;
-        let names = aliases(person, &index.people());
+        let names = subject.search_terms(&index.people());
         let (mut uids, mut other_records) = (BTreeSet::new(), 0);
-        self.each_record(&index, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
+        self.each_record(&index, subject, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
             match record.event.filter(|uid| can_erase && !is_calendar(uid)) {
                 Some(uid) => drop(uids.insert(uid)),
                 None => other_records += 1,
@@ -113,13 +153,17 @@ impl Reader<'_> {
     fn each_record(
         &self,
         index: &RecordsIndex,
+        subject: &Subject,
         person: &BTreeSet<String>,
         time: &RangeInclusive<i64>,
         mut each: impl FnMut(RecordView, bool) -> bool,
     ) -> Result<(), DiskError> {
         let names = Names::new(person);
         let mentions = |content: &Value| Search::new(&names, content).mentions(content);
-        let words: Vec<Words> = person.iter().map(|name| Words::of_name(name)).collect();
+        let authors = subject.account.iter().flat_map(|account| &account.authors);
+        let authors: Vec<String> = authors.map(|author| normalize(author)).collect();
+        let words: Vec<Words> =
+            person.iter().chain(&authors).map(|name| Words::of_name(name)).collect();
         let first_words: Vec<&str> =
             person.iter().filter_map(|name| name.get(tokens(name).first()?.clone())).collect();
         let mut entries = Entries::new(self.disk);
@@ -127,7 +171,7 @@ impl Reader<'_> {
             let entry = entries.row(at)?.entry;
             let (link, office) = (&entry.link, entry.log.author);
             let Ok(body) = &link.body else { continue };
-            let is_author = names.contains(&body.person);
+            let is_author = names.contains(&body.person) || subject.wrote(&office, &body.person);
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
             if !is_author && !first_words.iter().any(|word| text.contains(word)) {
                 continue;
@@ -143,15 +187,31 @@ impl Reader<'_> {
                 return Ok(());
             }
         }
-        for uid in index.private_uids(&words) {
+        let owned = match &subject.account {
+            Some(account) => self.private_uids_of(&address::user(account, &self.office_name()?))?,
+            None => BTreeSet::new(),
+        };
+        let uids: BTreeSet<&str> =
+            index.private_uids(&words).chain(owned.iter().map(String::as_str)).collect();
+        for uid in uids {
             if let Some(record) = self.private_record(uid)?
-                && mentions(&record.said)
+                && (owned.contains(uid) || mentions(&record.said))
                 && !each(record, true)
             {
                 break;
             }
         }
         Ok(())
+    }
+
+    fn private_uids_of(&self, user: &User) -> Result<BTreeSet<String>, DiskError> {
+        let mut found = BTreeSet::new();
+        for uid in self.private_uids()? {
+            if read_people(self.disk, Tag::of(&uid))?.belongs_to(user) {
+                found.insert(uid);
+            }
+        }
+        Ok(found)
     }
 
     /// This office's private details of an event, which are not in the log.

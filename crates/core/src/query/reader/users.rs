@@ -1,11 +1,13 @@
 //! Reading as one user: with their personal data, and without other users' private events.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use jiff::Timestamp;
 
 use super::Reader;
-use crate::base::disk::{Disk, DiskError, Viewer};
+use crate::base::account::Account;
+use crate::base::disk::{Disk, DiskError, Table, Viewer};
 use crate::base::error::Object;
 use crate::base::person::{PUBLIC, Person, PersonRole, Tag, User};
 use crate::events::address;
@@ -15,7 +17,7 @@ use crate::model::Version;
 use crate::policy::{POLICIES, parts};
 use crate::state::calendars::dated::is_draft;
 use crate::state::calendars::people::{
-    EventPeople, is_private_per_user, read_people, read_personal,
+    EventPeople, is_private_per_user, read_account, read_people, read_personal,
 };
 use crate::state::present::{Access, UserInput};
 
@@ -51,7 +53,7 @@ impl<'a> Snapshot<'a> {
         let user = match name {
             "" => return Ok(Self { disk, viewer: None }),
             _ if is_token || name == PUBLIC => User::public(),
-            _ => User::new(name, address::of_person(name, &Reader::office(disk).office_name()?)),
+            _ => address::user(&read_account(disk, name)?, &Reader::office(disk).office_name()?),
         };
         let hides_private = is_token || is_private_per_user(disk)?;
         Ok(Self {
@@ -164,6 +166,47 @@ impl<'a> Reader<'a> {
         Ok::<_, DiskError>(is_own)
     }
 
+    /// The UIDs of a user's private events and calendars, and of their meetings from about a time on.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn events_of(
+        &self,
+        account: &Account,
+        from: Timestamp,
+    ) -> Result<BTreeSet<String>, DiskError> {
+        let user = address::user(account, &self.office_name()?);
+        let mut found = BTreeSet::new();
+        for uid in self.near(&(from..Timestamp::MAX))?.into_iter().chain(self.private_uids()?) {
+            if read_people(self.disk, Tag::of(&uid))?.concerns(&user) {
+                found.insert(uid);
+            }
+        }
+        Ok(found)
+    }
+
+    /// The names and addresses that created or own a private event, each as the ID of a new [`Account`] with that name.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn private_owners(&self) -> Result<BTreeSet<String>, DiskError> {
+        let mut found = BTreeSet::new();
+        for uid in self.private_uids()? {
+            let EventPeople { author, owner, .. } = read_people(self.disk, Tag::of(&uid))?;
+            found.extend(author.into_iter().chain(owner).map(|tag| hex::encode(tag.0)));
+        }
+        Ok(found)
+    }
+
+    pub(super) fn private_uids(&self) -> Result<Vec<String>, DiskError> {
+        let mut uids = Vec::new();
+        self.disk.range(Table::Own, &[], &mut |uid, _| {
+            uids.push(String::from_utf8_lossy(uid).into_owned());
+            true
+        })?;
+        Ok(uids)
+    }
+
     /// Whether an event is another user's secret or a hidden draft, so that even its UID must not be shown.
     ///
     /// # Errors
@@ -204,7 +247,7 @@ impl<'a> Reader<'a> {
         let access = if is_left_out { Access::None } else { self.access(&people) };
         let row = if access == Access::Full { read_personal(self.disk, uid, user)? } else { None };
         let personal = row.map(|(_, personal)| personal).unwrap_or_default();
-        Ok(Some(UserInput { access, personal, address: user.address().to_owned() }))
+        Ok(Some(UserInput { access, personal, addresses: user.addresses.clone() }))
     }
 
     /// The number of the last change to the user's personal data about an event, or 0.
@@ -218,7 +261,7 @@ impl<'a> Reader<'a> {
         let Some(Viewer { user, .. }) = self.viewer else { return Ok(true) };
         let people = read_people(self.disk, Tag::of(uid))?;
         Ok(people.concerns(user)
-            || people.former.contains(&user.address_tag())
+            || people.lists(&people.former, user)
             || !self.only_mine && (people.was_public || self.access(&people) != Access::None))
     }
 
@@ -249,7 +292,18 @@ impl<'a> Reader<'a> {
     /// Differs between the ways of selecting a user's events, so that switching expires sync tokens.
     pub(super) fn selection(&self) -> u64 {
         let only_mine = u64::from(self.only_mine) << 1;
-        self.viewer.map_or(0, |viewer| u64::from(viewer.hides_private) | only_mine)
+        self.viewer.map_or(0, |Viewer { user, hides_private, .. }| {
+            // With one address, the tokens of earlier releases stay valid.
+            let tags = user
+                .address_tags
+                .iter()
+                .chain(&user.shared_tag)
+                .filter(|_| user.addresses.len() > 1);
+            let addresses = tags
+                .flat_map(|tag| tag.0)
+                .fold(0_u64, |hash, byte| hash.rotate_left(5) ^ u64::from(byte));
+            (addresses << 2) | u64::from(*hides_private) | only_mine
+        })
     }
 
     fn hides_draft(&self, event: Tag) -> Result<bool, DiskError> {

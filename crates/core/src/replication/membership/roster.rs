@@ -619,6 +619,25 @@ impl Roster {
 
     // ---- Tickets ----
 
+    /// Whether an admin has revoked a ticket. Only its sponsor checks this, so all releases accept the same admissions.
+    pub(crate) fn is_revoked(&self, ticket: &TicketId) -> bool {
+        let promises =
+            self.tickets.get(ticket).into_iter().flat_map(|state| state.invites.values());
+        promises.map(|promise| promise.invite.expires).any(|expires| expires == Invite::REVOKED)
+    }
+
+    /// The invitations that can still admit an office, with their entries.
+    pub(crate) fn unused_tickets(&self, now: i64) -> Vec<(Index, &Invite)> {
+        let open = self.open_tickets(now).into_iter().filter(|ticket| !self.is_revoked(ticket));
+        let unused = open
+            .filter_map(|ticket| self.tickets.get(&ticket))
+            .filter(|state| state.used_by.is_empty());
+        unused
+            .filter_map(|state| state.invites.values().next())
+            .map(|promise| (promise.at, &promise.invite))
+            .collect()
+    }
+
     /// Whether this office was admitted with this ticket.
     pub(crate) fn is_used_by(&self, ticket: &TicketId, office: &OfficeId) -> bool {
         self.tickets.get(ticket).is_some_and(|ticket| ticket.used_by.contains(office))

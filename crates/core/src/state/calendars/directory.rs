@@ -1,45 +1,74 @@
 //! The calendar addresses of the network's users. It is rebuilt after each start.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::base::account::Account;
+
+/// All addresses of each user, by any of them.
+type Index = BTreeMap<String, Arc<[String]>>;
 
 #[derive(Default)]
 pub(crate) struct Directory {
-    /// The names of this office's users. `None` until the node has provided them.
-    names: Option<Vec<String>>,
-    /// Increases whenever `names` changes.
+    /// This office's users. `None` until the node has provided them.
+    accounts: Option<Vec<Account>>,
+    /// Increases whenever `accounts` changes.
     version: u64,
-    local: BTreeSet<String>,
-    remote: BTreeSet<String>,
+    local: Index,
+    remote: Index,
 }
 
 impl Directory {
-    pub(crate) fn names(&self) -> Option<&[String]> {
-        self.names.as_deref()
+    pub(crate) fn accounts(&self) -> Option<&[Account]> {
+        self.accounts.as_deref()
     }
 
     pub(crate) fn version(&self) -> u64 {
         self.version
     }
 
-    pub(crate) fn set_names(&mut self, names: Vec<String>) {
-        if self.names.as_ref() != Some(&names) {
-            self.names = Some(names);
+    pub(crate) fn set_accounts(&mut self, accounts: Vec<Account>) {
+        if self.accounts.as_ref() != Some(&accounts) {
+            self.accounts = Some(accounts);
             self.version += 1;
         }
     }
 
-    pub(crate) fn set_addresses(&mut self, local: BTreeSet<String>, remote: BTreeSet<String>) {
-        self.remote = &remote - &local;
-        self.local = local;
+    /// Each item has one user's addresses, starting with the primary one.
+    pub(crate) fn set_addresses(&mut self, local: Vec<Vec<String>>, remote: Vec<Vec<String>>) {
+        (self.local, self.remote) = (index(local), index(remote));
     }
 
-    /// The addresses of other offices' users.
-    pub(crate) fn remote(&self) -> &BTreeSet<String> {
-        &self.remote
+    /// The primary addresses of other offices' users.
+    pub(crate) fn remote_users(&self) -> BTreeSet<&String> {
+        let primary = self.remote.values().filter_map(|addresses| addresses.first());
+        primary.filter(|address| !self.is_local(address)).collect()
+    }
+
+    /// All addresses of the user with this one. Empty if there is no such user.
+    pub(crate) fn addresses_of(&self, address: &str) -> &[String] {
+        self.local.get(address).or_else(|| self.remote.get(address)).map_or(&[], |all| &all[..])
+    }
+
+    pub(crate) fn is_local(&self, address: &str) -> bool {
+        self.local.contains_key(address)
+    }
+
+    pub(crate) fn is_remote(&self, address: &str) -> bool {
+        self.remote.contains_key(address) && !self.is_local(address)
     }
 
     /// Whether a user at any office has this address.
     pub(crate) fn knows(&self, address: &str) -> bool {
-        self.local.contains(address) || self.remote.contains(address)
+        !self.addresses_of(address).is_empty()
     }
+}
+
+/// A later user replaces an earlier one with the same address.
+fn index(users: Vec<Vec<String>>) -> Index {
+    let mut index = Index::new();
+    for addresses in users.into_iter().map(Arc::<[String]>::from) {
+        index.extend(addresses.iter().map(|address| (address.clone(), Arc::clone(&addresses))));
+    }
+    index
 }

@@ -1,11 +1,13 @@
 //! Whom each event concerns, and each user's personal data. None of it leaves this node, except in backups.
 //!
 //! The rows are in [`Table::Meta`]. They name events and users by [`Tag`], so that erasure need not search them.
+//! The rows of accounts are a copy, which the node provides at each start and after each change.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::account::Account;
 use crate::base::disk::{Disk, DiskError, Pages, Table, Write, decoded, read};
 use crate::base::person::{Tag, User};
 use crate::events::personal::Personal;
@@ -17,6 +19,8 @@ use crate::state::present::Access;
 const PER_USER: &[u8] = b"private per user";
 /// While the rows of an older store are being added: the last UID that is done.
 const BACKFILL: &[u8] = b"people backfill";
+/// The prefix of the accounts, by each of their author names. An account with only one name has no row.
+const ACCOUNTS: &[u8] = b"account/";
 /// Present once every event has its row.
 pub(crate) const COMPLETE: &[u8] = b"people complete";
 
@@ -98,6 +102,31 @@ impl PeopleIndex {
         self.backfill = after;
     }
 
+    /// The account that has an author name.
+    pub(crate) fn account(&self, author: &str) -> Account {
+        self.pages
+            .read_as(Table::Meta, &account_key(author))
+            .unwrap_or_else(|| Account::new(author))
+    }
+
+    /// Replaces all accounts, and writes only the differences.
+    pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) {
+        let mut rows = BTreeMap::new();
+        for account in accounts.filter(|account| **account != Account::new(account.author())) {
+            let row = postcard::to_stdvec(account).unwrap_or_default();
+            rows.extend(account.authors.iter().map(|author| (account_key(author), row.clone())));
+        }
+        let stored = |key: &[u8], row: &[u8]| Some(([ACCOUNTS, key].concat(), row.to_vec()));
+        for (key, row) in self.pages.collect(Table::Meta, ACCOUNTS, stored) {
+            if rows.get(&key) == Some(&row) {
+                rows.remove(&key);
+            } else {
+                self.pages.remove(Table::Meta, &key);
+            }
+        }
+        rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
+    }
+
     pub(crate) fn of(&self, uid: &str) -> EventPeople {
         self.pages.read_as(Table::Meta, &people_key(Tag::of(uid))).unwrap_or_default()
     }
@@ -177,16 +206,33 @@ impl EventPeople {
 
     /// Whether a user who cannot see it now could earlier.
     pub(crate) fn was_seen_by(&self, user: &User) -> bool {
-        self.was_public || self.former.contains(&user.address_tag())
+        self.was_public || self.lists(&self.former, user)
     }
 
     /// Whether the user created it or made it private.
     pub(crate) fn belongs_to(&self, user: &User) -> bool {
-        self.author == Some(user.address_tag()) || self.owner == Some(user.name_tag())
+        // An address can pass to another user. The private events of its former user do not.
+        let is_author = |tag: Tag| {
+            user.author_tags.contains(&tag)
+                || self.is_secret.is_none() && user.address_tags.contains(&tag)
+        };
+        self.author.is_some_and(is_author) || self.is_owned_by(user)
+    }
+
+    /// Whether the user is its owner or, if it has none, its creator.
+    pub(crate) fn is_owned_by(&self, user: &User) -> bool {
+        self.owner.is_some_and(|owner| user.name_tags.contains(&owner))
+            || self.owner.or(self.author).is_some_and(|tag| user.author_tags.contains(&tag))
     }
 
     pub(crate) fn concerns(&self, user: &User) -> bool {
-        self.belongs_to(user) || self.invited.contains(&user.address_tag())
+        self.belongs_to(user) || self.lists(&self.invited, user)
+    }
+
+    /// Whether one of these addresses identifies the user.
+    pub(crate) fn lists(&self, addresses: &BTreeSet<Tag>, user: &User) -> bool {
+        let identifies = |tag: &Tag| self.is_secret.is_none() || user.shared_tag != Some(*tag);
+        user.address_tags.iter().any(|tag| addresses.contains(tag) && identifies(tag))
     }
 }
 
@@ -245,6 +291,14 @@ pub(crate) fn read_personal(
     Ok(row.map(|row| (row.number, row.personal())))
 }
 
+pub(crate) fn read_account(disk: &dyn Disk, author: &str) -> Result<Account, DiskError> {
+    Ok(read(disk, Table::Meta, &account_key(author))?.unwrap_or_else(|| Account::new(author)))
+}
+
+fn account_key(author: &str) -> Vec<u8> {
+    [ACCOUNTS, &Tag::of(author).0[..]].concat()
+}
+
 fn people_key(event: Tag) -> Vec<u8> {
     [b"people/", &event.0[..]].concat()
 }
@@ -254,5 +308,5 @@ fn personal_prefix(uid: &str) -> Vec<u8> {
 }
 
 fn personal_key(uid: &str, user: &User) -> Vec<u8> {
-    [personal_prefix(uid), user.name_tag().0.to_vec()].concat()
+    [personal_prefix(uid), user.key().0.to_vec()].concat()
 }

@@ -33,24 +33,23 @@ pub(crate) enum Role {
 
 /// The user behind an actor. `None` for the node, its token and external systems.
 pub(crate) fn user(log: &Replica, actor: &Actor) -> Option<User> {
-    let name = actor.user_name()?;
-    Some(User::new(name, address::of_person(name, &log.address_name_of(&log.office()))))
+    Some(address::user(actor.account()?, &log.address_name_of(&log.office())))
 }
 
 pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &User) -> Role {
     let (meeting, people) = (Meeting::of(event), calendars.people().of(uid));
     let is_meeting = Kind::of(event) == Kind::Event && meeting.attendees().next().is_some();
-    let is_invited = is_meeting && meeting.attendees().any(|address| address == user.address());
+    let is_invited = is_meeting && meeting.attendees().any(|address| user.has_address(address));
     // The only copy of an outsider's meeting belongs to the user who saved it.
     let is_only_copy = || {
         let is_colleague =
-            |address: &str| address != user.address() && calendars.directory().knows(address);
+            |address: &str| !user.has_address(address) && calendars.directory().knows(address);
         is_external(calendars, uid, event) && !meeting.attendees().any(is_colleague)
     };
     let is_own =
         people.belongs_to(user) && (!is_invited || meeting.organizer().is_none() || is_only_copy());
     match (is_meeting, is_invited) {
-        _ if is_own || meeting.organizer() == Some(user.address()) => Role::Organizer,
+        _ if is_own || meeting.is_organized_by(user) => Role::Organizer,
         (true, true) => Role::Attendee,
         (true, false) => Role::Bystander,
         (false, _) => Role::Colleague,
@@ -60,7 +59,10 @@ pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &
 /// Whether the organizer is outside the network, so that Fasti has only an attendee's copy.
 pub(crate) fn is_external(calendars: &CalendarState, uid: &str, event: &Object) -> bool {
     let (meeting, author) = (Meeting::of(event), calendars.people().of(uid).author);
-    let is_author = |address: &str| author == Some(Tag::of(address));
+    let is_author = |address: &str| {
+        let all = calendars.directory().addresses_of(address).iter().map(String::as_str);
+        all.chain([address]).any(|address| author == Some(Tag::of(address)))
+    };
     meeting.organizer().is_some_and(|organizer| {
         !is_user(calendars, organizer)
             && !is_author(organizer)
@@ -81,7 +83,7 @@ pub(crate) fn joins(
     user: &User,
 ) -> bool {
     let (old, new) = (Meeting::of(event), Meeting::of(copy));
-    new.find(None, user.address()).is_some()
+    new.find(None, new.address_among(&user.addresses)).is_some()
         && old.organizer() == new.organizer()
         && role(calendars, uid, event, user) == Role::Bystander
         && is_saved_invitation(calendars, uid, event)
@@ -190,7 +192,7 @@ pub(crate) fn user_input(
     Some(UserInput {
         access: access(log, calendars, actor, uid),
         personal: calendars.people().personal(uid, &user),
-        address: user.address().to_owned(),
+        addresses: user.addresses,
     })
 }
 
@@ -221,8 +223,7 @@ pub(crate) fn check_editable(
     let Some(copy) = calendars.event(log, uid) else { return Ok(()) };
     let is_foreign = match restricted(calendars, uid) {
         Some(people) => {
-            !people.belongs_to(&user)
-                && Meeting::of(copy.event.object()).organizer() != Some(user.address())
+            !people.belongs_to(&user) && !Meeting::of(copy.event.object()).is_organized_by(&user)
         }
         None => {
             copy.event.privacy() != Privacy::Public

@@ -9,12 +9,13 @@ use serde_json::Value;
 
 use super::adoption::{Basis, Scope, approvals_in};
 use super::conflicts::Conflict;
-use super::{bookings, history, holds, policies};
-use crate::base::actor::Actor;
+use super::{bookings, history, holds, meetings, policies};
+use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
-use crate::base::person::{Person, PersonRole, is_author};
+use crate::base::person::{Person, PersonRole};
 use crate::booking::Key;
+use crate::events::address;
 use crate::model::Act;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -68,7 +69,9 @@ pub(crate) fn check_four_eyes(
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
-    let Some(user) = actor.name() else { return Ok(()) };
+    if actor.is_node() {
+        return Ok(());
+    }
     let (graph, none) = (log.graph(), Policy::default());
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
     // A publisher adopts only its own edit, so it reviews no other edit or proposal.
@@ -107,12 +110,22 @@ pub(crate) fn check_four_eyes(
                     && graph.node(*at).time == graph.node(edit).time
             })
     };
-    let is_by_user = |at: &Index| {
-        !graph.is_ancestor(*at, &reviews)
-            && !restores(*at)
-            && keys.contains(&graph.author(*at))
-            && is_author(&log.person_of(*at).unwrap_or_default(), user)
+    let user = meetings::user(log, actor);
+    let is_same_person = |at: Index| {
+        let (author, office) = (log.person_of(at).unwrap_or_default(), graph.author(at));
+        if keys.contains(&office) {
+            // A proxy can pass one person's name in several spellings, and each gets an account.
+            return actor.wrote(&author)
+                || actor.account().is_some_and(|account| account.resembles(&author));
+        }
+        user.as_ref().filter(|_| is_user_name(&author)).is_some_and(|user| {
+            let address = address::of_person(&author, &log.address_name_of(&office));
+            let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
+            all.any(|address| user.has_address(address))
+        })
     };
+    let is_by_user =
+        |at: &Index| !graph.is_ancestor(*at, &reviews) && !restores(*at) && is_same_person(*at);
     let is_involved = reviewed
         .proposals
         .iter()
@@ -135,8 +148,7 @@ pub(crate) fn withdraws_as_proposer(
     let is_own = |at: &Index| {
         let proposer = log.person_of(*at).unwrap_or_default();
         policy.said[at].by == log.office()
-            && (!actor.has_role(PersonRole::Approver)
-                || is_author(&proposer, actor.name().unwrap_or_default()))
+            && (!actor.has_role(PersonRole::Approver) || actor.wrote(&proposer))
     };
     log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
 }
@@ -180,8 +192,7 @@ pub(crate) fn check_withdrawal(
 /// Whether only other users' later proposals have ended the actor's, so that the actor may believe it to be open.
 fn is_proposal_replaced(log: &Replica, policy: &Policy, actor: &Actor) -> bool {
     let is_own = |at: &Index| {
-        policy.said[at].by == log.office()
-            && is_author(&log.person_of(*at).unwrap_or_default(), actor.name().unwrap_or_default())
+        policy.said[at].by == log.office() && actor.wrote(&log.person_of(*at).unwrap_or_default())
     };
     if policy.proposals.is_empty() || policy.proposals.iter().any(is_own) {
         return false;

@@ -67,7 +67,8 @@ fn store(
         Upload {
             context: &scheduling,
             office: &tx.log().address_name_of(&tx.log().office()),
-            remote_users: tx.calendars().directory().remote(),
+            account: &tx.calendars().people().account(&scheduling.user),
+            directory: tx.calendars().directory(),
             calendar: &calendar,
             existing: occupant.as_ref().map(|view| &view.event),
             mails_invitations,

@@ -6,9 +6,12 @@ use serde_json::Value;
 
 use super::erase::append_erasure;
 use super::plan::{add_erased, add_kept};
+use crate::base::account::Account;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, invalid};
+use crate::events::address;
 use crate::events::event::{self, Flat};
+use crate::events::meeting::Meeting;
 use crate::events::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
 use crate::events::people::Search;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
@@ -19,12 +22,14 @@ use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::Statement;
 use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::{Cleanup, Completion};
-use crate::state::rules::{history, holds, permissions, policies};
+use crate::state::rules::{history, holds, meetings, permissions, policies};
 use crate::write::transaction::Transaction;
 
+/// With an account, this also covers its entries, and erases its private appointments entirely.
 pub(crate) fn erase(
     tx: &mut Transaction<'_>,
     request: &ErasePerson,
+    account: Option<&Account>,
 ) -> Result<ErasurePlan, CommandError> {
     let (names, actor) = prepare(tx, &request.names)?;
     let tx = &mut tx.acting_as(actor);
@@ -34,11 +39,37 @@ pub(crate) fn erase(
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
     let (rules, mut plan) = (holds::rules(log, calendars), ErasurePlan::default());
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
+    let user = account.map(|account| address::user(account, &log.address_name_of(&log.office())));
+    let is_own_appointment = |uid: &str| {
+        user.as_ref().is_some_and(|user| {
+            calendars.private().contains(uid)
+                && calendars.people().of(uid).is_owned_by(user)
+                && tx.event(uid).is_ok_and(|copy| {
+                    copy.event.policy().is_none()
+                        && !policies::has_signatures(log, calendars, uid)
+                        && Meeting::of(copy.event.object())
+                            .attendees()
+                            .all(|address| user.has_address(address))
+                })
+        })
+    };
+    let (mut erased, mut secret) = (BTreeSet::new(), Vec::new());
     for uid in &request.uids {
         let (whole, merged) =
             (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
         let search = Search::new(&names, &json(&whole));
-        let in_log = is_in_log(tx, uid, &names, &search);
+        if is_own_appointment(uid) {
+            if holds::check_erasure(log, calendars, &rules, uid).is_err() {
+                add_kept(&mut plan, tx, uid, KeepReason::Held);
+            } else {
+                add_erased(&mut plan, tx, uid);
+                labels.insert(label(tx, uid, &search));
+                secret.extend(calendars.private().is_secret(uid).then_some(uid));
+                erased.extend((!merged.is_empty()).then(|| uid.clone()));
+            }
+            continue;
+        }
+        let in_log = is_in_log(tx, uid, &names, account, &search);
         let is_readable =
             tx.event(uid).is_ok() && calendars.documents().problem(graph, uid).is_none();
         let (true, Ok(new_whole), Ok(new_merged)) =
@@ -90,7 +121,8 @@ pub(crate) fn erase(
     if request.dry_run {
         return Ok(plan);
     }
-    holds::check_caught_up(tx.is_catching_up() && !private.is_empty())?;
+    holds::check_caught_up(tx.is_catching_up() && !(private.is_empty() && secret.is_empty()))?;
+    secret.into_iter().for_each(|uid| tx.expire_private(uid));
     for (uid, fields) in private {
         tx.reduce_private(uid, &fields)?;
     }
@@ -98,8 +130,9 @@ pub(crate) fn erase(
         .into_iter()
         .map(|(uid, fields)| (uid.clone(), super::erase::kept(tx, &uid, fields)))
         .collect();
-    if !shared.is_empty() {
-        append_erasure(tx, &shared.keys().cloned().collect())?;
+    erased.extend(shared.keys().cloned());
+    if !erased.is_empty() {
+        append_erasure(tx, &erased)?;
     }
     tx.audit("erased a person from events", &labels);
     for (uid, fields) in shared {
@@ -228,12 +261,19 @@ fn prepare(tx: &Transaction<'_>, names: &BTreeSet<String>) -> Result<(Names, Act
         ));
     }
     let (names, actor) = (Names::new(names), tx.actor());
-    let is_self = actor.name().is_some_and(|name| names.contains(name));
+    let is_self = actor.name().is_some_and(|name| names.contains(name))
+        || meetings::user(tx.log(), actor).is_some_and(|user| names.contains(user.address()));
     Ok((names, if is_self { actor.anonymous() } else { actor.clone() }))
 }
 
 /// Whether the person wrote, or is mentioned in, an entry that no erasure covers yet.
-fn is_in_log(tx: &Transaction<'_>, uid: &str, names: &Names, current: &Search<'_>) -> bool {
+fn is_in_log(
+    tx: &Transaction<'_>,
+    uid: &str,
+    names: &Names,
+    account: Option<&Account>,
+    current: &Search<'_>,
+) -> bool {
     let (log, calendars) = (tx.log(), tx.calendars());
     let subject = calendars.documents().about(uid);
     let entries = history::entries(calendars, uid).into_iter();
@@ -256,8 +296,10 @@ fn is_in_log(tx: &Transaction<'_>, uid: &str, names: &Names, current: &Search<'_
             ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
             _ => Default::default(),
         });
-        log.person_of(at).is_some_and(|author| names.contains(&author))
-            || current.mentions(&content) && Search::new(names, &content).mentions(&content)
+        let local = account.filter(|_| log.origin_of(at) == log.origin());
+        log.person_of(at).is_some_and(|author| {
+            names.contains(&author) || local.is_some_and(|account| account.has_author(&author))
+        }) || current.mentions(&content) && Search::new(names, &content).mentions(&content)
     })
 }
 

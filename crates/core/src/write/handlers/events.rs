@@ -3,6 +3,7 @@
 use super::{claims, publisher, submission};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
+use crate::events::meeting::Meeting;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
@@ -107,12 +108,14 @@ pub(crate) fn respond(tx: &mut Transaction<'_>, request: Respond) -> Result<Writ
     let Respond { uid, attendee, recurrence_id, response, condition } = request;
     let attendee = attendee.as_deref().map(address::in_uri);
     let address = match (meetings::user(tx.log(), tx.actor()), attendee) {
-        (Some(user), Some(other)) if other != user.address() => {
+        (Some(user), Some(other)) if !user.has_address(&other) => {
             let problem = format!("you can respond only for yourself, as {}", user.address());
             return Err(CommandError::NotAllowed(problem));
         }
-        (Some(user), _) => user.address().to_owned(),
-        (None, Some(address)) => address,
+        (Some(user), None) => {
+            Meeting::of(tx.event(&uid)?.event.object()).address_among(&user.addresses).to_owned()
+        }
+        (_, Some(address)) => address,
         (None, None) => {
             return Err(invalid(
                 "attendee",

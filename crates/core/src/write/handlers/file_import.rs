@@ -136,7 +136,7 @@ fn import_event(
     if let Some(owner) =
         source.context.owner.as_ref().filter(|_| !is_foreign && to.predictions.is_none())
     {
-        to.tx.set_import_owner(&uid, owner);
+        to.tx.set_owner(&uid, owner);
     }
     if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
         && policy::published(&incoming.event).is_none()

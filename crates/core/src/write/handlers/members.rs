@@ -35,6 +35,9 @@ pub(crate) fn admit(tx: &mut Transaction<'_>, admit: Admit) -> Result<(), Comman
     if is_retry {
         return Ok(());
     }
+    if roster.is_revoked(&admit.ticket) {
+        return Err(CommandError::Ticket("it has been revoked"));
+    }
     let tips: Vec<_> = context.graph.tips().collect();
     match roster.check_admit(&context, &admit, &tips, tx.time()) {
         Ok(()) => tx.append(admit).map(drop),

@@ -6,7 +6,6 @@ use serde_json::Value;
 use super::claims;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::ResourceId;
-use crate::base::person::User;
 use crate::booking::Key;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
@@ -47,7 +46,7 @@ pub(crate) fn split(
     let fields = event::flatten(&following)?;
     let mut edits = event::merge_patch(&fields, &patch)?;
     let editor = meetings::user(tx.log(), tx.actor());
-    responses::reset(&fields, &mut edits, editor.as_ref().map(User::address), true);
+    responses::reset(&fields, &mut edits, editor.as_ref(), true);
     let patched = event::edited(fields.clone(), &edits);
     let exclusions = exclusions::follow_move(&fields, &patched);
     let fields = event::edited(patched, &exclusions);

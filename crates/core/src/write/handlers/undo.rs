@@ -75,10 +75,15 @@ pub(crate) fn undo(
     tx: &mut Transaction<'_>,
     request: &Undo,
 ) -> Result<(Vec<UndoOutcome>, bool), CommandError> {
-    if tx.actor().name().is_some_and(|name| name != request.person) {
+    let account = tx.calendars().people().account(&request.person);
+    if tx.actor().name().is_some_and(|name| !account.has_author(name)) {
         tx.actor().require(PersonRole::Operator, "undo other users' changes")?;
     }
-    let selection = Selection { request, keys: tx.log().roster().keys(&tx.log().origin()) };
+    let selection = Selection {
+        request,
+        authors: account.authors,
+        keys: tx.log().roster().keys(&tx.log().origin()),
+    };
     let uids = selection.events(tx.log());
     let more = uids.len() > BATCH;
     let undone = uids.into_iter().take(BATCH).filter_map(|uid| undo_event(tx, uid, &selection));
@@ -88,6 +93,8 @@ pub(crate) fn undo(
 /// The entries to undo.
 struct Selection<'a> {
     request: &'a Undo,
+    /// The user's current and former author names.
+    authors: Vec<String>,
     /// This office's current and former keys.
     keys: BTreeSet<OfficeId>,
 }
@@ -96,7 +103,10 @@ impl Selection<'_> {
     fn contains(&self, log: &Replica, at: Index) -> bool {
         self.keys.contains(&log.graph().author(at))
             && (self.request.since..=self.request.until).contains(&log.graph().node(at).time)
-            && is_author(&log.person_of(at).unwrap_or_default(), &self.request.person)
+            && self
+                .authors
+                .iter()
+                .any(|name| is_author(&log.person_of(at).unwrap_or_default(), name))
     }
 
     /// The events that the entries are about, after the request's cursor.

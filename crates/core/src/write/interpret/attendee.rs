@@ -93,7 +93,10 @@ pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, 
 
 pub(super) fn decline_all(target: &Target<'_>, user: &User) -> FieldEdits {
     let mut responder = Responder::new(target, user.address());
-    responder.set_all(Response::Declined, |_| true);
+    for address in &user.addresses {
+        responder.address = address;
+        responder.set_all(Response::Declined, |_| true);
+    }
     responder.edits
 }
 
@@ -108,8 +111,14 @@ pub(super) fn upload(
     copy: &Object,
     personal: &mut Personal,
 ) -> Result<FieldEdits, CommandError> {
-    let address = user.address();
     let (old, new) = (Meeting::of(shown), Meeting::of(copy));
+    // A meeting can invite a user at several addresses, and an app answers for one.
+    let is_answered = |address: &&String| {
+        let versions = old.find(None, address).zip(new.find(None, address));
+        versions.is_some_and(|(old, new)| old.response() != new.response())
+    };
+    let answered = user.addresses.iter().find(is_answered);
+    let address = answered.map_or_else(|| old.address_among(&user.addresses), String::as_str);
     let response = |meeting: &Meeting, id| meeting.find(id, address).map(Participant::response);
     let mut responder = Responder::new(target, address);
     let rescheduled = || Err(CollectionError::OrganizerOnly("change its time").into());

@@ -180,7 +180,7 @@ impl Divider<'_> {
             let mut edits = FieldEdits::new();
             if joins {
                 let mut joined = shown.clone();
-                attendee::add_missing(&event, &mut joined, |address| address == user.address());
+                attendee::add_missing(&event, &mut joined, |address| user.has_address(address));
                 edits = replace_members(&[PARTICIPANTS].into(), &shown, &joined)?;
                 event.shift_remove(PARTICIPANTS);
             }
@@ -198,7 +198,8 @@ impl Divider<'_> {
             personal::split(event, Some(&shown), &mut self.personal);
         self.personal.aspects.remove(&Aspect::Labels);
         let is_kept = |address: &str| {
-            address != user.address() && (merges_responses || meetings::is_user(calendars, address))
+            !user.has_address(address)
+                && (merges_responses || meetings::is_user(calendars, address))
         };
         attendee::keep_responses(&shown, &mut event, &is_kept)?;
         let is_official =
@@ -254,7 +255,7 @@ impl Divider<'_> {
 
     /// Checks the precondition. For the user who deleted an invitation, it is absent.
     fn check_listed(&self, listed: &WorkingCopy) -> Result<(), CommandError> {
-        let is_hidden = self.personal.hides(listed.event.object(), self.user.address());
+        let is_hidden = self.personal.hides(listed.event.object(), &self.user.addresses);
         check_condition(&self.condition, Some(listed).filter(|_| !is_hidden))
     }
 

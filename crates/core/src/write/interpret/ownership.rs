@@ -71,7 +71,7 @@ pub(super) fn set_inviter(
     if meeting.attendees().next().is_none() {
         return;
     }
-    let is_organizer = user.is_some_and(|user| meeting.organizer() == Some(user.address()));
+    let is_organizer = user.is_some_and(|user| meeting.is_organized_by(user));
     let is_copy = after.contains_key(KNOWN_AS);
     let was_off = target.fields().get(INVITE) == Some(&Leaf::Bool(false));
     let is_from_system = || {
@@ -111,8 +111,9 @@ pub(super) fn warn_of_remote_invitees(
 ) -> Option<String> {
     let own_domain = address::of_person("_", &log.address_name_of(&log.office()));
     let is_remote = |address: &&str| {
-        calendars.directory().remote().contains(*address)
+        calendars.directory().is_remote(address)
             || address::is_of_network(address)
+                && !calendars.directory().is_local(address)
                 && address.rsplit('@').next() != own_domain.rsplit('@').next()
     };
     let meeting = Meeting::of(after);

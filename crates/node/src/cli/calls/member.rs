@@ -21,6 +21,8 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::List { former: true } => former(client, json),
         MemberCall::Edit(args) => edit(client, &args, json),
         MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
+        MemberCall::Tickets => super::ticket::list(client, json),
+        MemberCall::RevokeTicket { id } => super::ticket::revoke(client, &id, json),
         MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
         MemberCall::Address(args) => {
             super::member_address::call(client, find(&all(client)?, &args.office)?, &args, json)

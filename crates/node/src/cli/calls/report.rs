@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::member;
 use crate::cli::client::{Client, parameters, read};
-use crate::cli::print::{BOLD, clean, pretty, signer, time};
+use crate::cli::print::{BOLD, clean, pretty, signer, time, warnings};
 
 pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::Result<String> {
     if let Some(person) = &args.person {
@@ -40,6 +40,10 @@ pub(crate) fn records(
         path.extend(day.map(|day| format!("&{name}={day}")));
     }
     let answer = client.search(&path)?;
+    if let Some(user) = answer["matched"].as_str() {
+        anstream::eprintln!("Matched: {}", clean(user));
+    }
+    warnings(&answer);
     let offices = answer.get("other_offices").map(read).transpose()?.unwrap_or_default();
     Ok((read(&answer["records"])?, answer["more"] == json!(true), offices))
 }

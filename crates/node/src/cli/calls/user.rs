@@ -1,27 +1,31 @@
-//! `fasti user`: the office's people.
+//! `fasti user`: the office's users.
 
+use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
-use serde_json::json;
+use fasti_core::address::in_uri;
+use serde_json::{Value, json};
 
-use crate::args::UserCall;
+use super::plan::DRY_RUN;
+use crate::args::{AccountCall, UserCall};
 use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, fact, plain, pretty, table, time};
+use crate::cli::print::{cell, clean, fact, plain, pretty, table, time, warnings};
+
+/// The output as text and as JSON.
+type Output = anyhow::Result<(String, Value)>;
 
 pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Result<String> {
-    match call {
-        UserCall::Add { name, role } => {
-            let answer = client.post("/v1/users", &json!({ "name": name, "role": role }))?;
-            Ok(if json {
-                pretty(&answer)
-            } else {
-                fact("password", &plain(&answer["password"]), false)
-            })
+    let (text, answer) = match call {
+        UserCall::Add { name, role, addresses, reuse_addresses } => {
+            let mut body = json!({ "name": name, "role": role });
+            // A node of an earlier release refuses these fields.
+            if !addresses.is_empty() {
+                body["addresses"] = json!(addresses);
+                body["reuse_addresses"] = json!(reuse_addresses);
+            }
+            password(client.post("/v1/users", &body)?)
         }
         UserCall::Edit { name, role } => {
-            let path = format!("/v1/users/{}", path_segment(&name));
-            let (answer, _) = client.ask("PATCH", &path, None, Some(&json!({ "role": role })))?;
-            let text = format!("{} now has the role {role}\n", clean(&name));
-            Ok(if json { pretty(&answer) } else { text })
+            edit(client, &name, &json!({ "role": role }), &format!("now has the role {role}"))?
         }
         UserCall::Privacy { visibility } => {
             let body = json!({ "visibility": visibility });
@@ -30,40 +34,166 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
                 "user" => "only to their owners and invitees",
                 _ => "to all users and subscriptions of this office",
             };
-            Ok(if json {
-                pretty(&body)
-            } else {
-                format!("private events are visible {audience}\n")
-            })
+            (format!("private events are visible {audience}\n"), body)
         }
-        UserCall::List => list(client, json),
+        UserCall::List => list(client, "", "no users; add one with fasti user add NAME")?,
         UserCall::Remove { name } => {
-            let path = format!("/v1/users/{}", path_segment(&name));
-            let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            let text = format!("removed user {}\n", clean(&name));
-            Ok(if json { pretty(&answer) } else { text })
+            let (answer, _) = client.ask("DELETE", &path(&name), None, None)?;
+            (
+                format!("removed user {}\n{}", clean(&plain(&answer["name"])), revoked(&answer)),
+                answer,
+            )
         }
-    }
-}
-
-fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/users")?;
-    let users = answer["users"].as_array().map_or(&[][..], Vec::as_slice);
+        UserCall::Account(call) => account(client, call)?,
+    };
     if json {
         return Ok(pretty(&answer));
     }
-    if users.is_empty() {
-        return Ok("no users; add one with fasti user add NAME\n".into());
+    warnings(&answer);
+    Ok(text)
+}
+
+/// The items of an array, as text.
+pub(super) fn texts(array: &Value) -> Vec<String> {
+    items(array).iter().map(plain).collect()
+}
+
+fn account(client: &Client, call: AccountCall) -> Output {
+    match call {
+        AccountCall::Addresses { name, add, remove, primary, reuse_addresses } => {
+            let all = client.get("/v1/users")?;
+            let find =
+                |field: &str| items(&all["users"]).iter().find(|user| user[field] == name.as_str());
+            let mut user = find("id")
+                .or_else(|| find("name"))
+                .context("user not found; see fasti user list")?
+                .clone();
+            let mut kept = texts(&user["addresses"]);
+            for address in remove.iter().map(|address| in_uri(address)) {
+                ensure!(
+                    kept.contains(&address),
+                    "{} is not an assigned address of this user",
+                    clean(&address)
+                );
+                kept.retain(|other| *other != address);
+            }
+            let addresses = json!([Vec::from_iter(primary), kept, add].concat());
+            if addresses != user["addresses"] {
+                let body = json!({ "addresses": addresses, "reuse_addresses": reuse_addresses });
+                user = client.ask("PATCH", &path(&name), None, Some(&body))?.0;
+            }
+            Ok((clean(&texts(&user["calendar_addresses"]).join("\n")) + "\n", user))
+        }
+        AccountCall::Rename { name, new_name } => edit(
+            client,
+            &name,
+            &json!({ "name": new_name }),
+            "is the new user name; enter it in the user's calendar apps",
+        ),
+        AccountCall::Disable { name } => {
+            edit(client, &name, &json!({ "disabled": true }), "is disabled")
+        }
+        AccountCall::Enable { name } => {
+            edit(client, &name, &json!({ "disabled": false }), "is enabled")
+        }
+        AccountCall::ResetPassword { name } => {
+            Ok(password(client.post(&(path(&name) + "/password"), &json!({}))?))
+        }
+        AccountCall::HandOver { name, to, private, dry_run } => {
+            let body = json!({ "to": to, "private": private, "dry_run": dry_run });
+            let answer = client.scan("POST", &(path(&name) + "/hand-over"), &body)?;
+            let row = |event: &Value| {
+                ["uid", "title", "outcome", "reason"].map(|field| text(&event[field]))
+            };
+            let events = rows(
+                &answer["events"],
+                ["UID", "TITLE", "OUTCOME", "REASON"],
+                row,
+                "no meetings to hand over",
+            );
+            let note = if dry_run { DRY_RUN } else { "" };
+            Ok((format!("New organizer: {}\n{events}{note}", clean(&text(&answer["to"]))), answer))
+        }
+        AccountCall::Credentials { name } => {
+            let answer = client.get(&(path(&name) + "/credentials"))?;
+            let row =
+                |credential: &Value| ["id", "label", "added"].map(|field| text(&credential[field]));
+            Ok((
+                rows(&answer["credentials"], ["ID", "FOR", "ADDED"], row, "no credentials"),
+                answer,
+            ))
+        }
+        AccountCall::Revoke { id } => {
+            let (answer, _) = client.ask(
+                "DELETE",
+                &format!("/v1/credentials/{}", path_segment(&id)),
+                None,
+                None,
+            )?;
+            Ok((revoked(&answer), answer))
+        }
+        AccountCall::Removed => list(client, "?removed=true", "no removed users"),
     }
-    let rows = users.iter().map(|user| {
-        let at = |member: &str| user[member].as_i64().map(time).unwrap_or_default();
+}
+
+fn edit(client: &Client, name: &str, body: &Value, result: &str) -> Output {
+    let (answer, _) = client.ask("PATCH", &path(name), None, Some(body))?;
+    Ok((format!("{} {result}\n{}", clean(&text(&answer["name"])), revoked(&answer)), answer))
+}
+
+fn list(client: &Client, query: &str, if_empty: &str) -> Output {
+    let answer = client.get(&format!("/v1/users{query}"))?;
+    let row = |user: &Value| {
+        let flag = ["disabled", "ambiguous"].into_iter().find(|flag| user[*flag] == true);
+        let state = if user["removed"].is_null() { flag.unwrap_or("active") } else { "removed" };
+        let [name, role, added, signed_on, id] =
+            ["name", "role", "added", "signed_on", "id"].map(|field| text(&user[field]));
         [
-            cell(plain(&user["name"])),
-            cell(user["role"].as_str().unwrap_or_default()),
-            cell(at("added")),
-            cell(at("signed_on")),
-            cell(plain(&user["passwords"])),
+            name,
+            role,
+            added,
+            signed_on,
+            plain(&user["passwords"]),
+            state.to_owned(),
+            text(&user["calendar_addresses"][0]),
+            id,
         ]
-    });
-    Ok(table(["NAME", "ROLE", "ADDED", "LAST SSO SIGN-IN", "PASSWORDS"], rows.collect()))
+    };
+    let head = ["NAME", "ROLE", "ADDED", "LAST SSO SIGN-IN", "PASSWORDS", "STATE", "ADDRESS", "ID"];
+    Ok((rows(&answer["users"], head, row, if_empty), answer))
+}
+
+fn rows<const N: usize>(
+    array: &Value,
+    head: [&str; N],
+    row: impl Fn(&Value) -> [String; N],
+    if_empty: &str,
+) -> String {
+    let rows: Vec<_> = items(array).iter().map(|item| row(item).map(cell)).collect();
+    if rows.is_empty() { format!("{if_empty}\n") } else { table(head, rows) }
+}
+
+fn password(answer: Value) -> (String, Value) {
+    (fact("password", &plain(&answer["password"]), false), answer)
+}
+
+fn revoked(answer: &Value) -> String {
+    let line = |credential: &Value| {
+        let line = format!("revoked {} {}", text(&credential["id"]), text(&credential["label"]));
+        clean(line.trim_end()) + "\n"
+    };
+    items(&answer["revoked"]).iter().map(line).collect()
+}
+
+fn path(name: &str) -> String {
+    format!("/v1/users/{}", path_segment(name))
+}
+
+fn items(array: &Value) -> &[Value] {
+    array.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// A string or a time. Empty for null.
+fn text(value: &Value) -> String {
+    value.as_i64().map_or_else(|| value.as_str().unwrap_or_default().to_owned(), time)
 }

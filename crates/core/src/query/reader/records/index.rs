@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::said;
 use super::word_filter::{WordFilter, Words};
-use crate::base::disk::{DiskError, Table};
+use crate::base::disk::DiskError;
 use crate::events::names::normalize;
 use crate::events::people::{identifiers, participants};
 use crate::query::reader::Reader;
@@ -154,10 +154,7 @@ fn private_uids_since(
             found.extend(uids);
             true
         })?,
-        None => reader.disk.range(Table::Own, &[], &mut |uid, _| {
-            found.insert(String::from_utf8_lossy(uid).into_owned());
-            true
-        })?,
+        None => found.extend(reader.private_uids()?),
     }
     Ok(found)
 }

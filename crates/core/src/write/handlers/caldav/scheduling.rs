@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use fasti_calendar::ical::{self, Line};
 use serde_json::json;
 
+use crate::base::account::Account;
 use crate::base::error::Object;
 use crate::events::address;
 use crate::events::calendar_object::CalendarObject;
@@ -14,6 +15,7 @@ use crate::events::privacy::Privacy;
 use crate::events::schedule::{Schedule, ZONE};
 use crate::events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
 use crate::model::command::SchedulingContext;
+use crate::state::calendars::directory::Directory;
 
 /// The values of `SCHEDULE-STATUS` (section 3.2.9).
 const PENDING: &str = "1.0";
@@ -27,8 +29,9 @@ pub(super) struct Upload<'a> {
     pub(super) context: &'a SchedulingContext,
     /// This office's name.
     pub(super) office: &'a str,
-    /// The addresses of other offices' users.
-    pub(super) remote_users: &'a BTreeSet<String>,
+    /// The uploading user.
+    pub(super) account: &'a Account,
+    pub(super) directory: &'a Directory,
     /// The properties of the target calendar.
     pub(super) calendar: &'a Object,
     /// The event that the upload replaces, as the app received it.
@@ -40,7 +43,7 @@ impl Upload<'_> {
     /// The event to store: with delivery statuses, and without derived parameters.
     pub(super) fn event(&self, object: CalendarObject) -> Object {
         let (mut calendar, uploaded) = object.into_parts();
-        let user = self.address_of(&self.context.user);
+        let user = address::user(self.account, self.office);
         let users: BTreeSet<String> =
             self.context.users.iter().map(|name| self.address_of(name)).collect();
         let is_public = Privacy::of(&uploaded).max(Privacy::of(self.calendar)) == Privacy::Public;
@@ -50,13 +53,14 @@ impl Upload<'_> {
             line.set(name, value);
         };
         for component in &mut calendar.components {
-            let is_organizer = organizer(component).is_some_and(|address| address == user);
+            let is_organizer =
+                organizer(component).is_some_and(|address| user.has_address(&address));
             for line in attendees(component) {
                 let address = address::in_uri(&line.value);
                 if address::is_of_resource(&address) {
                     invites_resources = true;
                     RESOURCE_PARAMS.iter().for_each(|name| set(line, name, ""));
-                } else if address != user && is_organizer && is_left_to_server(line) {
+                } else if !user.has_address(&address) && is_organizer && is_left_to_server(line) {
                     set(line, STATUS, self.delivery_status(&address, &users, is_public));
                 }
             }
@@ -84,9 +88,9 @@ impl Upload<'_> {
     ) -> &'static str {
         let is_at_this_office =
             || attendee.rsplit('@').next() == self.address_of("_").rsplit('@').next();
-        if users.contains(attendee) {
+        if users.contains(attendee) || self.directory.is_local(attendee) {
             DELIVERED
-        } else if !address::is_of_network(attendee) && !self.remote_users.contains(attendee) {
+        } else if !address::is_of_network(attendee) && !self.directory.is_remote(attendee) {
             if self.mails_invitations { PENDING } else { NO_TRANSPORT }
         } else if is_at_this_office() {
             UNKNOWN_USER

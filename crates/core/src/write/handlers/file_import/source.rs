@@ -31,6 +31,7 @@ impl<'a> Source<'a> {
             Some(name) => {
                 tx.actor().require(PersonRole::Operator, "import for another user")?;
                 Actor::user(Person { name: name.clone(), role: PersonRole::Editor })?
+                    .with_account(tx.calendars().people().account(name))
             }
             None => tx.actor().clone(),
         };
@@ -42,7 +43,7 @@ impl<'a> Source<'a> {
             }
             secret
         });
-        let user_name = actor.user_name().unwrap_or_default().to_owned();
+        let user_name = actor.account().map_or("", |account| account.first_author()).to_owned();
         Ok(Self {
             context,
             tag: context.source.tag(&user_name),

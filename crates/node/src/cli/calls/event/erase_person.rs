@@ -16,6 +16,9 @@ const PATH: &str = "/v1/erasures/people";
 #[derive(Deserialize)]
 struct Outcome {
     names: Vec<String>,
+    matched: Option<String>,
+    #[serde(default)]
+    warnings: Vec<String>,
     plan: ErasurePlan,
     other_records: u64,
     other_offices: Vec<String>,
@@ -62,6 +65,10 @@ pub(super) fn call(
 fn summary(outcome: &Outcome, heading: &str) -> String {
     let mut text =
         format!("Searched for: {}\n{}", outcome.names.join(", "), describe(&outcome.plan, heading));
+    if let Some(user) = &outcome.matched {
+        text.insert_str(0, &format!("Matched: {user}\n"));
+    }
+    text.extend(outcome.warnings.iter().map(|warning| format!("Note: {warning}\n")));
     if outcome.other_records > 0 {
         text.push_str(&format!(
             "Other records that remain, such as bookings: {}\n",

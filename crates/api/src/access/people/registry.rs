@@ -1,0 +1,212 @@
+//! The stored users, and the rules that keep their names and addresses apart.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use fasti_core::address;
+use fasti_core::command::Account;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{PeopleError, User, is_name};
+
+/// The limit on one user's author names, on their addresses, and on their former addresses.
+pub(super) const EACH_MAX: usize = 12;
+/// RFC 5321, section 4.5.3.1.3.
+const ADDRESS_BYTES_MAX: usize = 254;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Registry {
+    /// By current author name. Releases up to 0.2 stored only this map, in which no key has a colon.
+    #[serde(rename = "fasti:users")]
+    pub(super) current: BTreeMap<String, User>,
+    /// Oldest first, without passwords.
+    pub(super) removed: Vec<User>,
+    /// The [`digest`] of each address of an erased user.
+    erased: BTreeSet<String>,
+}
+
+/// The facts from the calendar that a change of names needs.
+#[derive(Default)]
+pub(super) struct Office {
+    pub(super) name: String,
+    /// The [`digest`] of each name and address with private events. Earlier releases kept no other trace of a removed user.
+    pub(super) private_owners: BTreeSet<String>,
+}
+
+impl Registry {
+    /// Reads the format of any release.
+    pub(super) fn parse(bytes: &[u8]) -> io::Result<Self> {
+        let stored: BTreeMap<String, Value> = serde_json::from_slice(bytes)?;
+        if stored.contains_key("fasti:users") {
+            return Ok(serde_json::from_slice(bytes)?);
+        }
+        let mut registry = Self::default();
+        let mut by_address: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for (name, user) in stored {
+            let Ok(user) = serde_json::from_value::<User>(user) else {
+                tracing::warn!(name, "has no app password left; create one with fasti user add");
+                continue;
+            };
+            by_address.entry(address::of_person(&name, "")).or_default().push(name.clone());
+            registry.put(User { account: Account::new(&name), name, ..user });
+        }
+        for name in by_address.into_values().filter(|names| names.len() > 1).flatten() {
+            let Some(mut user) = registry.current.remove(&name) else { continue };
+            user.account.is_ambiguous = true;
+            user.account.authors.push(registry.free_author(&name, &[], &Office::default()));
+            registry.put(user);
+        }
+        Ok(registry)
+    }
+
+    pub(super) fn put(&mut self, user: User) {
+        self.current.insert(user.account.author().to_owned(), user);
+    }
+
+    /// The current users, and then the removed ones from the latest to the earliest.
+    pub(super) fn all(&self) -> impl Iterator<Item = &User> {
+        self.current.values().chain(self.removed.iter().rev())
+    }
+
+    /// The current user who signs in with a name.
+    pub(super) fn named(&self, name: &str) -> Option<&User> {
+        self.current
+            .get(name)
+            .into_iter()
+            .chain(self.current.values())
+            .find(|user| user.name == name)
+    }
+
+    /// The current user who has or had an author name.
+    pub(super) fn with_author(&self, author: &str) -> Option<&User> {
+        self.current
+            .get(author)
+            .or_else(|| self.current.values().find(|user| user.account.has_author(author)))
+    }
+
+    /// Names a user who is not in the registry, and gives them an author name that no other user ever had.
+    pub(super) fn set_name(
+        &self,
+        user: &mut User,
+        name: &str,
+        office: &Office,
+    ) -> Result<(), PeopleError> {
+        if !is_name(name) {
+            return Err(PeopleError::Name);
+        }
+        if self.named(name).is_some() {
+            return Err(PeopleError::Exists);
+        }
+        let author =
+            self.free_author(name, &address::of_account(&user.account, &office.name), office);
+        let authors = &mut user.account.authors;
+        if let Some(position) =
+            authors.iter().rposition(|own| *own == author).filter(|position| *position > 0)
+        {
+            authors.remove(position);
+        }
+        if authors.len() >= EACH_MAX {
+            return Err(PeopleError::TooMany("names, including former ones"));
+        }
+        authors.push(author);
+        name.clone_into(&mut user.name);
+        Ok(())
+    }
+
+    /// Assigns addresses to a user who is not in the registry. With `reuses`, their earlier users lose them.
+    pub(super) fn set_addresses(
+        &mut self,
+        user: &mut User,
+        typed: &[String],
+        reuses: bool,
+        office: &str,
+    ) -> Result<(), PeopleError> {
+        if typed.len() > EACH_MAX {
+            return Err(PeopleError::TooMany("addresses"));
+        }
+        let mut addresses = Vec::new();
+        for text in typed {
+            let address = parse_address(text).ok_or_else(|| PeopleError::Address(text.clone()))?;
+            if !addresses.contains(&address) {
+                self.release(&address, reuses, office)?;
+                addresses.push(address);
+            }
+        }
+        let mut former = std::mem::replace(&mut user.account.addresses, addresses);
+        former.append(&mut user.former_addresses);
+        former.retain(|address| !user.account.addresses.contains(address));
+        former.truncate(EACH_MAX);
+        user.former_addresses = former;
+        Ok(())
+    }
+
+    /// Reduces a removed user to the digests that keep their author names from being used again.
+    pub(super) fn forget(&mut self, account: &Account, office: &str) {
+        self.removed.retain(|user| user.account.id() != account.id());
+        self.erased.extend(derived(account, office).map(|address| digest(&address)));
+    }
+
+    fn release(&mut self, address: &String, reuses: bool, office: &str) -> Result<(), PeopleError> {
+        let others = self.current.values_mut().chain(&mut self.removed);
+        for other in others.filter(|other| other.all_addresses(office).contains(address)) {
+            let is_fixed = other.removed.is_none()
+                && address::of_person(other.account.author(), office) == *address;
+            if is_fixed || !reuses {
+                return Err(PeopleError::AddressTaken {
+                    address: address.clone(),
+                    by: other.label(),
+                    is_fixed,
+                });
+            }
+            other.account.addresses.retain(|own| own != address);
+            other.former_addresses.retain(|own| own != address);
+            if derived(&other.account, office).any(|own| own == *address) {
+                other.account.lost_addresses.push(address.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// `own` has the addresses of the user who needs it.
+    fn free_author(&self, name: &str, own: &[String], office: &Office) -> String {
+        let addresses = |user: &User| -> Vec<String> {
+            derived(&user.account, &office.name).chain(user.all_addresses(&office.name)).collect()
+        };
+        let taken: BTreeSet<String> = self.all().flat_map(addresses).collect();
+        let is_free = |author: &String| {
+            let address = address::of_person(author, &office.name);
+            let has_events =
+                [author, &address].iter().any(|text| office.private_owners.contains(&digest(text)));
+            !taken.contains(&address)
+                && !self.erased.contains(&digest(&address))
+                && (!has_events || own.contains(&address))
+        };
+        (1..usize::MAX)
+            .map(|number| Account::numbered(name, number))
+            .find(is_free)
+            .unwrap_or_default()
+    }
+}
+
+pub(super) fn digest(text: &str) -> String {
+    Account::new(text).id().to_string()
+}
+
+fn derived(account: &Account, office: &str) -> impl Iterator<Item = String> {
+    account.authors.iter().map(move |author| address::of_person(author, office))
+}
+
+fn parse_address(text: &str) -> Option<String> {
+    let address = address::in_uri(text);
+    let (name, domain) = address.split_once('@')?;
+    let is_dotted = |part: &str, symbols: &str| {
+        part.split('.').all(|atom| {
+            !atom.is_empty() && atom.chars().all(|c| c.is_alphanumeric() || symbols.contains(c))
+        })
+    };
+    // RFC 5322, section 3.2.3.
+    let is_valid = is_dotted(name, "!#$%&'*+-/=?^_`{|}~") && is_dotted(domain, "-");
+    (is_valid && address.len() <= ADDRESS_BYTES_MAX && !address::is_of_resource(&address))
+        .then_some(address)
+}

@@ -1,0 +1,270 @@
+//! Lists and revokes everything that gives a user access.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use fasti_core::command::{Account, UnusedTicket, UnusedTickets};
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::tickets;
+use crate::access::feeds::Feed;
+use crate::access::people::PeopleError;
+use crate::access::sessions::{SessionId, Whose};
+use crate::access::streams::OpenStream;
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Id;
+use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+/// A user's means of access, without its secret.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "UserCredential")]
+pub(crate) struct Credential {
+    id: String,
+    /// `password`, `web-password`, `session`, `stream`, `feed` or `ticket`.
+    kind: &'static str,
+    /// A password's device, a feed's calendar or a ticket's office.
+    label: String,
+    /// The creation time (Unix milliseconds), if it is known.
+    added: Option<i64>,
+    #[serde(skip)]
+    author: String,
+    #[serde(skip)]
+    target: Target,
+}
+
+enum Target {
+    Password(String),
+    WebPassword(String),
+    Session(SessionId),
+    Stream(Arc<OpenStream>),
+    Feed(String),
+    Ticket(Box<UnusedTicket>),
+}
+
+impl Credential {
+    fn new(target: Target, author: &str, label: &str, added: Option<i64>) -> Self {
+        let (kind, id) = match &target {
+            Target::Password(id) => ("password", id.clone()),
+            Target::WebPassword(id) => ("web-password", id.clone()),
+            Target::Session(id) => ("session", id.short()),
+            Target::Stream(stream) => ("stream", stream.number.to_string()),
+            Target::Feed(id) => ("feed", id.clone()),
+            Target::Ticket(ticket) => ("ticket", tickets::id(ticket)),
+        };
+        Self {
+            id: format!("{kind}-{id}"),
+            kind,
+            label: label.into(),
+            added,
+            author: author.into(),
+            target,
+        }
+    }
+}
+
+/// The credentials that a request ended.
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct Revocations {
+    revoked: Vec<Credential>,
+    /// Messages to show to the operator.
+    pub(super) warnings: Vec<String>,
+}
+
+impl Revocations {
+    /// The end of an audit record.
+    pub(super) fn for_audit(&self) -> String {
+        let ids: Vec<&str> = self.revoked.iter().map(|credential| credential.id.as_str()).collect();
+        if ids.is_empty() { String::new() } else { format!("; revoked {}", ids.join(", ")) }
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CredentialList {
+    credentials: Vec<Credential>,
+    #[serde(flatten)]
+    next: Next,
+}
+
+pub(crate) const LIST: Doc =
+    Doc::new("listCredentials", "List a user's passwords, sessions, streams, feeds and tickets")
+        .errors(&[404]);
+
+pub(crate) async fn list(
+    app: AppState,
+    Id(name): Id,
+    paging: Paging,
+) -> Result<Json<CredentialList>, Problem> {
+    let user = app.people.resolve(&name).ok_or(PeopleError::Unknown)?;
+    let mut all = issued_tickets(&app).await?;
+    all.extend(local(&app));
+    all.retain(|credential| user.account.has_author(&credential.author));
+    all.sort_by(|a, b| a.id.cmp(&b.id));
+    let (credentials, next) = paging.page(all, |credential| credential.id.clone())?;
+    Ok(Json(CredentialList { credentials, next }))
+}
+
+pub(crate) const REVOKE: Doc = Doc::new("revokeCredential", "Revoke one credential of a user")
+    .details("To replace a password for the web UI, reset the user's password.")
+    .errors(&[404, 422]);
+
+pub(crate) async fn revoke(
+    app: AppState,
+    Id(id): Id,
+) -> Result<(Extension<Did>, Json<Revocations>), Problem> {
+    let mut all = issued_tickets(&app).await?.into_iter().chain(local(&app));
+    let Some(credential) = all.find(|credential| credential.id == id) else {
+        let detail = "credential not found; see fasti user credentials NAME";
+        return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-credential", detail));
+    };
+    let warnings = Vec::from_iter(end(&app, &credential).await?);
+    let done = audit::did(format!("revoked {id} of user {:?}", credential.author));
+    Ok((done, Json(Revocations { revoked: vec![credential], warnings })))
+}
+
+/// All users' credentials except tickets.
+pub(super) fn local(app: &AppState) -> Vec<Credential> {
+    let mut all = Vec::new();
+    for user in app.people.list() {
+        let author = user.account.author();
+        for password in &user.passwords {
+            all.push(Credential::new(
+                Target::Password(password.id().into()),
+                author,
+                &password.label,
+                Some(password.added),
+            ));
+        }
+        if user.has_chosen_password() {
+            all.push(Credential::new(
+                Target::WebPassword(user.account.id().to_string()),
+                author,
+                "",
+                None,
+            ));
+        }
+    }
+    for (id, whose, age) in app.sessions.list(Instant::now()) {
+        if let Whose::Person { name, proof } = whose
+            && app.people.find(&name, &proof).is_ok()
+        {
+            let begun = Timestamp::now().checked_sub(age).ok().map(Timestamp::as_millisecond);
+            all.push(Credential::new(Target::Session(id), &name, "", begun));
+        }
+    }
+    for stream in app.streams.list() {
+        all.push(Credential::new(
+            Target::Stream(Arc::clone(&stream)),
+            &stream.author,
+            "",
+            Some(stream.opened),
+        ));
+    }
+    for (id, feed) in app.feeds.list() {
+        all.push(Credential::new(
+            Target::Feed(id),
+            &feed.user.unwrap_or(feed.creator),
+            &feed.calendar,
+            Some(feed.added),
+        ));
+    }
+    all
+}
+
+/// Ends the access of a user whose passwords were just deleted. `held` is the result of [`local`] before that.
+/// A failure becomes a warning, so that it spares no other credential.
+pub(super) async fn revoke_all(
+    app: &AppState,
+    account: &Account,
+    mut held: Vec<Credential>,
+) -> Revocations {
+    let mut effects = Revocations::default();
+    app.sessions.end_all(account.author());
+    match issued_tickets(app).await {
+        Ok(tickets) => held.extend(tickets),
+        Err(problem) => effects
+            .warnings
+            .push(format!("the user's tickets are still valid: {}", problem.detail())),
+    }
+    held.retain(|credential| account.has_author(&credential.author));
+    for credential in held {
+        let is_deleted = matches!(credential.target, Target::Password(_) | Target::WebPassword(_));
+        let ended = if is_deleted { Ok(None) } else { end(app, &credential).await };
+        match ended {
+            Ok(warning) => {
+                effects.warnings.extend(warning);
+                effects.revoked.push(credential);
+            }
+            Err(problem) => effects.warnings.push(format!(
+                "{} was not revoked: {}",
+                credential.id,
+                problem.detail()
+            )),
+        }
+    }
+    for (name, token) in app.tokens.list() {
+        if account.has_author(&token.creator) && !token.is_expired() {
+            effects.warnings.push(format!(
+                "the user created token {name:?}, which stays valid; replace it if they kept a copy"
+            ));
+        }
+    }
+    effects
+}
+
+/// Removes the feeds that match, given their IDs and properties.
+pub(super) async fn remove_feeds(
+    app: &AppState,
+    matches: impl Fn(&str, &Feed) -> bool + Send + 'static,
+) -> Result<(), Problem> {
+    if !app.feeds.list().iter().any(|(id, feed)| matches(id, feed)) {
+        return Ok(());
+    }
+    let (feeds, node) = (app.feeds.clone(), app.node.clone());
+    let remove = move || {
+        feeds.change(&node, |feeds| {
+            feeds.retain(|id, feed| !matches(id, feed));
+            Ok(())
+        })
+    };
+    app.node.aside(remove).await?
+}
+
+async fn issued_tickets(app: &AppState) -> Result<Vec<Credential>, Problem> {
+    let own = app.handle.ask(UnusedTickets).await?.into_iter().filter(|ticket| ticket.is_own);
+    let describe = |ticket: UnusedTicket| {
+        let target = Target::Ticket(Box::new(ticket.clone()));
+        Some(Credential::new(target, &ticket.by.person?, &ticket.invite.name, Some(ticket.by.time)))
+    };
+    Ok(own.filter_map(describe).collect())
+}
+
+/// Returns a warning if the credential may still work elsewhere.
+async fn end(app: &AppState, credential: &Credential) -> Result<Option<String>, Problem> {
+    match &credential.target {
+        Target::Password(id) => {
+            let (author, id) = (credential.author.clone(), id.clone());
+            app.people.change(move |people| people.remove_password(&author, &id)).await?;
+        }
+        // Without it, the user's app passwords would gain the user's full role.
+        Target::WebPassword(_) => {
+            return Err(Problem::unprocessable(
+                "to replace the password for the web UI, run fasti user reset-password NAME",
+            ));
+        }
+        Target::Session(id) => app.sessions.end(*id),
+        Target::Stream(stream) => stream.revoked.notify_one(),
+        Target::Feed(id) => {
+            let id = id.clone();
+            remove_feeds(app, move |other, _| other == id).await?;
+        }
+        Target::Ticket(ticket) => return tickets::end(app, ticket).await,
+    }
+    Ok(None)
+}

@@ -1,0 +1,124 @@
+//! Gives a departing user's meetings to another user.
+
+use axum::{Extension, Json};
+use fasti_core::address;
+use fasti_core::command::{
+    Account, HandOver, HandOverOutcome, HandedEvent, PersonRole, PrivateHandOver, UserAddresses,
+};
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::access::people::{PeopleError, User};
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Id;
+use crate::http::json::JsonBody;
+use crate::http::operation::Doc;
+use crate::http::problem::{Problem, invalid};
+use crate::state::AppState;
+
+/// The events that share a transaction. Other requests run in between.
+const BATCH: usize = 32;
+
+/// An address, and the author name if the user is at this office.
+type Successor = (String, Option<String>);
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct HandOverBody {
+    /// The new organizer: a user's name or ID, or the address of a user at any office.
+    to: String,
+    /// The default is `keep`.
+    private: Option<PrivateHandOver>,
+    /// List the events and change nothing.
+    #[serde(default)]
+    dry_run: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HandedOver {
+    /// The new organizer's address.
+    to: String,
+    /// Sorted by UID.
+    events: Vec<HandedEvent>,
+}
+
+pub(crate) const HAND_OVER: Doc = Doc::new("handOver", "Give a user's meetings to another user")
+    .details("Replaces the organizer of each meeting that has not ended. Responses and rooms stay. The user may be disabled or removed. Repeating the request is safe.")
+    .errors(&[404, 422]);
+
+pub(crate) async fn hand_over(
+    app: AppState,
+    Id(name): Id,
+    JsonBody(body): JsonBody<HandOverBody>,
+) -> Result<(Extension<Did>, Json<HandedOver>), Problem> {
+    let from = app
+        .people
+        .change(move |people| people.resolve_any(&name)?.ok_or(PeopleError::Unknown))
+        .await?;
+    let successor = successor(&app, &from, &body.to).await?;
+    let (to, private) = (successor.0.clone(), body.private.unwrap_or_default());
+    let events = run(&app, &from.account, successor, private, body.dry_run).await?;
+    let count = events.iter().filter(|event| event.outcome != HandOverOutcome::Kept).count();
+    let action = if body.dry_run { "previewed handing over" } else { "handed over" };
+    let done = audit::did(format!(
+        "{action} {count} events of {} to {to}; private events: {private:?}",
+        from.label()
+    ));
+    Ok((done, Json(HandedOver { to, events })))
+}
+
+pub(super) async fn run(
+    app: &AppState,
+    from: &Account,
+    (address, author): Successor,
+    private: PrivateHandOver,
+    dry_run: bool,
+) -> Result<Vec<HandedEvent>, Problem> {
+    let account = from.clone();
+    let uids = app
+        .handle
+        .read(move |reader| Ok::<_, Problem>(reader.events_of(&account, Timestamp::now())?));
+    let (uids, mut events) = (Vec::from_iter(uids.await?), Vec::new());
+    let template =
+        HandOver { uid: String::new(), from: from.clone(), address, author, private, dry_run };
+    for batch in uids.chunks(BATCH) {
+        let requests: Vec<_> =
+            batch.iter().map(|uid| HandOver { uid: uid.clone(), ..template.clone() }).collect();
+        for result in app.handle.ask_all(requests).await {
+            events.extend(result?);
+        }
+    }
+    Ok(events)
+}
+
+async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor, Problem> {
+    let (office, typed) = (app.address_name().await?, address::in_uri(text));
+    let has_address = |user: &User| {
+        user.removed.is_none() && address::of_account(&user.account, &office).contains(&typed)
+    };
+    let local =
+        app.people.current(text).ok().or_else(|| app.people.list().into_iter().find(has_address));
+    let addresses = match &local {
+        Some(user) if user.account.id() == from.account.id() => {
+            return Err(invalid("to", "expected another user"));
+        }
+        Some(user) if user.disabled.is_some() => {
+            return Err(invalid("to", format!("{} is disabled", user.label())));
+        }
+        Some(user) if user.role < PersonRole::Editor => {
+            return Err(invalid(
+                "to",
+                format!("{} is a reader, and cannot edit meetings", user.label()),
+            ));
+        }
+        Some(user) => address::of_account(&user.account, &office),
+        None => app.handle.ask(UserAddresses { addresses: vec![typed] }).await?.concat(),
+    };
+    let unknown =
+        || invalid("to", format!("no user has the name or address {text:?}; see fasti user list"));
+    Ok((
+        addresses.into_iter().next().ok_or_else(unknown)?,
+        local.map(|user| user.account.author().to_owned()),
+    ))
+}

@@ -1,0 +1,95 @@
+//! Lists and revokes the tickets that can still admit an office.
+
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use fasti_core::command::{SignatureView, StatusWithoutConflicts, UnusedTicket, UnusedTickets};
+use fasti_core::level::Level;
+use fasti_core::statement::Role;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::guard::audit::{self, Did};
+use crate::http::extract::Id;
+use crate::http::operation::Doc;
+use crate::http::paging::{Next, Paging};
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+/// From this level on, every member refuses a revoked ticket.
+const ENFORCED: Level = Level(3);
+
+/// An unused ticket, without its secret.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TicketSummary {
+    id: String,
+    /// The invited office's name.
+    name: String,
+    roles: Vec<Role>,
+    /// The expiration time (Unix milliseconds).
+    expires: i64,
+    /// The entry that issued it.
+    by: SignatureView,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TicketList {
+    tickets: Vec<TicketSummary>,
+    #[serde(flatten)]
+    next: Next,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listTickets", "List the network's unused tickets");
+
+pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<TicketList>, Problem> {
+    let (tickets, next) = paging.page(app.handle.ask(UnusedTickets).await?, id)?;
+    let summary = |ticket: UnusedTicket| TicketSummary {
+        id: id(&ticket),
+        name: ticket.invite.name,
+        roles: ticket.invite.roles,
+        expires: ticket.invite.expires,
+        by: ticket.by,
+    };
+    Ok(Json(TicketList { tickets: tickets.into_iter().map(summary).collect(), next }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RevokedTicket {
+    /// The invited office's name.
+    name: String,
+    /// Messages to show to the operator.
+    warnings: Vec<String>,
+}
+
+pub(crate) const REVOKE: Doc = Doc::new("revokeTicket", "Revoke an unused ticket")
+    .details("Requires an admin's node. Each office refuses the ticket once it has received the revocation.")
+    .errors(&[404]);
+
+pub(crate) async fn revoke(
+    app: AppState,
+    Id(wanted): Id,
+) -> Result<(Extension<Did>, Json<RevokedTicket>), Problem> {
+    let unused = app.handle.ask(UnusedTickets).await?;
+    let Some(ticket) = unused.into_iter().find(|ticket| id(ticket) == wanted) else {
+        let detail = "no unused ticket has this ID; see fasti member tickets";
+        return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-ticket", detail));
+    };
+    let warnings = Vec::from_iter(end(&app, &ticket).await?);
+    let done = audit::did(format!("revoked ticket {wanted} for office {:?}", ticket.invite.name));
+    Ok((done, Json(RevokedTicket { name: ticket.invite.name, warnings })))
+}
+
+pub(super) fn id(ticket: &UnusedTicket) -> String {
+    hex::encode(&ticket.invite.ticket.0[..8])
+}
+
+/// Revokes a ticket. Returns a warning if an office may ignore that.
+pub(super) async fn end(app: &AppState, ticket: &UnusedTicket) -> Result<Option<String>, Problem> {
+    let level = app.handle.ask(StatusWithoutConflicts).await?.level.active;
+    app.handle.ask(ticket.revocation()).await?;
+    let name = &ticket.invite.name;
+    Ok((level < ENFORCED).then(|| {
+        format!(
+            "an office that runs release 0.2 or earlier may still accept the ticket for {name:?}"
+        )
+    }))
+}

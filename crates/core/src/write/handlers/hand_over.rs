@@ -1,0 +1,145 @@
+//! The command that gives a departing user's meeting or private event to another user.
+
+use fasti_calendar::ical::participant_id;
+use serde_json::{Value, json};
+
+use super::events;
+use crate::base::error::{CommandError, Condition};
+use crate::base::person::User;
+use crate::events::address;
+use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::meeting::Meeting;
+use crate::events::names::Names;
+use crate::events::origin::is_external_meeting;
+use crate::events::overrides::OVERRIDES;
+use crate::events::participant::PARTICIPANTS;
+use crate::events::people::Search;
+use crate::events::place::{REMOVED, is_calendar};
+use crate::model::{HandOver, HandOverOutcome, HandedEvent, PrivateHandOver};
+use crate::query::views;
+use crate::state::rules::meetings;
+use crate::write::interpret::{Change, Target};
+use crate::write::transaction::Transaction;
+
+pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedEvent> {
+    let (log, calendars, uid) = (tx.log(), tx.calendars(), &request.uid);
+    let user = address::user(&request.from, &log.address_name_of(&log.office()));
+    let (event, people) = (tx.event(uid).ok()?.event, calendars.people().of(uid));
+    let (meeting, is_private) = (Meeting::of(event.object()), calendars.private().contains(uid));
+    let end = event.series().ok().and_then(|series| series.last_second());
+    let is_live =
+        !is_calendar(uid) && !event.is_canceled() && end.is_none_or(|end| end >= tx.time() / 1000);
+    let is_implied = meeting.organizer().is_none()
+        && meeting.attendees().next().is_some()
+        && people.belongs_to(&user);
+    let organizes =
+        is_live && people.concerns(&user) && (meeting.is_organized_by(&user) || is_implied);
+    let owns = is_private
+        && people.is_owned_by(&user)
+        && !event.object().contains_key(REMOVED)
+        && (is_live || request.private == PrivateHandOver::Transfer);
+    if !(organizes || owns) || event.policy().is_some() {
+        return None;
+    }
+    let title = views::title(log, calendars, tx.actor(), uid);
+    let is_others = meeting
+        .organizer()
+        .is_some_and(|address| !user.has_address(address) && meetings::is_user(calendars, address));
+    let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
+    // The history names the operator, who acts with the user's access.
+    let actor = tx.actor().clone().with_account(request.from.clone());
+    let tx = &mut tx.acting_as(actor);
+    let result = match is_private.then_some(request.private) {
+        _ if is_external_meeting(event.object()) => {
+            refusal("it is organized in another calendar system")
+        }
+        Some(PrivateHandOver::Keep) => refusal("it is private"),
+        Some(PrivateHandOver::Cancel) if is_others => refusal("another user organizes it"),
+        Some(PrivateHandOver::Cancel) => {
+            write(tx, request, Change::Cancel).map(|()| HandOverOutcome::Canceled)
+        }
+        Some(PrivateHandOver::Transfer) if request.author.is_none() => {
+            refusal("a private event cannot leave its office")
+        }
+        Some(PrivateHandOver::Transfer) | None => {
+            transfer(tx, request, organizes.then_some(&user), owns)
+                .map(|()| HandOverOutcome::Transferred)
+        }
+    };
+    let reason = result.as_ref().err().map(ToString::to_string);
+    Some(HandedEvent {
+        uid: uid.clone(),
+        title,
+        outcome: result.unwrap_or(HandOverOutcome::Kept),
+        reason,
+    })
+}
+
+fn transfer(
+    tx: &mut Transaction<'_>,
+    request: &HandOver,
+    organizer: Option<&User>,
+    owns: bool,
+) -> Result<(), CommandError> {
+    if let Some(organizer) = organizer {
+        let target = Target::load(tx.log(), tx.calendars(), &request.uid);
+        let mut successor = vec![request.address.clone()];
+        successor.extend_from_slice(tx.calendars().directory().addresses_of(&request.address));
+        let edits = replace_organizer(target.fields(), organizer, &successor)?;
+        write(tx, request, Change::Fields(edits))?;
+    }
+    if let Some(author) = request.author.as_ref().filter(|_| owns && !request.dry_run) {
+        tx.set_owner(&request.uid, author);
+    }
+    Ok(())
+}
+
+fn write(
+    tx: &mut Transaction<'_>,
+    request: &HandOver,
+    change: Change<'_>,
+) -> Result<(), CommandError> {
+    let interpretation = tx.interpret(&request.uid, change, &Condition::Exists)?;
+    if !request.dry_run {
+        events::apply(tx, &request.uid, interpretation)?;
+    }
+    Ok(())
+}
+
+/// Removes the organizer from the series and its occurrences, and makes the successor its accepted organizer.
+fn replace_organizer(
+    fields: &Flat,
+    organizer: &User,
+    successor: &[String],
+) -> Result<FieldEdits, CommandError> {
+    let (before, names) = (event::unflatten(fields), Names::new(&organizer.addresses));
+    let meeting = Meeting::of(&before);
+    let address = meeting.address_among(successor);
+    let uri = format!("mailto:{address}");
+    let id = meeting
+        .find(None, address)
+        .map_or_else(|| participant_id(&uri), |known| known.id().to_owned());
+    let promote = |participants: &mut Value| {
+        let Some(all) = participants.as_object_mut() else { return };
+        if let Value::Object(own) = all.entry(&id).or_insert(json!({ "@type": "Participant" })) {
+            own.insert("sendTo".into(), json!({ "imip": uri }));
+            own.insert("roles".into(), json!({ "owner": true, "attendee": true }));
+            own.insert("participationStatus".into(), json!("accepted"));
+            own.shift_remove("expectReply");
+        }
+    };
+    // Without the event, the search knows only the addresses, and spares lines that mention the name.
+    let mut after = event::unflatten(&Search::new(&names, &Value::Null).remove(fields)?);
+    promote(after.entry(PARTICIPANTS).or_insert(json!({})));
+    after.insert("replyTo".into(), json!({ "imip": uri }));
+    // RFC 5546, section 3.2.2.4.
+    let raise =
+        |sequence: &mut Value| *sequence = json!(sequence.as_u64().unwrap_or(0).saturating_add(1));
+    raise(after.entry("sequence").or_insert(Value::Null));
+    let patches = after.get_mut(OVERRIDES).and_then(Value::as_object_mut);
+    for patch in patches.into_iter().flat_map(|all| all.values_mut()) {
+        patch.get_mut(PARTICIPANTS).into_iter().for_each(promote);
+        patch.get_mut("sequence").into_iter().for_each(raise);
+    }
+    Ok(event::replace(fields, &event::flatten(&after)?))
+}
