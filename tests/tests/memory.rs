@@ -87,3 +87,36 @@ fn json_parsing_is_bounded_by_bytes() {
     let event = json!({"start": "2030-01-01T00:00:00", "description": "[{,:\"".repeat(15_000)});
     assert_eq!(post(node, "/v1/events", &json!(vec![event; 20]).to_string()).0, 201);
 }
+
+#[test]
+fn an_event_with_too_many_attendees_is_refused_before_it_is_converted() {
+    let cluster = capped_node();
+    let attendees: String =
+        (0..240_000).map(|number| format!("ATTENDEE:mailto:{number}@a.test\n")).collect();
+    let file = format!(
+        "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:a\nDTSTART:20300101T090000Z\n{attendees}END:VEVENT\nEND:VCALENDAR\n"
+    );
+    let headers = [("content-type", "text/calendar")];
+    let report =
+        cluster.nodes[0].api().ask("POST", "/v1/import/events", &headers, &file).unwrap().body;
+    assert!(report["problems"].to_string().contains("240002 lines"), "{report}");
+}
+
+/// Each of these takes more than a quarter of the cap while it waits for the core.
+#[test]
+fn concurrent_batches_share_one_budget() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    let event =
+        json!({ "start": "invalid", "x:text": "x".repeat(45_000), "x:list": vec![[[0]]; 1600] });
+    let batch = json!(vec![event; 100]).to_string();
+    std::thread::scope(|scope| {
+        for _ in 0..16 {
+            scope.spawn(|| {
+                let (status, text) = post(node, "/v1/events", &batch);
+                assert!([207, 503].contains(&status), "{status} {text}");
+            });
+        }
+    });
+    node.api().publish("A", "2030-01-01", "Still running").unwrap();
+}

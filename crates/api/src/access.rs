@@ -6,6 +6,7 @@ pub(crate) mod chosen;
 pub(crate) mod feeds;
 pub(crate) mod identity;
 pub(crate) mod large;
+pub(crate) mod memory;
 pub(crate) mod people;
 pub(crate) mod places;
 pub(crate) mod refusals;

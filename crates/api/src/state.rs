@@ -17,6 +17,7 @@ use crate::access::attempts::Attempts;
 use crate::access::chosen::Hasher;
 use crate::access::feeds::Feeds;
 use crate::access::large::Large;
+use crate::access::memory::MemoryBudget;
 use crate::access::people::People;
 use crate::access::refusals::Refusals;
 use crate::access::sessions::Sessions;
@@ -127,6 +128,7 @@ pub(crate) struct Shared {
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) large: Arc<Large>,
+    pub(crate) memory: MemoryBudget,
     /// Locked while a report on all policies is in memory, so that concurrent requests do not multiply it.
     pub(crate) whole_reports: Arc<Mutex<()>>,
     pub(crate) overdue: OverdueCounts,
@@ -160,6 +162,7 @@ impl ServerState {
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),
             large: Arc::default(),
+            memory: MemoryBudget::default(),
             whole_reports: Arc::default(),
             overdue: OverdueCounts::default(),
             node: handle,

@@ -136,6 +136,7 @@ pub(crate) async fn pass(
                 token: known.token.clone(),
                 role,
                 room: OnceLock::new(),
+                memory: OnceLock::new(),
             });
             let mut response = body::DOORKEEPER.scope(visitor, next.run(request)).await;
             response.extensions_mut().insert(Took(role));
@@ -171,14 +172,29 @@ struct Visitor {
     role: PersonRole,
     /// For as long as it is being answered, if it is large.
     room: OnceLock<Room>,
+    memory: OnceLock<tokio::sync::OwnedSemaphorePermit>,
 }
 
 impl Doorkeeper for Visitor {
     fn room(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            if let Some(room) = self.app.large.room(&self.caller.name).await {
+            if self.room.get().is_none()
+                && let Some(room) = self.app.large.room(&self.caller.name).await
+            {
                 let _ = self.room.set(room);
             }
+        })
+    }
+
+    fn reserve(&self, bytes: usize) -> BoxFuture<'_, Result<(), Problem>> {
+        Box::pin(async move {
+            // A middleware may have read the body already.
+            if self.memory.get().is_none()
+                && let Some(share) = self.app.memory.reserve(bytes).await?
+            {
+                let _ = self.memory.set(share);
+            }
+            Ok(())
         })
     }
 

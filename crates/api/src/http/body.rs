@@ -28,6 +28,9 @@ const BATCH_ITEMS_MAX: usize = 10_000;
 /// The most memory that a parsed batch may take. A full batch of ordinary events needs less.
 const PARSED_BYTES_MAX: usize = 128 << 20;
 
+/// The memory that processing a body can take, as a multiple of its size.
+const EXPANSION: usize = 64;
+
 /// Most bytes that are read of a body that is too long.
 const THROWN_AWAY_MAX: usize = 8 * BATCH_BYTES_MAX;
 
@@ -39,6 +42,9 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) trait Doorkeeper: Send + Sync {
     /// Completes when there is room for a body of more than [`EVENT_BYTES_MAX`].
     fn room(&self) -> BoxFuture<'_, ()>;
+
+    /// Reserves memory for processing the body, for as long as this value lives.
+    fn reserve(&self, bytes: usize) -> BoxFuture<'_, Result<(), Problem>>;
 
     /// Why the request must not be done after all, once it has arrived as a whole.
     fn still(&self) -> Result<(), Problem>;
@@ -91,7 +97,7 @@ pub(crate) async fn asked<T: DeserializeOwned>(
     parse(&read(body, EVENT_BYTES_MAX).await?)
 }
 
-/// Reads a body of at most `max` bytes.
+/// Reads a body of at most `max` bytes, and reserves the memory to process it.
 pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
     let doorkeeper = DOORKEEPER.try_with(Arc::clone).ok();
     let (mut parts, mut bytes) = (body.into_data_stream(), Vec::new());
@@ -108,8 +114,29 @@ pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
         in_time(throw_away(&mut parts, THROWN_AWAY_MAX)).await?;
         return Err(too_large(max));
     }
+    if let Some(doorkeeper) = &doorkeeper {
+        // The size of a zip archive says nothing about its content.
+        let is_archive = bytes.starts_with(b"PK");
+        doorkeeper.reserve(if is_archive { usize::MAX } else { bytes.len() * EXPANSION }).await?;
+    }
     // That took as long as the client wanted: they may have been shown the door meanwhile.
     doorkeeper.map_or(Ok(()), |it| it.still()).map(|()| bytes.into())
+}
+
+/// Reads about `size` bytes of a body that is processed as it arrives. Returns whether it has ended.
+pub(crate) async fn read_piece(
+    parts: &mut BodyDataStream,
+    size: usize,
+) -> Result<(Vec<u8>, bool), Problem> {
+    let mut piece = Vec::new();
+    let is_last = in_time(collect(parts, &mut piece, size)).await?;
+    DOORKEEPER.try_with(|doorkeeper| doorkeeper.still()).unwrap_or(Ok(()))?;
+    Ok((piece, is_last))
+}
+
+/// Lets a client that is still sending receive an error. See [`throw_away`].
+pub(crate) async fn discard_rest(parts: &mut BodyDataStream) {
+    let _ = in_time(throw_away(parts, THROWN_AWAY_MAX)).await;
 }
 
 async fn in_time<T>(arriving: impl Future<Output = Result<T, axum::Error>>) -> Result<T, Problem> {

@@ -18,11 +18,12 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use self::bodies::{File, Items};
 use self::queries::{FileQuery, ItemsQuery};
 pub(crate) use self::source::{SOURCE, source};
+use crate::http::body::DOORKEEPER;
 use crate::http::extract::Query;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -32,6 +33,9 @@ use crate::state::AppState;
 
 /// The items that the core is given at a time. Other requests wait behind them.
 const BATCH: usize = 200;
+
+/// After items of this size in JSON, reading a file waits until they are written.
+const UNWRITTEN_BYTES_MAX: usize = 1 << 20;
 
 const OUTCOMES: &[(u16, &str)] = &[
     (200, "Every item was tried. Check `problems` and `warnings`."),
@@ -220,14 +224,27 @@ async fn import_file(
     options.encoding = options.encoding.or(file.charset);
     let (sender, mut receiver) = mpsc::channel(BATCH);
     let dry_run = query.dry_run;
+    let reservation = DOORKEEPER.try_with(Clone::clone);
     let reading = app.handle.aside(move || {
-        let send = |group| sender.blocking_send(group).is_ok();
+        // Parsing goes on if the client disconnects.
+        let (_reservation, mut unwritten) = (reservation, 0);
+        let send = |group: Vec<Item>| {
+            unwritten += serde_json::to_vec(&group).map_or(0, |json| json.len());
+            let (until_written, written) = oneshot::channel::<()>();
+            let is_open = sender.blocking_send((group, until_written)).is_ok();
+            if unwritten > UNWRITTEN_BYTES_MAX {
+                let _ = written.blocking_recv();
+                unwritten = 0;
+            }
+            is_open
+        };
         (fasti_import::read_file(&file.bytes, &options, dry_run, send), options.earlier_rows)
     });
     let writing = async move {
         let (mut result, mut batch) = (ImportResult::default(), Vec::new());
         while result.stopped.is_none() && receiver.recv_many(&mut batch, BATCH).await > 0 {
-            write(app, std::mem::take(&mut batch), query, &mut result).await?;
+            let (groups, _until_written): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
+            write(app, groups, query, &mut result).await?;
         }
         Ok::<_, Problem>(result)
     };

@@ -3,9 +3,10 @@
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    AsOf, DatedReport, PolicyRange, ReadScope, ReportDetail, ReportQuery, ReportView,
+    AsOf, DatedReport, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery, ReportView,
 };
 use fasti_core::query::Page;
+use sha2::{Digest as _, Sha256};
 
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
@@ -39,6 +40,7 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedRep
         let (scope, as_of) = (scope(query.policy.clone(), None, after), query.as_of.clone());
         app.handle.read_planned(scope, move |plan, disk| {
             plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Full)
+                .map(without_inline_documents)
         })
     };
     let mut whole = read(None, None).await?;
@@ -61,6 +63,26 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedRep
         (batch, report.next) = (part.report.policies, part.report.next);
         whole.compliance.extend(part.compliance);
     }
+}
+
+/// Replaces each inline document with a digest, which still shows whether it changed.
+fn without_inline_documents(mut part: DatedReport) -> DatedReport {
+    let versions = part.report.policies.iter_mut().flat_map(|report| {
+        let PolicyView { content, approved, proposed, rejected, .. } = &mut report.policy;
+        let signed = approved.iter_mut().chain(proposed).map(|version| &mut version.content);
+        signed.chain(rejected.iter_mut().map(|version| &mut version.content)).chain([content])
+    });
+    let contents =
+        versions.chain(part.compliance.iter_mut().flatten().map(|policy| &mut policy.content));
+    for (_, link) in
+        contents.filter_map(|content| content.get_mut("links")?.as_object_mut()).flatten()
+    {
+        if let Some(href) = link["href"].as_str().filter(|href| href.starts_with("data:")) {
+            link["href"] =
+                format!("inline document {}", hex::encode(&Sha256::digest(href)[..8])).into();
+        }
+    }
+    part
 }
 
 fn scope(policy: Option<String>, limit: Option<usize>, after: Option<String>) -> ReadScope {
