@@ -130,8 +130,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "document http readers services yielding",
-            "doctor",
+            "document files http readers services yielding",
+            "doctor inventory",
             "handle",
             "client",
             "document_keeper listing overdue",

@@ -21,6 +21,7 @@ mod deliveries;
 mod delivery_lists;
 mod demo;
 mod doctor;
+mod documents;
 #[path = "elsewhere/main.rs"]
 mod elsewhere;
 mod embed;

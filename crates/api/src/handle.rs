@@ -14,6 +14,7 @@ use fasti_core::{Command, CommandError, Reply};
 use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc, oneshot};
 
 use crate::document::{self, PolicyDocument};
+use crate::inventory::DocumentInventory;
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 
@@ -55,6 +56,7 @@ pub struct Handle {
     records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
     document: Option<PolicyDocument>,
+    inventory: Option<Arc<DocumentInventory>>,
 }
 
 impl Handle {
@@ -73,6 +75,7 @@ impl Handle {
             records_index: Arc::default(),
             services,
             document: None,
+            inventory: None,
         };
         (handle, CoreEnd { requests, appended })
     }
@@ -91,6 +94,18 @@ impl Handle {
     #[must_use]
     pub fn with_document(self, document: PolicyDocument) -> Self {
         Self { document: Some(document), ..self }
+    }
+
+    /// Stores policies' documents there.
+    #[must_use]
+    pub fn with_inventory(self, inventory: Arc<DocumentInventory>) -> Self {
+        Self { inventory: Some(inventory), ..self }
+    }
+
+    pub(crate) fn inventory(&self) -> Result<Arc<DocumentInventory>, CommandError> {
+        self.inventory
+            .clone()
+            .ok_or_else(|| CommandError::Unavailable("it has no directory for documents".into()))
     }
 
     /// The policy calendar as an Automerge document.

@@ -16,6 +16,7 @@
 //! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
 //! | `document`, `document_keeper` | the policy calendar as an Automerge document |
+//! | `files`, `inventory` | the files that policies name as their documents |
 //! | [`services`] | the traits that the node implements, one per job |
 //! | `compat` | the combined trait of release 0.1 |
 
@@ -26,9 +27,11 @@ mod compat;
 pub mod doctor;
 mod document;
 mod document_keeper;
+mod files;
 mod guard;
 mod handle;
 mod http;
+mod inventory;
 mod listing;
 mod openapi;
 mod overdue;
@@ -51,8 +54,10 @@ pub use client::Client;
 pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
+pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
+pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
 pub use readers::ReaderThreads;
 pub use routes::openapi_description;
 #[cfg(feature = "testing")]

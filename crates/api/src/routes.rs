@@ -19,7 +19,7 @@ use crate::http::operation::{Doc, Input as _, Operation, Output, Success, descri
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, automerge, people, tokens};
+use crate::v1::{attempts, automerge, documents, people, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, passwords,
@@ -126,6 +126,9 @@ fn routes() -> Vec<Route> {
         APPROVER post   "/v1/policies/{id}/revoke"         policies::{revoke, REVOKE};
         EDITOR   post   "/v1/policies/{id}/sign-off"       sign_off::{sign_off, SIGN_OFF};
         EDITOR   post   "/v1/policies/{id}/sign-off/retract" sign_off::{retract, RETRACT};
+        READER   get    "/v1/policies/{id}/documents"      documents::{list, LIST};
+        EDITOR   post   "/v1/documents"                    documents::{upload, UPLOAD};
+        READER   get    "/v1/documents/{sha256}"           documents::{download, DOWNLOAD};
         READER   get    "/v1/policy-settings"              timeline::{settings, SETTINGS};
         OPERATOR patch  "/v1/policy-settings"              timeline::{edit_settings, EDIT_SETTINGS};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};

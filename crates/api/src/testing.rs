@@ -133,6 +133,9 @@ impl TestNode {
         let (keeper, document) = crate::DocumentKeeper::new(&handle, None);
         std::thread::spawn(|| keeper.run());
         let handle = handle.with_document(document);
+        let dir = tempfile::tempdir().unwrap();
+        let inventory = crate::DocumentInventory::open(dir.path().into()).unwrap();
+        let handle = handle.with_inventory(Arc::new(inventory));
         let answering = Arc::clone(&state);
         std::thread::spawn(move || {
             while let Some(Request { command, reply }) = core.requests.blocking_recv() {
@@ -143,6 +146,7 @@ impl TestNode {
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
         let server = std::thread::spawn(move || {
+            let _dir = dir;
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             let shutdown = async move { drop(stopped.await) };
             runtime

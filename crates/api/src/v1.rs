@@ -12,6 +12,7 @@ pub(crate) mod conflicts;
 pub(crate) mod credentials;
 pub(crate) mod deliveries;
 pub(crate) mod doctor;
+pub(crate) mod documents;
 pub(crate) mod erasures;
 pub(crate) mod events;
 pub(crate) mod export;

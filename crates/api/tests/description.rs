@@ -212,6 +212,10 @@ fn timeline(tour: &mut Tour) {
     tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
     tour.ask("PATCH /v1/policy-settings", json!({ "time_zone": "America/Denver" }));
     tour.get("/v1/policy-settings");
+    let uploaded = crate::documents::upload(&tour.node, "rules.txt", "abc");
+    tour.seen.extend(check("POST", "/v1/documents?name=rules.txt", &uploaded));
+    tour.get(&format!("/v1/documents/{}", uploaded.json()["sha256"].as_str().unwrap()));
+    tour.get("/v1/policies/YSP-2025/documents");
     tour.ask("POST /v1/policies/YSP-2025/sign-off/retract", json!({ "note": "Wrong policy" }));
     let payload = json!({ "policy_id": "YSP-2025", "fasti:from": "2090-01-01", "budget": 1, "fasti:review": "proposal" });
     tour.ask("POST /v1/publish", json!({ "type": "policy_update", "payload": payload }));

@@ -1,9 +1,135 @@
-//! A policy's documents, which the web UI stores as inline attachments.
+//! A policy's documents: those stored by hash, and the inline attachments of release 0.2.
 
 use fasti_api::testing::TestNode;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::common::{json, send};
+use crate::common::{Got, json, send};
+
+/// The SHA-256 of "abc", from FIPS 180-2, appendix B.1.
+const ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+const BYTES: (&str, &str) = ("content-type", "application/octet-stream");
+
+pub(crate) fn upload(node: &TestNode, name: &str, content: &str) -> Got {
+    send(node, &format!("POST /v1/documents?name={name}"), &[BYTES], content)
+}
+
+fn at_level_3() -> TestNode {
+    let node = TestNode::start();
+    upload(&node, "a", "abc").assert_problem(409, "feature-inactive", "level 3");
+    assert!(json(&node, "PUT /v1/level", r#"{"level":3,"force":true}"#).status < 300);
+    assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).status, 204);
+    node
+}
+
+fn publish(node: &TestNode, id: &str, mut payload: Value) -> Got {
+    (payload["policy_id"], payload["start_date"]) = (json!(id), json!("2024-04-01"));
+    json(
+        node,
+        "POST /v1/publish",
+        &json!({ "type": "policy_start", "payload": payload }).to_string(),
+    )
+}
+
+#[test]
+fn an_approval_signs_the_hash_and_every_version_stays_available() {
+    let node = at_level_3();
+    let get = |path: &str| json(&node, &format!("GET {path}"), "");
+    let [old, new] =
+        ["abc", "abd"].map(|content| upload(&node, "r%C3%A8gles.html", content).json());
+    assert_eq!(old, json!({ "name": "règles.html", "sha256": ABC, "size": 3 }));
+    assert_eq!(publish(&node, "A", json!({ "fasti:documents": [old] })).status, 201);
+    let approved = json(&node, "POST /v1/policies/A/approve", "").json();
+    assert_eq!(approved["approved"][0]["content"]["fasti:policy"]["documents"], json!([old]));
+
+    // Only the hash differs.
+    assert_eq!(publish(&node, "A", json!({ "fasti:documents": [new] })).json()["pending"], true);
+    assert_eq!(get("/v1/policies/A/terms").json()["payload"]["fasti:documents"], json!([old]));
+    assert_eq!(json(&node, "POST /v1/policies/A/approve", "").status, 200);
+    assert_eq!(get("/v1/policies/A/terms").json()["payload"]["fasti:documents"], json!([new]));
+    assert!(get("/dav/calendars/policies/policy-A.ics").text.contains("Document: règles.html"));
+
+    let first = get("/v1/policies/A/documents?limit=1").json();
+    let rest =
+        get(&format!("/v1/policies/A/documents?limit=1&after={}", first["next"].as_str().unwrap()))
+            .json();
+    assert_eq!(
+        [&first, &rest].map(|page| &page["documents"][0]["sha256"]),
+        [&old["sha256"], &new["sha256"]]
+    );
+    assert!(rest["next"].is_null());
+    assert_eq!(get("/v1/status").json()["documents"]["stored"], 2);
+    let download = get(&format!("/v1/documents/{ABC}"));
+    assert_eq!((&*download.text, download.header("content-type")), ("abc", BYTES.1));
+    assert_eq!(
+        download.header("content-disposition"),
+        "attachment; filename*=UTF-8''r%C3%A8gles.html"
+    );
+}
+
+#[test]
+fn bad_uploads_and_references_are_refused() {
+    let node = at_level_3();
+    upload(&node, "..%2Fa", "abc").assert_problem(422, "invalid", "file name");
+    upload(&node, "a", "").assert_problem(422, "invalid", "empty");
+    upload(&node, "a", &"x".repeat((25 << 20) + 1)).assert_problem(413, "too-large", "25 MiB");
+    let good = upload(&node, "a", "abc").json();
+    for (list, words) in [
+        (json!([{ "name": "a", "sha256": "0".repeat(64), "size": 3 }]), "upload it first"),
+        (json!([{ "name": "a", "sha256": ABC, "size": 4 }]), "3 bytes, not 4"),
+        (json!([{ "name": "a/b", "sha256": ABC, "size": 3 }]), "file name"),
+        (json!([good, good]), "two documents"),
+        (json!(["a.pdf"]), "expected a list"),
+        (good, "expected a list"),
+    ] {
+        publish(&node, "A", json!({ "fasti:documents": list }))
+            .assert_problem(422, "invalid", words);
+    }
+}
+
+#[test]
+fn readers_get_neither_uploads_nor_the_documents_of_drafts() {
+    let node = at_level_3();
+    let user = json(&node, "POST /v1/users", r#"{"name":"reader","role":"reader"}"#).json();
+    let credentials = format!("reader:{}", user["password"].as_str().unwrap());
+    let reader = format!("Basic {}", data_encoding::BASE64.encode(credentials.as_bytes()));
+    let statuses = || {
+        [format!("GET /v1/documents/{ABC}"), "GET /v1/policies/A/documents".into()]
+            .map(|request| send(&node, &request, &[("authorization", &reader)], "").status)
+    };
+    let document = upload(&node, "a", "abc").json();
+    assert_eq!(statuses(), [404; 2]);
+    let draft = json!({ "fasti:documents": [document], "fasti:review": "draft", "fasti:offices": ["Boston"] });
+    assert_eq!(publish(&node, "A", draft).status, 201);
+    assert_eq!(statuses(), [404; 2]);
+    assert_eq!(json(&node, "POST /v1/policies/A/approve", "").status, 200);
+    assert_eq!(statuses(), [200; 2]);
+}
+
+#[test]
+fn lists_of_large_policies_are_complete() {
+    let node = at_level_3();
+    let ids = ["A", "B", "C", "D", "E"];
+    for id in ids {
+        assert_eq!(publish(&node, id, json!({ "text": id.repeat(550_000) })).status, 201);
+    }
+    for id in ["A", "D", "E"] {
+        assert_eq!(json(&node, &format!("POST /v1/policies/{id}/approve"), "").status, 200);
+    }
+    let listed = |path: &str| -> String {
+        let list = json(&node, &format!("GET {path}"), "").json();
+        list["policies"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|policy| policy["policy"].as_str().unwrap())
+            .collect()
+    };
+    assert_eq!(listed("/v1/policies?approved=true"), "ADE");
+    assert_eq!(listed("/v1/report/overview"), "ABCDE");
+    let released =
+        fasti_core::command::Policies { after: String::new(), proposed: false, approved: true };
+    assert_eq!(node.ask(released).unwrap().len(), 3);
+}
 
 #[test]
 fn the_largest_upload_is_approved_and_reaches_apps_but_lists_can_omit_it() {

@@ -64,6 +64,9 @@ const MEMBERS: &str = "/v1/members";
 /// A `TestNode` makes no attempts, so tests/tests/attempts.rs checks this list's pages and privacy.
 const ATTEMPTS: &str = "/v1/subscriptions/{name}/attempts";
 
+/// It needs feature level 3, so documents.rs checks this list's pages and privacy.
+const DOCUMENTS: &str = "/v1/policies/{id}/documents";
+
 /// A user who has signed on, as app passwords require.
 const KIM: [(&str, &str); 4] = [
     ("remote-user", "kim"),
@@ -191,7 +194,10 @@ fn every_described_list_takes_limit_and_after_and_is_tested_here() {
             lists.insert(path.as_str());
         }
     }
-    assert_eq!(lists, LISTS.iter().map(|(route, ..)| *route).chain([MEMBERS, ATTEMPTS]).collect());
+    assert_eq!(
+        lists,
+        LISTS.iter().map(|(route, ..)| *route).chain([MEMBERS, ATTEMPTS, DOCUMENTS]).collect()
+    );
     for path in lists {
         let parameters = description["paths"][path]["get"]["parameters"].as_array().unwrap();
         for name in ["limit", "after"] {

@@ -139,6 +139,11 @@ impl Handle {
         if outbox.sync(coded).await { Ok(()) } else { Err(Gone(peer).into()) }
     }
 
+    /// The peers whose links are up.
+    pub fn linked(&self) -> Vec<Key> {
+        self.outboxes.0.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
+    }
+
     /// Fault injection: refuses and drops links with these offices, until the next call. Replaces the
     /// previous set.
     pub fn cut(&self, peers: BTreeSet<Key>) {

@@ -5,6 +5,7 @@
 
 mod calendar;
 pub(crate) mod config;
+mod documents;
 mod help;
 mod import;
 mod member_address;
@@ -32,6 +33,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 pub use self::calendar::*;
+pub use self::documents::{DocumentArgs, DocumentCall};
 pub use self::help::{command, parse};
 pub use self::import::*;
 pub use self::member_address::MemberAddressArgs;

@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod damaged;
+pub(crate) mod documents;
 pub(crate) mod encryption;
 mod error;
 pub(crate) mod host;

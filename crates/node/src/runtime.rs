@@ -28,5 +28,6 @@ mod requests;
 mod services;
 mod successor;
 mod system_log;
+mod transfers;
 
 pub(crate) use node::{DaemonOptions, SPAN_TARGET, Started, spawn};

@@ -26,6 +26,7 @@ const READS: &[&str] = &[
     "/v1/conflicts",
     "/v1/deliveries",
     "/v1/deliveries/{system}/{uid}",
+    "/v1/documents/{sha256}",
     "/v1/erasures",
     "/v1/erasures/people",
     "/v1/events",
@@ -37,6 +38,7 @@ const READS: &[&str] = &[
     "/v1/openapi.json",
     "/v1/policies",
     "/v1/policies/{id}",
+    "/v1/policies/{id}/documents",
     "/v1/policies/{id}/review",
     "/v1/policies/{id}/terms",
     "/v1/policies/{id}/versions/{number}",
@@ -55,6 +57,7 @@ const READS: &[&str] = &[
 
 /// The handlers for subscriptions also check that the token manages the subscription.
 const WRITES: &[(&str, &str)] = &[
+    ("POST", "/v1/documents"),
     ("POST", "/v1/publish"),
     ("POST", "/v1/policies/{id}/propose"),
     ("POST", "/v1/policies/{id}/retract"),

@@ -192,6 +192,8 @@ headers! {
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
     Warning = "Fasti-Warning", "Explains a name that matched nothing.";
     DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
+    Disposition = "Content-Disposition", "Makes browsers save the file under its name.";
+    Length = "Content-Length", "The size in bytes.";
     SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
 }
 

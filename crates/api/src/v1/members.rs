@@ -12,6 +12,7 @@ use fasti_core::{CommandError, NetworkId, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::documents::status::{self as documents, DocumentStatus};
 use crate::Backups;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::{Id, Query};
@@ -179,6 +180,10 @@ pub(crate) struct NodeStatus {
     catching_up: bool,
     /// Null if no backups are scheduled.
     backups: Option<BackupStatus>,
+    /// Absent if the disk cannot be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "DocumentStatus")]
+    documents: Option<DocumentStatus>,
     /// Present if the request names a policy.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ReachView")]
@@ -223,6 +228,7 @@ pub(crate) async fn status(
         }
     }
     Ok(Json(NodeStatus {
+        documents: documents::read(&app, &core.members).await.ok(),
         core,
         not_admitted: app.handle.services().health.not_admitted(),
         not_ready: app.handle.services().health.unready(),

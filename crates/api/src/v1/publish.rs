@@ -10,6 +10,7 @@ use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
 use fasti_core::command::{Condition, IdempotencyKey, Once};
 use fasti_core::policy::PolicyEvent;
+use fasti_core::policy::documents::Document;
 use serde_json::Value;
 
 pub(crate) use self::handshake::{HANDSHAKE, handshake};
@@ -22,6 +23,7 @@ use crate::http::problem::Problem;
 use crate::http::response::{Created, responses};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
+use crate::v1::documents::published;
 use crate::v1::events::{WriteResult, write_result};
 use crate::v1::idempotency::KeyHeader;
 
@@ -86,15 +88,28 @@ pub(crate) async fn publish(
             }
             let items =
                 items.into_iter().map(|item| publication(item, Condition::Always, &mut budget));
-            let items: Vec<_> = items.collect();
+            let mut items: Vec<_> = items.collect();
+            let mut documents = Vec::new();
+            for item in &mut items {
+                let named = Vec::from_iter(
+                    item.iter().flat_map(|item| Document::in_publication(&item.request)),
+                );
+                match published::check(&app, named.clone()).await {
+                    Ok(()) => documents.extend(named),
+                    Err(problem) => *item = Err(problem),
+                }
+            }
             let uids: Vec<_> = items.iter().flatten().map(|item| item.request.uid()).collect();
-            batch::write(&app, key, items, Problem::from)
-                .await
-                .map(|results| (done(&uids), PublishResponse::Batch(results)))
+            let results = batch::write(&app, key, items, Problem::from).await?;
+            published::finish(&app, documents).await;
+            Ok((done(&uids), PublishResponse::Batch(results)))
         }
         value => {
             let request = publication(value, condition, &mut budget)?;
+            let documents = Document::in_publication(&request.request);
+            published::check(&app, documents.clone()).await?;
             let written = app.handle.ask(Once { key, request }).await?;
+            published::finish(&app, documents).await;
             Ok((
                 done(std::slice::from_ref(&written.uid)),
                 PublishResponse::One(Created(write_result(written)?)),

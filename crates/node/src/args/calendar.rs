@@ -103,6 +103,9 @@ pub enum PolicyCall {
         #[arg(value_enum, hide_possible_values = true)]
         on: Option<Switch>,
     },
+    /// Documents.
+    #[command(flatten)]
+    Document(super::DocumentCall),
 }
 
 /// On or off.
@@ -144,6 +147,9 @@ pub struct PublishArgs {
     /// Amendments, stays and review.
     #[command(flatten)]
     pub timeline: Box<super::TimelineArgs>,
+    /// Its documents.
+    #[command(flatten)]
+    pub documents: Box<super::DocumentArgs>,
 }
 
 /// `fasti event`

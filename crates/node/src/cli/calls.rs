@@ -8,6 +8,7 @@ pub(crate) mod booking;
 pub(crate) mod calendar;
 pub(crate) mod conflicts;
 pub(crate) mod doctor;
+mod documents;
 pub(crate) mod event;
 pub(crate) mod feed;
 pub(crate) mod import;

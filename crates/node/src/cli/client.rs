@@ -171,6 +171,12 @@ impl Client {
         self.run_long(request.body(body.to_string())?)
     }
 
+    /// Posts a file's content.
+    pub(crate) fn upload(&self, path: &str, content: Vec<u8>) -> anyhow::Result<Value> {
+        let request = self.request("POST", path).header("content-type", "application/octet-stream");
+        self.run_long(request.body(content)?)
+    }
+
     fn run_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Value> {
         let request = self.agent.configure_request(request);
         match self.agent.run(request.timeout_global(Some(SEARCH_TIMEOUT)).build()) {

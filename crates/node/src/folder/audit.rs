@@ -58,6 +58,11 @@ impl AuditLog {
         Ok(files)
     }
 
+    /// The data directory that contains the log.
+    pub(super) fn data_dir(&self) -> &Path {
+        self.folder.parent().unwrap_or(&self.folder)
+    }
+
     /// Appends a chunk from a backup to one of the files.
     pub(crate) fn restore(&self, name: &str, chunk: &[u8]) -> io::Result<()> {
         let mut file = self.open(name)?;

@@ -15,26 +15,31 @@ use super::settings::OF_THIS_MACHINE;
 /// How a file's name ends until it is whole.
 pub(crate) const UNFINISHED: &str = ".unfinished";
 
+/// The files that a backup has beside the database: the audit log and policies' documents. Take the snapshot first.
+pub(crate) fn attachments(audit: &super::audit::AuditLog) -> anyhow::Result<Vec<PathBuf>> {
+    Ok([audit.files()?, super::documents::files(audit.data_dir())?].concat())
+}
+
 /// Writes a backup without the office's key.
 pub(crate) fn take(
     snapshot: &Snapshot,
-    audit: &[PathBuf],
+    files: &[PathBuf],
     sink: impl Write,
 ) -> Result<Contents, BackupError> {
     let now = Timestamp::now().as_millisecond();
-    snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, audit)
+    snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)
 }
 
 /// Writes a backup with it.
 pub(crate) fn take_with_key(
     snapshot: &Snapshot,
-    audit: &[PathBuf],
+    files: &[PathBuf],
     key: [u8; 32],
     sink: impl Write,
 ) -> Result<Contents, BackupError> {
     let (reader, writer) = io::pipe().map_err(BackupError::Write)?;
     std::thread::scope(|scope| {
-        let taking = scope.spawn(|| take(snapshot, audit, writer));
+        let taking = scope.spawn(|| take(snapshot, files, writer));
         let sealed = seal(reader, key, sink);
         // What failed first is what is to be told: the other end sees a stream that is cut short, or that nobody reads.
         match (taking.join(), sealed) {

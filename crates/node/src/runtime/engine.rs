@@ -24,6 +24,7 @@ use super::joins::{self, Protocol};
 use super::membership::Membership;
 use super::requests::Requests;
 use super::services::NodeServices;
+use super::transfers::{Transfers, is_transfer};
 use crate::folder::host;
 
 /// Inputs that share a step at most: bounds how long the first of them waits for its answer.
@@ -77,6 +78,7 @@ pub(crate) struct Io {
     /// What came of deliveries, never more than are under way; and what was read.
     pub(crate) reports: mpsc::UnboundedReceiver<Report>,
     pub(crate) effects: EffectRunner,
+    pub(crate) transfers: Transfers,
     /// For answering newcomers.
     pub(crate) handle: fasti_api::Client,
     pub(crate) reopen: Reopen,
@@ -237,6 +239,9 @@ impl Engine {
     fn take(&mut self, wakeup: Wakeup) -> bool {
         match wakeup {
             Wakeup::Request(Request { command, reply }) => self.ask(command, reply),
+            Wakeup::Event(net::Event::Frame { peer, bytes, .. }) if is_transfer(&bytes) => {
+                self.io.transfers.receive(peer, &bytes);
+            }
             Wakeup::Event(net::Event::Frame { peer, lane, bytes, room }) => {
                 tracing::trace!(%peer, ?lane, bytes = bytes.len(), "frame");
                 self.input(Input::Received(OfficeId(peer.0), bytes));
@@ -325,6 +330,7 @@ impl Engine {
                 self.linked.insert(peer);
                 self.membership.linked(peer);
                 self.io.services.addresses.connected(peer, dialled.then_some(address));
+                self.io.transfers.note_link();
                 Some(Input::Connected(peer))
             }
             net::Event::Disconnected { peer, reason } => {

@@ -169,8 +169,9 @@ impl Shelf {
             (unfinished.as_file().try_clone()?, &self.folder)
         };
         let sink = BufWriter::new(&plain);
-        let contents = backup::take_with_key(&snapshot, &self.audit.files()?, *key, sink)
-            .with_context(|| format!("cannot write {}", file.display()))?;
+        let contents =
+            backup::take_with_key(&snapshot, &backup::attachments(&self.audit)?, *key, sink)
+                .with_context(|| format!("cannot write {}", file.display()))?;
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));
         let restored = trial::restore(&plain, &contents, room)?;

@@ -5,7 +5,9 @@ use std::sync::atomic::AtomicU64;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use fasti_api::{Client, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads};
+use fasti_api::{
+    Client, DocumentInventory, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads,
+};
 use fasti_core::entry::Signer;
 use fasti_core::query::Viewer;
 use fasti_core::{Disk, NetworkId};
@@ -27,9 +29,10 @@ use super::renewal::Renewal;
 use super::requests::Requests;
 use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
+use super::transfers::Transfers;
 use super::{keeper, notices, successor};
 use crate::folder::audit::AuditLog;
-use crate::folder::{settings, startup};
+use crate::folder::{documents, settings, startup};
 
 /// The `tracing` target of the span around a node.
 pub(crate) const SPAN_TARGET: &str = "fasti_node::span";
@@ -182,6 +185,9 @@ impl Parts {
         )?;
         let services = Arc::new(services);
         let (handle, core_end) = Handle::with_services(services.for_api());
+        let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
+        let inventory = Arc::new(inventory.map_err(StartError::System)?);
+        let handle = handle.with_inventory(Arc::clone(&inventory));
         let (handle, document_thread) =
             spawn_document(config, handle).map_err(StartError::System)?;
         let handle = Client::new(&handle.with_reader_threads(readers), Viewer::Office);
@@ -205,6 +211,7 @@ impl Parts {
             reports,
             events,
             effects,
+            transfers: Transfers::start(inventory, &handle, &network),
             handle: handle.clone(),
             reopen: Box::new(move |now| {
                 reopened.reopen()?;

@@ -41,7 +41,11 @@ pub fn read_attachments(
 pub(super) fn attach(packer: &mut Packer<impl Write>, path: &Path) -> Result<(), BackupError> {
     let failed = |source: io::Error| BackupError::Attachment { path: path.into(), source };
     let name = format!("{PREFIX}{}", path.file_name().unwrap_or_default().to_string_lossy());
-    let file = File::open(path).map_err(failed)?;
+    let file = match File::open(path) {
+        // An erasure can delete a document while the backup runs.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        opened => opened.map_err(failed)?,
+    };
     // The file may keep growing.
     let mut rest = (&file).take(file.metadata().map_err(failed)?.len());
     loop {

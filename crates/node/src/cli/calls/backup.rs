@@ -97,7 +97,8 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     })?;
     store.check().context(failed)?;
     let snapshot = store.snapshot()?;
-    backup::take_with_key(&snapshot, &AuditLog::new(dir, None).files()?, key, sink).context(failed)
+    backup::take_with_key(&snapshot, &backup::attachments(&AuditLog::new(dir, None))?, key, sink)
+        .context(failed)
 }
 
 fn told(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> String {

@@ -33,6 +33,7 @@ const OPTIONS: &[(&str, &str)] = &[
     ("fasti:meeting/except", "--meeting-except"),
     ("fasti:meeting", "--meeting"),
     ("fasti:moved_meetings", "--move-meeting"),
+    ("fasti:documents", "--document"),
     ("fasti:from", "--from"),
     ("fasti:suspended", "--suspend or --resume"),
     ("fasti:review", "--draft or --propose"),
@@ -48,6 +49,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         PolicyCall::Publish(args) => publish(client, args, json),
         PolicyCall::Export(args) => super::import::export_policies(client, &args.output, json),
         PolicyCall::Import(args) => super::import::policies(|| Ok(client.clone()), &args, json),
+        PolicyCall::Document(call) => super::documents::call(client, call, json),
         PolicyCall::List => list(client, json),
         PolicyCall::Show { policy } => {
             let answer = client.get(&format!("/v1/policies/{}", path_segment(&policy)))?;
@@ -100,10 +102,12 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
             payload.insert(field.into(), value);
         }
     }
+    let read_version =
+        super::documents::apply(client, &args.policy, &args.documents, &mut payload)?;
+    let if_match = args.if_match.or(read_version);
     let event = json!({ "type": args.kind.as_str(), "payload": payload });
-    let (answer, _) = client
-        .ask("POST", "/v1/publish", args.if_match.as_deref(), Some(&event))
-        .map_err(|error| {
+    let (answer, _) =
+        client.ask("POST", "/v1/publish", if_match.as_deref(), Some(&event)).map_err(|error| {
             let refused = error.downcast_ref::<Refused>().filter(|_| !json);
             let message = refused.and_then(|refused| with_option(&refused.to_string(), &data));
             message.map_or(error, anyhow::Error::msg)

@@ -176,7 +176,14 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     let (store, contents) = Store::restore(unfinished.path(), BufReader::new(backup))?;
     let log = AuditLog::new(unfinished.path(), None);
     backup.rewind()?;
-    let reread = read_attachments(BufReader::new(backup), |name, chunk| log.restore(name, chunk))?;
+    let reread =
+        read_attachments(
+            BufReader::new(backup),
+            |name, chunk| match folder::documents::is_document(name) {
+                true => folder::documents::restore(unfinished.path(), name, chunk),
+                false => log.restore(name, chunk),
+            },
+        )?;
     if contents != *checked || reread != *checked {
         bail!("the backup changed while it was read: try again");
     }
@@ -195,6 +202,7 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     }
     fs::rename(unfinished.path().join(audit::FOLDER), &audit)?;
     File::open(&audit)?.sync_all()?;
+    folder::documents::finish_restore(unfinished.path(), dir)?;
     keys::keep(dir, key)?;
     fs::rename(unfinished.path().join("fasti.redb"), dir.join("fasti.redb"))?;
     File::open(dir)?.sync_all()?;

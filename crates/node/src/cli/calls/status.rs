@@ -26,6 +26,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     let why_not_ready = status["not_ready"].as_str();
     let is_catching_up = status["catching_up"] == true;
     let own_backups: Option<Backups> = read(&status["backups"])?;
+    let documents = super::documents::facts(&status["documents"]);
     let status: StatusView = read(&status)?;
     let Deliveries { pending, dead } = status.deliveries;
     let held = counted(status.events, "event", "events")
@@ -78,6 +79,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         let words = format!("{} that of {offices}: {then}", clock.words());
         facts.push(("clock", styled(words, style)));
     }
+    facts.extend(documents);
     facts.extend(own_backups.map(|it| ("backups", backups(&it))));
     // What an operator has to do something about, and only then.
     if let Some(why) = why_not_admitted {

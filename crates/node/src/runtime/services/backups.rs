@@ -43,9 +43,9 @@ impl BackupSource for BackupService {
             return Err(ReadError::Damaged { what: what.into() }.into());
         }
         let snapshot = self.store.snapshot()?;
-        let audit = self.audit.files().map_err(|error| format!("{error:#}"))?;
+        let files = backup::attachments(&self.audit).map_err(|error| format!("{error:#}"))?;
         Ok(streams::begin("the backup", guard, move |sink| {
-            let contents = backup::take(&snapshot, &audit, sink)?;
+            let contents = backup::take(&snapshot, &files, sink)?;
             tracing::info!(entries = contents.head.entries, "exported a backup");
             Ok(())
         }))

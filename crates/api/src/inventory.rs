@@ -1,0 +1,164 @@
+//! Compares the stored documents with the policies that name them: finds the missing ones and deletes the unused ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use fasti_core::policy::documents::DocumentHash;
+use fasti_core::query::{DocumentReference, Reader};
+use fasti_core::{OfficeId, backup};
+use serde::{Deserialize, Serialize};
+
+use crate::files::{DocumentFiles, UPLOAD, locked, remove};
+use crate::services::Storage;
+
+/// How long an upload waits for a policy to name it.
+const UPLOAD_GRACE: Duration = Duration::from_secs(24 * 60 * 60);
+/// After this time the directory is read again, even if the node has changed nothing.
+const AGE_MAX: Duration = Duration::from_secs(60);
+/// The most hashes in [`MissingDocuments`].
+const LISTED_MAX: usize = 20;
+
+/// A node's documents, and those that it and its peers lack.
+#[derive(Debug)]
+pub struct DocumentInventory {
+    files: DocumentFiles,
+    last: Mutex<Option<Scan>>,
+    elsewhere: Mutex<BTreeMap<OfficeId, MissingDocuments>>,
+}
+
+/// The documents that this office should have.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Holdings {
+    /// Those that it has.
+    pub stored: Vec<DocumentHash>,
+    /// Their total size.
+    pub bytes: u64,
+    /// The others, newest first.
+    pub missing: Vec<DocumentHash>,
+    /// Whether any policy has ever had a document.
+    pub is_used: bool,
+}
+
+/// The documents that an office lacks, as it tells its peers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MissingDocuments {
+    pub(crate) count: u64,
+    pub(crate) newest: Vec<DocumentHash>,
+}
+
+#[derive(Debug)]
+struct Scan {
+    /// The versions of the references and the files, and whether the node was catching up.
+    inputs: (u64, u64, bool),
+    time: Instant,
+    holdings: Arc<Holdings>,
+}
+
+impl Holdings {
+    /// The number of missing documents, and the newest of them.
+    pub fn summary(&self) -> MissingDocuments {
+        let newest = self.missing.iter().take(LISTED_MAX).copied().collect();
+        MissingDocuments { count: self.missing.len() as u64, newest }
+    }
+}
+
+impl DocumentInventory {
+    /// Opens a directory, which need not exist.
+    ///
+    /// # Errors
+    /// If the directory cannot be read.
+    pub fn open(dir: PathBuf) -> io::Result<Self> {
+        Ok(Self {
+            files: DocumentFiles::new(dir)?,
+            last: Mutex::default(),
+            elsewhere: Mutex::default(),
+        })
+    }
+
+    /// The directory.
+    pub fn files(&self) -> &DocumentFiles {
+        &self.files
+    }
+
+    /// Deletes the unused files, and returns the current holdings. Blocks, but is cheap if nothing has changed.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn update(&self, storage: &dyn Storage) -> io::Result<Arc<Holdings>> {
+        // The lock precedes the snapshot, so every published upload has its reference there.
+        let changes = locked(&self.files.changes);
+        let disk = storage.snapshot()?;
+        let reader = Reader::office(&*disk);
+        let version = reader.documents_version().map_err(io::Error::other)?;
+        let is_catching_up = backup::is_catching_up(&*disk).map_err(io::Error::other)?;
+        let (inputs, mut last) = ((version, *changes, is_catching_up), locked(&self.last));
+        if let Some(scan) =
+            last.as_ref().filter(|scan| scan.inputs == inputs && scan.time.elapsed() < AGE_MAX)
+        {
+            return Ok(Arc::clone(&scan.holdings));
+        }
+        let references = reader.document_references(None).map_err(io::Error::other)?;
+        // A restored or repaired log may still lack references.
+        if !is_catching_up {
+            self.delete_unused(&references)?;
+        }
+        let (mut holdings, mut seen) =
+            (Holdings { is_used: version > 0, ..Holdings::default() }, BTreeSet::new());
+        let shared = references.iter().rev().filter(|reference| reference.is_shared());
+        for hash in
+            shared.map(|reference| reference.document.sha256).filter(|hash| seen.insert(*hash))
+        {
+            match self.files.size(hash) {
+                Some(size) => {
+                    holdings.stored.push(hash);
+                    holdings.bytes += size;
+                }
+                None => holdings.missing.push(hash),
+            }
+        }
+        let scan = last.insert(Scan { inputs, time: Instant::now(), holdings: Arc::new(holdings) });
+        Ok(Arc::clone(&scan.holdings))
+    }
+
+    /// Records a peer's report. Returns whether it differs from the previous one.
+    pub fn set_missing_at(&self, office: OfficeId, missing: &MissingDocuments) -> bool {
+        let newest = missing.newest.iter().take(LISTED_MAX).copied().collect();
+        let missing = MissingDocuments { count: missing.count, newest };
+        locked(&self.elsewhere).insert(office, missing.clone()) != Some(missing)
+    }
+
+    pub(crate) fn missing_at(&self, office: OfficeId) -> Option<MissingDocuments> {
+        locked(&self.elsewhere).get(&office).filter(|missing| missing.count > 0).cloned()
+    }
+
+    fn delete_unused(&self, references: &[DocumentReference]) -> io::Result<()> {
+        let mut has_valid_reference: BTreeMap<DocumentHash, bool> = BTreeMap::new();
+        for reference in references {
+            *has_valid_reference.entry(reference.document.sha256).or_default() |=
+                reference.is_valid;
+        }
+        for path in self.files.paths()? {
+            let hash =
+                path.file_stem().and_then(|stem| stem.to_str()?.parse::<DocumentHash>().ok());
+            let Some(hash) = hash else { continue };
+            let marker = path.with_extension(UPLOAD);
+            let is_unused = match has_valid_reference.get(&hash) {
+                Some(is_valid) => *is_valid && path == marker,
+                None => !is_recent(&marker),
+            };
+            if is_unused {
+                remove(&path)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_recent(marker: &Path) -> bool {
+    let modified = marker.metadata().and_then(|metadata| metadata.modified());
+    modified.is_ok_and(|time| time.elapsed().unwrap_or_default() < UPLOAD_GRACE)
+}

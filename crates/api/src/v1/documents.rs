@@ -1,0 +1,237 @@
+//! Uploads, downloads and lists policies' documents. No request holds a whole document in memory.
+
+pub(super) mod published;
+pub(super) mod status;
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::{Body, BodyDataStream};
+use axum::extract::{FromRequest, Request};
+use axum::http::{HeaderValue, StatusCode};
+use fasti_core::CommandError;
+use fasti_core::command::{PersonRole, ReadPlan, ReadScope, StatusWithoutConflicts};
+use fasti_core::level::{Feature, Level};
+use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::policies::POLICY;
+use crate::files::BUFFER_BYTES;
+use crate::http::body;
+use crate::http::extract::{Id, Query, path_segment};
+use crate::http::operation::{Doc, Input, Operation};
+use crate::http::paging::{Next, Paging};
+use crate::http::problem::Problem;
+use crate::http::response::{Binary, Created, Disposition, Length};
+use crate::state::AppState;
+
+const FEATURE: Feature = Feature { name: "uploading documents", level: Level(3) };
+/// A form on another site cannot send this type.
+const BYTES: &str = "application/octet-stream";
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct UploadQuery {
+    /// The file name.
+    #[schemars(example = &"rules.pdf")]
+    name: String,
+}
+
+/// The unread body of an upload.
+pub(crate) struct Content(BodyDataStream);
+
+impl<S: Sync> FromRequest<S> for Content {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        body::require_media_type(request.headers(), &[BYTES])?;
+        Ok(Self(request.into_body().into_data_stream()))
+    }
+}
+
+impl Input for Content {
+    fn describe(operation: &mut Operation<'_>) {
+        let body = operation.body::<String>(&[]);
+        body.content
+            .push((BYTES, Some(schemars::json_schema!({"type": "string", "format": "binary"}))));
+        body.description = "The file, of at most 25 MiB.";
+    }
+}
+
+pub(crate) const UPLOAD: Doc = Doc::new("uploadDocument", "Upload a document for a policy")
+    .details("Publish the result in a policy's `fasti:documents` within a day. Equal content is stored once, so retries are safe. Requires feature level 3.")
+    .errors(&[409, 422]);
+
+pub(crate) async fn upload(
+    app: AppState,
+    Query(UploadQuery { name }): Query<UploadQuery>,
+    Content(mut content): Content,
+) -> Result<Created<Json<Document>>, Problem> {
+    let result = receive(&app, name, &mut content).await;
+    if result.as_ref().is_err_and(|problem| problem.status() != StatusCode::REQUEST_TIMEOUT) {
+        body::discard_rest(&mut content).await;
+    }
+    Ok(Created(Json(result?)))
+}
+
+async fn receive(
+    app: &AppState,
+    name: String,
+    content: &mut BodyDataStream,
+) -> Result<Document, Problem> {
+    Document::check_name("name", &name)?;
+    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
+    if active < FEATURE.level {
+        return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
+    }
+    let inventory = app.handle.inventory()?;
+    let opener = Arc::clone(&inventory);
+    let mut incoming = app.handle.aside(move || opener.files().begin()).await?.map_err(storage)?;
+    let (mut size, mut is_last) = (0, false);
+    while !is_last {
+        let piece;
+        (piece, is_last) = body::read_piece(content, BUFFER_BYTES).await?;
+        size += piece.len() as u64;
+        if size > DOCUMENT_BYTES_MAX {
+            let detail = format!(
+                "a document can have at most {} MiB; compress or split {name:?}",
+                DOCUMENT_BYTES_MAX >> 20
+            );
+            return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail));
+        }
+        incoming = app
+            .handle
+            .aside(move || incoming.write(&piece).map(|()| incoming))
+            .await?
+            .map_err(storage)?;
+    }
+    if size == 0 {
+        return Err(Problem::unprocessable(format!("{name:?} is empty")));
+    }
+    let sha256 = incoming.hash();
+    app.handle.aside(move || inventory.files().store_upload(incoming)).await?.map_err(storage)?;
+    Ok(Document { name, sha256, size })
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct DownloadQuery {
+    /// The name to save it under. The default is its newest name in a policy.
+    name: Option<String>,
+}
+
+pub(crate) const DOWNLOAD: Doc = Doc::new(
+    "downloadDocument",
+    "Download a document of any policy version",
+)
+.details(
+    "The node checks the hash first. The status is 503 while this office still lacks the document.",
+)
+.path("The document's SHA-256, as 64 hex digits.")
+.errors(&[404, 422]);
+
+pub(crate) async fn download(
+    app: AppState,
+    Id(hash): Id,
+    Query(DownloadQuery { name }): Query<DownloadQuery>,
+) -> Result<(Disposition, Length, Binary), Problem> {
+    let unknown = || {
+        Problem::new(
+            StatusCode::NOT_FOUND,
+            "unknown-document",
+            "no policy has a document with this SHA-256",
+        )
+    };
+    let hash: DocumentHash = hash.parse().map_err(|_| unknown())?;
+    name.iter().try_for_each(|name| Document::check_name("name", name))?;
+    let (inventory, is_editor) =
+        (app.handle.inventory()?, app.handle.viewer.role() >= PersonRole::Editor);
+    let opening = app.handle.read(move |reader| {
+        let (files, reference) = (inventory.files(), status::visible_reference(reader, hash)?);
+        let stored_name = match reference {
+            Some(reference) => reference.document.name,
+            None if is_editor && files.is_upload(hash) => hash.to_string(),
+            None => return Err(unknown()),
+        };
+        let Some(file) = files.open(hash).map_err(storage)? else {
+            files.note_missing();
+            let detail = format!("this office does not have {stored_name:?} yet; it arrives when an office that has it is connected");
+            return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "document-missing", detail));
+        };
+        Ok((stored_name, file.metadata().map_err(storage)?.len(), file))
+    });
+    let (stored_name, size, file) = opening.await?;
+    let disposition =
+        format!("attachment; filename*=UTF-8''{}", path_segment(&name.unwrap_or(stored_name)));
+    let disposition = HeaderValue::try_from(disposition).map_err(|_| Problem::unexpected())?;
+    Ok((Disposition(disposition), Length(size.into()), Binary(streamed(file))))
+}
+
+fn streamed(file: File) -> Body {
+    let read = |file: File| {
+        let mut piece = Vec::with_capacity(BUFFER_BYTES);
+        let count = (&file).take(BUFFER_BYTES as u64).read_to_end(&mut piece)?;
+        io::Result::Ok((count > 0).then_some((piece, file)))
+    };
+    Body::from_stream(futures::stream::try_unfold(file, move |file| async move {
+        tokio::task::spawn_blocking(move || read(file)).await?
+    }))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DocumentList {
+    /// In the order in which this office learned of them.
+    documents: Vec<ListedDocument>,
+    #[serde(flatten)]
+    next: Next,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ListedDocument {
+    #[serde(flatten)]
+    document: Document,
+    /// Whether this office has the content.
+    available: bool,
+}
+
+pub(crate) const LIST: Doc = Doc::new("listPolicyDocuments", "List the documents of all versions of a policy")
+    .details("Includes proposed, rejected and replaced documents. The policy's terms say which ones apply on a day.")
+    .path(POLICY)
+    .errors(&[404]);
+
+pub(crate) async fn list(
+    app: AppState,
+    Id(policy): Id,
+    paging: Paging,
+) -> Result<Json<DocumentList>, Problem> {
+    let (mut found, _) =
+        app.handle.read_planned(ReadScope::One(policy), ReadPlan::policies).await?;
+    let (uid, inventory) =
+        (found.pop().ok_or_else(Problem::unexpected)?.uid, app.handle.inventory()?);
+    let listing = app.handle.read(move |reader| {
+        let (mut references, mut seen) = (reader.document_references(None)?, BTreeSet::new());
+        references.retain(|found| {
+            found.uid == uid
+                && found.is_shared()
+                && seen.insert((found.document.sha256, found.document.name.clone()))
+        });
+        let (page, next) = paging.page(references, |found| {
+            format!("{:08x}{}", found.entry.unwrap_or_default(), found.document.sha256)
+        })?;
+        let documents = page.into_iter().map(|found| ListedDocument {
+            available: inventory.files().size(found.document.sha256).is_some(),
+            document: found.document,
+        });
+        Ok(Json(DocumentList { documents: documents.collect(), next }))
+    });
+    listing.await
+}
+
+fn storage(error: io::Error) -> Problem {
+    let detail = format!("cannot use the directory of documents: {error}");
+    Problem::new(StatusCode::INSUFFICIENT_STORAGE, "storage", detail)
+}

@@ -1,0 +1,47 @@
+//! The documents that a publication names. The core cannot see files, so the server checks that they exist.
+
+use fasti_core::policy::documents::Document;
+
+use crate::http::problem::{Problem, invalid};
+use crate::state::AppState;
+
+/// Refuses a document that is neither stored here nor on its way from another office.
+pub(crate) async fn check(app: &AppState, documents: Vec<Document>) -> Result<(), Problem> {
+    if documents.is_empty() {
+        return Ok(());
+    }
+    let inventory = app.handle.inventory()?;
+    let checking = app.handle.read(move |reader| {
+        for Document { name, sha256, size } in documents {
+            let references = reader.document_references(Some(sha256))?;
+            let is_known =
+                references.iter().any(|found| found.is_shared() && found.document.size == size);
+            let problem = match inventory.files().size(sha256) {
+                stored if is_known || stored == Some(size) => continue,
+                Some(stored) => format!("{name:?} has {stored} bytes, not {size}"),
+                None => {
+                    format!("{name:?} is not stored here; upload it first with POST /v1/documents")
+                }
+            };
+            return Err(invalid("payload/fasti:documents", problem));
+        }
+        Ok(())
+    });
+    checking.await
+}
+
+/// Ends the grace period of the uploads that policies now name. After a failure, the next inventory does so.
+pub(crate) async fn finish(app: &AppState, documents: Vec<Document>) {
+    let Some(inventory) = app.handle.inventory().ok().filter(|_| !documents.is_empty()) else {
+        return;
+    };
+    let marking = app.handle.read(move |reader| {
+        for Document { sha256, .. } in documents {
+            if reader.document_references(Some(sha256))?.iter().any(|found| found.is_valid) {
+                inventory.files().mark_published(sha256).map_err(Problem::unavailable)?;
+            }
+        }
+        Ok::<_, Problem>(())
+    });
+    let _ = marking.await;
+}

@@ -1,0 +1,144 @@
+//! The documents that offices lack, for the status, the doctor and metrics.
+
+use std::sync::Arc;
+
+use fasti_core::command::MemberView;
+use fasti_core::policy::documents::{Document, DocumentHash};
+use fasti_core::query::{DocumentReference, Reader};
+use fasti_core::{DiskError, OfficeId};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::doctor::Check;
+use crate::http::problem::Problem;
+use crate::inventory::MissingDocuments;
+use crate::services::Metric;
+use crate::state::AppState;
+
+/// The documents of all policy versions.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DocumentStatus {
+    /// The number that this office has.
+    stored: usize,
+    /// Their total size.
+    bytes: u64,
+    #[serde(flatten)]
+    here: Shortfall,
+    /// The other offices that lacked documents when they last reported to this node.
+    offices: Vec<OfficeShortfall>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Shortfall {
+    /// The number that the office lacks.
+    missing: u64,
+    /// The newest 20 of them, if the caller may see their policies.
+    missing_documents: Vec<MissingDocument>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct OfficeShortfall {
+    office: OfficeId,
+    name: String,
+    #[serde(flatten)]
+    shortfall: Shortfall,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct MissingDocument {
+    #[serde(flatten)]
+    document: Document,
+    /// The UID of a policy that names it.
+    uid: String,
+}
+
+pub(crate) async fn read(
+    app: &AppState,
+    members: &[MemberView],
+) -> Result<DocumentStatus, Problem> {
+    let (inventory, storage) =
+        (app.handle.inventory()?, Arc::clone(&app.handle.services().storage));
+    let reported = |member: &MemberView| {
+        Some((member.office, inventory.missing_at(member.office)?, member.name.clone()))
+    };
+    let elsewhere = Vec::from_iter(members.iter().filter_map(reported));
+    let holdings = app
+        .handle
+        .aside(move || inventory.update(&*storage))
+        .await?
+        .map_err(Problem::unavailable)?;
+    let reading = app.handle.read(move |reader| {
+        let mut offices = Vec::new();
+        for (office, missing, name) in elsewhere {
+            offices.push(OfficeShortfall { office, name, shortfall: shortfall(reader, missing)? });
+        }
+        let here = shortfall(reader, holdings.summary())?;
+        Ok(DocumentStatus { stored: holdings.stored.len(), bytes: holdings.bytes, here, offices })
+    });
+    reading.await
+}
+
+/// `None` for a node without a directory of documents.
+pub(crate) async fn check(app: &AppState) -> Option<Check> {
+    const ID: &str = "documents";
+    app.handle.inventory().ok()?;
+    Some(match read(app, &[]).await.map(|status| status.here.missing) {
+        Ok(0) => Check::ok(ID, "No policy document is missing."),
+        Ok(missing) => Check::warning(
+            ID,
+            format!(
+                "This office lacks {missing} of the policies' documents; `fasti status` names them."
+            ),
+            "Connect an office that has them, or add a copy with `fasti policy upload FILE`.",
+        ),
+        Err(problem) => Check::error(
+            ID,
+            format!("The node cannot check its documents: {}.", problem.detail()),
+            "Check the disk, and the permissions of `documents` in the data directory.",
+        ),
+    })
+}
+
+pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {
+    let Ok(status) = read(app, &[]).await else { return Vec::new() };
+    vec![
+        Metric::gauge(
+            "fasti_documents_bytes",
+            "Size of the stored policy documents.",
+            status.bytes as f64,
+        ),
+        Metric::gauge(
+            "fasti_documents_missing",
+            "Policy documents that this office lacks.",
+            status.here.missing as f64,
+        ),
+    ]
+}
+
+/// The newest mention of a document in a policy that the reader may see.
+pub(super) fn visible_reference(
+    reader: Reader<'_>,
+    hash: DocumentHash,
+) -> Result<Option<DocumentReference>, DiskError> {
+    for reference in
+        reader.document_references(Some(hash))?.into_iter().rev().filter(|found| found.is_valid)
+    {
+        let Some(view) = reader.event(&reference.uid)? else { continue };
+        // Other users see a private event without its details.
+        if reference.is_shared() || view.event.contains_key("fasti:policy") {
+            return Ok(Some(reference));
+        }
+    }
+    Ok(None)
+}
+
+fn shortfall(reader: Reader<'_>, missing: MissingDocuments) -> Result<Shortfall, DiskError> {
+    let mut missing_documents = Vec::new();
+    for hash in missing.newest {
+        let found = visible_reference(reader, hash)?;
+        missing_documents.extend(
+            found.map(|found| MissingDocument { document: found.document, uid: found.uid }),
+        );
+    }
+    Ok(Shortfall { missing: missing.count, missing_documents })
+}

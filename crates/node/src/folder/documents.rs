@@ -1,0 +1,48 @@
+//! Policies' documents in a backup. Each is an attachment that is named by its hash.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+use fasti_core::policy::documents::DocumentHash;
+
+/// Their directory inside the data directory.
+pub(crate) const FOLDER: &str = "documents";
+
+pub(crate) fn is_document(name: &str) -> bool {
+    name.parse::<DocumentHash>().is_ok()
+}
+
+/// The documents in a data directory.
+pub(crate) fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(dir.join(FOLDER)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?.collect::<io::Result<Vec<_>>>()?,
+    };
+    let documents =
+        entries.iter().filter(|entry| entry.file_name().to_str().is_some_and(is_document));
+    Ok(documents.map(fs::DirEntry::path).collect())
+}
+
+/// Appends a chunk from a backup to a document in an unfinished data directory.
+pub(crate) fn restore(unfinished: &Path, name: &str, chunk: &[u8]) -> io::Result<()> {
+    super::make(&unfinished.join(FOLDER))?;
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.append(true).create(true).open(unfinished.join(FOLDER).join(name))?.write_all(chunk)
+}
+
+/// Moves the restored documents into the data directory, durably.
+pub(crate) fn finish_restore(unfinished: &Path, dir: &Path) -> io::Result<()> {
+    let (restored, folder) = (files(unfinished)?, dir.join(FOLDER));
+    if restored.is_empty() {
+        return Ok(());
+    }
+    super::make(&folder)?;
+    for path in restored {
+        File::open(&path)?.sync_all()?;
+        fs::rename(&path, folder.join(path.file_name().unwrap_or_default()))?;
+    }
+    File::open(folder)?.sync_all()
+}

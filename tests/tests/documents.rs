@@ -1,0 +1,188 @@
+//! Policies' documents on real nodes: replication, damage, backups and erasure.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
+use serde_json::Value;
+
+fn run(node: &Node, line: &str) -> String {
+    node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
+}
+
+/// Uploads `rules.pdf`, and returns its path and its hash.
+fn upload(node: &Node, content: &[u8]) -> (String, String) {
+    let path = node.dir().with_file_name("rules.pdf").display().to_string();
+    fs::write(&path, content).unwrap();
+    let document: Value =
+        serde_json::from_str(&run(node, &format!("policy upload {path} --json"))).unwrap();
+    (path, document["sha256"].as_str().unwrap().into())
+}
+
+fn publish(node: &Node, options: &str, content: &[u8]) -> String {
+    let (path, hash) = upload(node, content);
+    run(
+        node,
+        &format!(
+            "policy publish policy_start --start 2024-01-01 --document {path} --policy {options}"
+        ),
+    );
+    hash
+}
+
+fn status(node: &Node) -> Value {
+    node.api().get("/v1/status").unwrap()["documents"].take()
+}
+
+fn file(node: &Node, hash: &str) -> PathBuf {
+    node.dir().join("documents").join(hash)
+}
+
+fn download_status(node: &Node, hash: &str) -> u16 {
+    node.api().ask("HEAD", &format!("/v1/documents/{hash}"), &[], "").unwrap().status
+}
+
+#[track_caller]
+fn assert_arrives(node: &Node, hash: &str, content: &[u8]) {
+    wait_for("the document", || Ok(download_status(node, hash) == 200)).unwrap();
+    assert!(node.api().bytes(&format!("/v1/documents/{hash}")).unwrap() == content);
+}
+
+#[test]
+fn the_largest_document_is_stored_once_and_reaches_every_office() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = [&cluster.nodes[0], &cluster.nodes[1]];
+    let mut large = vec![0; 25 << 20];
+    getrandom::fill(&mut large).unwrap();
+    let hash = publish(core, "A", &large);
+    assert_eq!(publish(core, "B", &large), hash);
+    assert_arrives(denver, &hash, &large);
+    for node in [core, denver] {
+        assert_eq!(status(node)["bytes"], 25 << 20);
+        assert_eq!(fs::read_dir(node.dir().join("documents")).unwrap().count(), 1);
+        assert!(fs::metadata(node.dir().join("fasti.redb")).unwrap().len() < 20 << 20);
+    }
+}
+
+#[test]
+fn the_command_line_edits_the_list_and_downloads_any_version() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &cluster.nodes[0];
+    let mistake = publish(core, "A", b"mistake");
+    publish(core, "A", b"original");
+    publish(core, "A --from 2025-01-01", b"amended");
+    let [annex, saved] =
+        ["annex.pdf", "saved"].map(|name| cluster.root().join(name).display().to_string());
+    fs::write(&annex, "annex").unwrap();
+    run(core, &format!("policy publish policy_update --policy A --document {annex}"));
+    run(
+        core,
+        "policy publish policy_update --policy A --from 2090-01-01 --remove-document rules.pdf",
+    );
+    for (wanted, content) in [
+        ("rules.pdf", "amended"),
+        ("rules.pdf --on 2024-06-01", "original"),
+        ("annex.pdf --on 2090-01-01", "annex"),
+        (mistake.as_str(), "mistake"),
+    ] {
+        run(core, &format!("policy download A {wanted} -o {saved}"));
+        assert_eq!(fs::read_to_string(&saved).unwrap(), content);
+        fs::remove_file(&saved).unwrap();
+    }
+    refuses(
+        core.dir(),
+        &["policy", "download", "A", "rules.pdf", "-o", &saved, "--on", "2090-01-01"],
+        "no document",
+    );
+    refuses(core.dir(), &["policy", "download", "A", "rules.pdf", "-o", &annex], "exists");
+    assert_eq!(run(core, "policy documents A").matches(".pdf").count(), 4);
+}
+
+#[test]
+fn a_missing_document_is_reported_and_holds_back_no_entry() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let hash = publish(&cluster.nodes[0], "A", b"rules");
+    fs::write(file(&cluster.nodes[0], &hash), b"ruled").unwrap();
+    cluster.join("Denver").unwrap();
+    let [core, denver] = [&cluster.nodes[0], &cluster.nodes[1]];
+    core.api().publish("LATER", "2024-01-01", "Later").unwrap();
+    cluster.wait_until_equal().unwrap();
+    wait_for("both offices to report it", || {
+        let text = run(core, "status");
+        Ok(["this office", "Denver"]
+            .iter()
+            .all(|name| text.contains(&format!("{name} lacks 1: rules.pdf (policy-A)"))))
+    })
+    .unwrap();
+    assert_eq!([core, denver].map(|node| download_status(node, &hash)), [503; 2]);
+    assert!(denver.api().text("/metrics").unwrap().contains("\nfasti_documents_missing 1"));
+    assert!(denver.api().text("/v1/doctor").unwrap().contains("lacks 1 of"));
+
+    upload(denver, b"rules");
+    assert_arrives(core, &hash, b"rules");
+    wait_for("a clean status", || Ok(!run(core, "status").contains("lacks"))).unwrap();
+    fs::remove_file(file(denver, &hash)).unwrap();
+    assert_arrives(denver, &hash, b"rules");
+}
+
+#[test]
+fn a_document_is_erased_with_the_last_policy_that_names_it() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = [&cluster.nodes[0], &cluster.nodes[1]];
+    let old = publish(core, "A", b"old");
+    let shared = publish(core, "A", b"shared");
+    let replaced = publish(core, "B", b"replaced");
+    publish(core, "B", b"shared");
+    run(core, "policy four-eyes off");
+    run(core, "policy approve A");
+    wait_for("three documents", || Ok(status(denver)["stored"] == 3)).unwrap();
+    let erase = |options: &str, hash: &str| {
+        run(core, &format!("event erase --yes {options}"));
+        for node in [core, denver] {
+            wait_for("the file to go", || Ok(!file(node, hash).exists())).unwrap();
+            assert_eq!(
+                (download_status(node, hash), status(node)["missing"].as_u64()),
+                (404, Some(0))
+            );
+        }
+    };
+    erase("policy-A", &old);
+    erase("policy-B --past", &replaced);
+    assert_eq!([core, denver].map(|node| download_status(node, &shared)), [200; 2]);
+    erase("policy-B", &shared);
+}
+
+#[test]
+fn an_unpublished_upload_lasts_a_day() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &mut cluster.nodes[0];
+    let [(_, old), (_, new)] = [b"old", b"new"].map(|content| upload(core, content));
+    core.stop().unwrap();
+    let marker = File::open(file(core, &old).with_extension("upload")).unwrap();
+    marker.set_modified(SystemTime::now() - Duration::from_secs(25 * 3600)).unwrap();
+    core.start().unwrap();
+    wait_for("the old upload to go", || Ok(!file(core, &old).exists())).unwrap();
+    assert_arrives(core, &new, b"new");
+}
+
+#[test]
+fn backups_have_the_documents() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let [running, stopped] =
+        ["running", "stopped"].map(|name| cluster.root().join(name).display().to_string());
+    let (core, content) = (&mut cluster.nodes[0], b"several chunks".repeat(50_000));
+    let hash = publish(core, "A", &content);
+    run(core, &format!("backup {running}"));
+    core.stop().unwrap();
+    run(core, &format!("backup {stopped}"));
+    for backup in [running, stopped] {
+        fs::remove_dir_all(core.dir()).unwrap();
+        run(core, &format!("restore {backup}"));
+        core.start().unwrap();
+        assert_eq!(status(core)["stored"], 1);
+        assert_arrives(core, &hash, &content);
+        core.stop().unwrap();
+    }
+}
