@@ -1,6 +1,7 @@
 """Publish policies to a Fasti network and subscribe to them."""
 
 from .client import SyncEngine
+from .documents import Document
 from .errors import (
     DeliveryTimeoutError,
     NodeUnavailableError,
@@ -25,6 +26,7 @@ from .timeline import Duty, OfficeDuties, Period, SignOffRequest, Terms
 __all__ = [
     "DeliveryStatus",
     "DeliveryTimeoutError",
+    "Document",
     "Duty",
     "Evidence",
     "Meeting",

@@ -1,20 +1,23 @@
 """Publishing, subscribing, approvals, sign-offs and delivery status."""
 
+import hashlib
 import time
 import uuid
 import warnings
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from datetime import date
 from pathlib import Path
 from typing import Any, Literal, TypedDict, Unpack
 from urllib.parse import quote, urlencode
 
 from .discovery import Locator
-from .errors import DeliveryTimeoutError, PublishWarning, RequestError
+from .documents import Document
+from .errors import DeliveryTimeoutError, PublishWarning, RequestError, SyncEngineError
 from .policies import Meeting, Policy, PolicyReport, SignOff
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
 from .timeline import Terms
-from .transport import Transport
+from .transport import Transport, parse_object
 
 POLL_SECONDS = 0.2
 
@@ -33,6 +36,7 @@ class TermOptions(WriteOptions, total=False):
     meeting: Meeting | None
     deadlines: Mapping[str, date | None] | None
     implement_by: date | None
+    documents: Sequence[Document] | None
 
 
 class SyncEngine:
@@ -126,6 +130,7 @@ class SyncEngine:
         meeting: Meeting | None = None,
         deadlines: Mapping[str, date | None] | None = None,
         implement_by: date | None = None,
+        documents: Sequence[Document] | None = None,
         base: str | None = None,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -136,6 +141,8 @@ class SyncEngine:
         date for sign-offs. `deadlines` are merged by name, and a day of None removes
         one. Omitted terms stay as they are. To remove the meeting or the due date, set
         "fasti:meeting" or "fasti:implement_by" to None in the payload.
+
+        `documents` come from `upload`, and replace the policy's whole list.
 
         With a delivery's `base`, here or as "fasti:base" in the payload, only the fields
         that differ from that delivery are written.
@@ -151,6 +158,7 @@ class SyncEngine:
             "fasti:meeting": meeting and meeting.to_json(),
             "fasti:deadlines": None if deadlines is None else dict(deadlines),
             "fasti:implement_by": implement_by,
+            "fasti:documents": documents and [asdict(file) for file in documents],
         }
         given = {name: value for name, value in terms.items() if value is not None}
         body = {"type": event_type, "payload": {**payload, **given}, "base": base}
@@ -166,6 +174,36 @@ class SyncEngine:
             written.get("replayed", False),
             written.get("pending", False),
         )
+
+    def upload(self, file: str | Path | bytes, name: str | None = None) -> Document:
+        """Stores a file of up to 25 MiB. Publish it in `documents` within a day.
+
+        `file` is a path, or the content itself, which needs a `name`.
+        """
+        if not isinstance(file, bytes):
+            name, file = name or Path(file).name, Path(file).read_bytes()
+        if not name:
+            raise ValueError("content without a path needs a name")
+        path = f"/v1/documents?{urlencode({'name': name})}"
+        headers = {"Content-Type": "application/octet-stream"}
+        content = self._transport.send("POST", path, file, headers)
+        return Document.from_json(parse_object(201, content))
+
+    def download(self, document: Document | str) -> bytes:
+        """Returns the verified content of a document or a SHA-256, from any version.
+
+        If this office is still fetching it, the call waits for `retry_seconds`.
+        """
+        sha256 = document.sha256 if isinstance(document, Document) else document
+        content = self._transport.send("GET", f"/v1/documents/{quote(sha256, safe='')}")
+        if hashlib.sha256(content).hexdigest() != sha256.lower():
+            raise SyncEngineError(f"the download does not have the SHA-256 {sha256}")
+        return content
+
+    def documents(self, policy_id: str) -> tuple[Document, ...]:
+        """Returns the documents of all versions. `terms` has those of one day."""
+        found = self._transport.request("GET", f"{_path(policy_id)}/documents")
+        return tuple(map(Document.from_json, found["documents"]))
 
     def policy(self, policy_id: str) -> Policy:
         """Returns a policy's working copy and approval state."""

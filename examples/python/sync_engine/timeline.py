@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Any, Literal, Self
 
+from .documents import Document
+
 Json = Mapping[str, Any]
 Standing = Literal[
     "in_force",
@@ -54,6 +56,11 @@ class Terms:
     """Apply `payload` only if this is "in_force"."""
     payload: Json
     timeline: tuple[Period, ...]
+
+    @property
+    def documents(self) -> tuple[Document, ...]:
+        """The documents that apply on this day."""
+        return tuple(map(Document.from_json, self.payload.get("fasti:documents") or ()))
 
     @classmethod
     def from_json(cls, json: Json) -> Self:

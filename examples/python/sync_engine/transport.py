@@ -1,4 +1,4 @@
-"""JSON requests with retries."""
+"""HTTP requests with retries."""
 
 import json
 import random
@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import closing
 from datetime import date
 from http.client import HTTPConnection, HTTPException
+from io import BytesIO
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -40,10 +41,23 @@ class Transport:
 
         A request that is not `repeatable` is retried only if it cannot have been applied.
         """
-        headers = headers or {}
         text = (
             None if body is None else json.dumps(body, default=_encode, allow_nan=False)
         )
+        content = self.send(method, path, text, headers, repeatable=repeatable)
+        return parse_object(200, content)
+
+    def send(
+        self,
+        method: str,
+        path: str,
+        body: str | bytes | None = None,
+        headers: Mapping[str, str] | None = None,
+        *,
+        repeatable: bool = True,
+    ) -> bytes:
+        """Like `request`, for bodies of any type."""
+        headers = headers or {}
         deadline = time.monotonic() + self._retry_seconds
         backoff = FIRST_BACKOFF_SECONDS
         while True:
@@ -54,7 +68,7 @@ class Transport:
                     if connection.sock is None:
                         connection.connect()
                     connected = True
-                    return _exchange(endpoint, connection, method, path, text, headers)
+                    return _exchange(endpoint, connection, method, path, body, headers)
             except ssl.SSLCertVerificationError as error:
                 raise SyncEngineError(
                     f"the node's certificate is not trusted; set SSL_CERT_FILE ({error})"
@@ -85,28 +99,37 @@ def _exchange(
     connection: HTTPConnection,
     method: str,
     path: str,
-    body: str | None,
+    body: str | bytes | None,
     headers: Mapping[str, str],
-) -> dict[str, Any]:
+) -> bytes:
     prefix = urlsplit(endpoint.url).path.rstrip("/")
     common = {
         "Authorization": f"Bearer {endpoint.token}",
         "Content-Type": "application/json",
     }
-    connection.request(method, prefix + path, body, {**common, **headers})
+    if isinstance(body, bytes):
+        common["Content-Length"] = str(len(body))
+    # A file is sent in blocks, so the timeout applies to each block.
+    data = BytesIO(body) if isinstance(body, bytes) else body
+    connection.request(method, prefix + path, data, {**common, **headers})
     response = connection.getresponse()
     content = response.read()
+    if response.status >= 300:
+        raise RequestError(response.status, parse_object(response.status, content))
+    return content
+
+
+def parse_object(status: int, content: bytes) -> dict[str, Any]:
+    """Returns the JSON object in a response's body."""
     try:
         document = json.loads(content)
     except ValueError:
         document = None
     if not isinstance(document, dict):
         raise RequestError(
-            response.status,
+            status,
             {"detail": f"expected a JSON object, got {content[:80]!r}"},
         )
-    if response.status >= 300:
-        raise RequestError(response.status, document)
     return document
 
 

@@ -27,6 +27,22 @@ class TimelineTest(unittest.TestCase):
     def setUp(self):
         warnings.simplefilter("ignore", PublishWarning)
 
+    def test_an_amendment_replaces_a_document(self):
+        content = os.urandom(300_000)
+        old, new = engine.upload(content, "Règles 1.pdf"), engine.upload(__file__)
+        payload = {"policy_id": "DOC/1", "start_date": "2020-01-01"}
+        engine.publish_event("policy_start", payload, documents=[old])
+        engine.amend("DOC/1", date(2021, 1, 1), {}, documents=[new])
+        engine.amend("DOC/1", date(2022, 1, 1), {}, documents=[])
+        self.assertEqual((old.name, new.name), ("Règles 1.pdf", "test_timeline.py"))
+        for year, expected in [(2020, (old,)), (2021, (new,)), (2022, ())]:
+            terms = engine.terms("DOC/1", on=date(year, 6, 1))
+            self.assertEqual(terms.documents, expected)
+        self.assertEqual(engine.documents("DOC/1"), (old, new))
+        self.assertEqual(engine.download(old), content)
+        with self.assertRaisesRegex(RequestError, "HTTP 404"):
+            engine.download("0" * 64)
+
     def test_a_rule_rises_in_stages_and_is_stayed(self):
         july, november, january = date(2024, 7, 1), date(2024, 11, 15), date(2025, 1, 1)
         first = publish("OT/24", july, limit=844)
