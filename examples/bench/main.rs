@@ -20,6 +20,7 @@ mod growth;
 mod in_process;
 mod large;
 mod machine;
+mod memory;
 mod nats;
 mod network;
 mod pages;
@@ -62,6 +63,9 @@ struct Args {
     /// Policies in the overview of amendments, and in the Automerge document
     #[arg(long, value_name = "N", default_value = "5000")]
     policies: usize,
+    /// Policies with a document of 2 MB
+    #[arg(long, value_name = "N", default_value = "1000")]
+    with_documents: usize,
     /// The binary that runs the nodes [default: the one built into this benchmark]
     #[arg(long, value_name = "FASTI")]
     node: Option<PathBuf>,
@@ -120,6 +124,10 @@ enum What {
     Amendments,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
     Automerge,
+    /// Memory with 1,000 policies that each have a 2 MB document: idle, and with 20 readers of the report
+    Documents,
+    /// Memory with 16 concurrent imports or batches of 8 MiB, under a cap of 1 GB
+    Overload,
     /// Startup and memory with 50,000 and 500,000 bookings
     Startup,
     /// One core by itself: applying and opening
@@ -251,6 +259,12 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Automerge) {
         note("automerge", document::measure(fasti, args.policies as u64).context("automerge")?);
+    }
+    if wants(What::Documents) {
+        note("documents", memory::measure(fasti, args.with_documents).context("documents")?);
+    }
+    if wants(What::Overload) {
+        note("overload", memory::overload(fasti).context("overload")?);
     }
     if wants(What::Startup) {
         note("startup", growth::startup(fasti).context("startup")?);
