@@ -10,6 +10,7 @@ mod dispatch;
 pub(crate) mod faults;
 mod following;
 pub(crate) mod idempotency;
+mod introductions;
 mod receipt_queue;
 mod recovery;
 pub mod repair;
@@ -187,7 +188,10 @@ impl Core {
                 self.parked.push((request, command));
             }
             Input::Command(request, command) => self.execute(now, request, command),
-            Input::Connected(peer) => gossip.connected(log, now, peer),
+            Input::Connected(peer) => {
+                self.topology.introductions.connected();
+                gossip.connected(log, now, peer);
+            }
             Input::Disconnected(peer) => gossip.disconnected(log, now, peer),
             Input::Received(peer, frame) => match Message::decode(&frame) {
                 Ok(message) => {
@@ -322,6 +326,11 @@ impl Core {
         views::own_removal(&self.log)
     }
 
+    /// Why other offices do not accept this node's key: it was revoked, or awaits an admin's replacement.
+    pub fn not_admitted(&self) -> Option<String> {
+        self.removal().or_else(|| self.topology.introductions.refusal(&self.log))
+    }
+
     /// The number of stored entries.
     pub fn entries(&self) -> u64 {
         u64::from(self.log.graph().len())
@@ -367,6 +376,7 @@ impl Core {
             upkeep,
             notes,
             rng,
+            introductions: &mut topology.introductions,
             sponsor,
             now,
         }

@@ -16,6 +16,7 @@ mod garbage;
 mod holds;
 mod hostile;
 mod interleavings;
+mod keys;
 mod large;
 mod large_network;
 mod levels;

@@ -11,10 +11,10 @@ use fasti_core::command::{
     ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
     DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
     ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
-    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, Request as _,
-    RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke,
-    Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport, SourceItem, Undo,
-    UndoWithEffects, Withdraw,
+    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReplaceKey,
+    Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal,
+    RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport,
+    SourceItem, Undo, UndoWithEffects, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -22,7 +22,7 @@ use fasti_core::policy::PolicyEvent;
 use fasti_core::query::ListErasures;
 use fasti_core::resource::{Description, ResourceKind, Terms};
 use fasti_core::retention::Kept;
-use fasti_core::statement::{Admit, Invite, Remove, Role, Succeed};
+use fasti_core::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 use fasti_core::{Command, CommandError, OfficeId, TicketId};
 use serde_json::{Value, json};
 
@@ -184,6 +184,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
         EditMember { office: by, name: None, role: None, approver: None }.into(),
         Remove { office: key.office() }.into(),
+        ReplaceKey { office: key.office(), request: KeyRequest::new(by, &key) }.into(),
         Succeed::new(&world.network, &key.office(), &key).into(),
     ]
 }

@@ -2,8 +2,10 @@
 //! key. It takes all that the network knows, and leaves behind what only one node can go on with.
 
 use crate::base::disk::{Disk, DiskError, Table, Write};
+use crate::base::ids::OfficeId;
 use crate::model::systems::{Backlog, PROGRESS_ROWS, Subscription};
 use crate::replication::log::writer::INCARNATION;
+use crate::replication::replica::EARLIER_KEYS;
 use crate::state::calendars::rows::NUMBERING;
 
 /// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would
@@ -43,6 +45,11 @@ pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, Di
 pub fn begin_anew() -> Vec<Write> {
     let forget = |name: &str| Write { table: Table::Meta, key: name.into(), value: None };
     OF_ONE_NODE.into_iter().map(forget).collect()
+}
+
+/// Records a key that the node stops using. It identifies the office until the log has the new key.
+pub fn remember_key(old: OfficeId) -> Write {
+    Write { table: Table::Meta, key: [EARLIER_KEYS, &old.0[..]].concat(), value: Some(vec![1]) }
 }
 
 /// Whether the node of this disk goes on with a log of its own.

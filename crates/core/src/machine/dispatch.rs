@@ -1,5 +1,6 @@
 //! Routes each command to its handler or view.
 
+use super::introductions::{self, Introductions};
 use super::recovery::Recovery;
 use super::upkeep::Upkeep;
 use crate::base::actor::Actor;
@@ -39,6 +40,7 @@ pub(super) struct Dispatcher<'a> {
     pub(super) upkeep: &'a Upkeep,
     pub(super) notes: &'a mut Notes,
     pub(super) rng: &'a mut Rng,
+    pub(super) introductions: &'a mut Introductions,
     pub(super) sponsor: Option<OfficeId>,
     pub(super) now: Now,
 }
@@ -256,6 +258,12 @@ impl Dispatcher<'_> {
             }
             Command::EditMember(edit) => self.write(actor, edit, members::edit),
             Command::Succeed(succeed) => self.write(actor, succeed, members::rotate_key),
+            Command::ReplaceKey(request) => self.write(actor, request, members::replace_key),
+            Command::Offices(query) => query.reply(|_| Ok(views::offices::all(log))),
+            Command::Introduce(query) => query.reply(|_| introductions::message(log, None)),
+            Command::AcceptIntroduction(request) => {
+                request.reply(|request| self.introductions.accept(log, gossip, request))
+            }
             Command::ActivateLevel(request) => {
                 self.write(actor, request, |tx, request| levels::activate(tx, gossip, request))
             }
@@ -386,6 +394,9 @@ impl Dispatcher<'_> {
         }
         if self.log.is_rebuilding() {
             return Err(rebuilding());
+        }
+        if let Some(refusal) = self.introductions.refusal(self.log) {
+            return Err(CommandError::NotAllowed(refusal));
         }
         if !self.log.is_member() {
             let sponsor = self.sponsor.map_or_else(|| "its sponsor".into(), |key| key.to_string());

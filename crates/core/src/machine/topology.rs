@@ -1,7 +1,9 @@
 //! Decides which peers the transport admits, and which it connects to.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::introductions::Introductions;
 use crate::base::disk::{Pages, Table};
 use crate::base::ids::{OfficeId, TicketId};
 use crate::base::time::Now;
@@ -15,6 +17,7 @@ use crate::state::calendars::rows::OFFICE_NAME;
 type Addresses = BTreeMap<OfficeId, Vec<String>>;
 
 pub(super) struct Topology {
+    pub(super) introductions: Introductions,
     /// The members from the ticket.
     bootstrap: Addresses,
     /// The contents of the last [`Effect::Admit`] and [`Effect::Neighbours`].
@@ -31,6 +34,7 @@ pub(super) struct Topology {
 impl Topology {
     pub(super) fn new(bootstrap: Addresses) -> Self {
         Self {
+            introductions: Introductions::new(bootstrap.keys().copied().collect()),
             bootstrap,
             admitted: None,
             neighbors: None,
@@ -55,8 +59,10 @@ impl Topology {
         effects: &mut Vec<Effect>,
         alarms: &mut Vec<String>,
     ) {
-        let (presences, roster_changed) =
-            (Some(gossip.latest.presences()), log.take_roster_changed());
+        let (presences, roster_changed) = (
+            Some(gossip.latest.presences()),
+            log.take_roster_changed() | self.introductions.take_changed(),
+        );
         if !roster_changed && self.presences == presences && self.substitutes == gossip.substitutes
         {
             return;
@@ -64,11 +70,19 @@ impl Topology {
         self.presences = presences;
         self.substitutes.clone_from(&gossip.substitutes);
         let removed = log.roster().removed();
+        // The office's next key needs these addresses, and they may not be stored yet.
+        for notice in removed.keys().filter_map(|key| gossip.latest.about(key, Topic::Presence)) {
+            pages.put(Table::Notices, &presence_row(&notice.office), notice.encode());
+        }
         gossip.forget(removed.keys());
         // Until its admission arrives, a node keeps trying the members from its ticket.
         let is_sponsor = |office: &OfficeId| log.is_newcomer() && !removed.contains_key(office);
-        let sponsors: BTreeSet<OfficeId> =
+        let mut sponsors: BTreeSet<OfficeId> =
             self.bootstrap.keys().copied().filter(is_sponsor).collect();
+        if log.admitted_key() != log.office() {
+            // A new key has no place in the overlay yet.
+            sponsors.extend(log.roster().members().keys().filter(|key| !log.is_own_key(key)));
+        }
         if roster_changed {
             let members = log.roster().places();
             gossip.overlay = Overlay::new(members.iter(), &log.office());
@@ -77,8 +91,11 @@ impl Topology {
             store_office_name(log, pages);
         }
         let wanted = gossip.overlay.neighbours.iter().chain(&sponsors).chain(&self.substitutes);
-        let neighbors: Addresses =
-            wanted.map(|office| (*office, self.addresses_of(gossip, office))).collect();
+        let mut neighbors: Addresses =
+            wanted.map(|key| (*key, self.addresses_of(log, gossip, pages, key))).collect();
+        for (guest, address) in self.introductions.guests(log) {
+            neighbors.entry(guest).or_default().extend(address.map(str::to_owned));
+        }
         if self.neighbors.as_ref() != Some(&neighbors) {
             self.neighbors = Some(neighbors.clone());
             effects.push(Effect::Neighbours(neighbors));
@@ -93,6 +110,7 @@ impl Topology {
         now: Now,
     ) -> Option<Effect> {
         let mut tickets = log.roster().open_tickets(now.wall);
+        members.extend(self.introductions.guests(log).into_keys());
         if log.is_newcomer() {
             members.extend(sponsors);
         } else if !members.contains(&log.office()) {
@@ -125,18 +143,50 @@ impl Topology {
         self.surplus = surplus;
     }
 
-    /// The addresses that a member advertises, then those from the ticket.
-    fn addresses_of(&self, gossip: &Gossip, office: &OfficeId) -> Vec<String> {
-        let presence =
-            gossip.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
-        let mut addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
-        for address in self.bootstrap.get(office).into_iter().flatten() {
-            if !addresses.contains(address) {
-                addresses.push(address.clone());
+    /// The addresses that a key advertises, then its office's addresses from the ticket. Until a new key advertises any, it
+    /// is dialed where the office's other keys were.
+    fn addresses_of(
+        &self,
+        log: &Replica,
+        gossip: &Gossip,
+        pages: &Pages,
+        key: &OfficeId,
+    ) -> Vec<String> {
+        let mut addresses = advertised(gossip, pages, key);
+        let is_new = addresses.is_empty();
+        addresses.extend(self.bootstrap.get(key).into_iter().flatten().cloned());
+        if log.roster().identity(key) != *key && !log.is_own_key(key) {
+            let mut others = Vec::from_iter(log.roster().office_keys(key));
+            // Newest first, because only a few addresses are dialed.
+            others.sort_by_key(|other| {
+                Reverse(log.roster().known(other).and_then(|member| member.admissions().max()))
+            });
+            for other in others.iter().filter(|other| *other != key) {
+                let inherited = if is_new { advertised(gossip, pages, other) } else { Vec::new() };
+                let all = inherited.iter().chain(self.bootstrap.get(other).into_iter().flatten());
+                addresses.extend(
+                    all.filter_map(|address| address.split("/p2p/").next()).map(str::to_owned),
+                );
             }
         }
+        let mut seen = BTreeSet::new();
+        addresses.retain(|address| seen.insert(address.clone()));
         addresses
     }
+}
+
+/// Gossip forgets the notices of a revoked key, but their rows remain.
+fn advertised(gossip: &Gossip, pages: &Pages, key: &OfficeId) -> Vec<String> {
+    let stored = || {
+        let row = pages.read(Table::Notices, &presence_row(key))?;
+        SignedNotice::decode(&row).ok()?.presence()
+    };
+    let presence = gossip.latest.about(key, Topic::Presence).and_then(SignedNotice::presence);
+    presence.or_else(stored).map(|presence| presence.addresses).unwrap_or_default()
+}
+
+fn presence_row(key: &OfficeId) -> Vec<u8> {
+    [&key.0[..], &[Topic::Presence as u8]].concat()
 }
 
 /// Readers need the name for the calendar addresses of this office's users.

@@ -21,6 +21,9 @@ pub use crate::base::person::{Person, PersonRole};
 pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
+pub use crate::model::members::{
+    AcceptIntroduction, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
+};
 pub use crate::model::read_plan::{
     PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyRange, ReadPlan,
     ReadScope,
@@ -161,6 +164,12 @@ commands! {
     Members(Vec<MemberView>) for Members;
     /// By their keys.
     FormerMembers(Vec<FormerMemberView>) for FormerMembers;
+    /// Sorted by ID.
+    Offices(Vec<OfficeView>) for Offices;
+    /// The office with its new key.
+    Office(OfficeView) for ReplaceKey;
+    /// The encoded message.
+    Introduction(Vec<u8>) for Introduce, AcceptIntroduction;
     /// The node at a glance.
     Status(StatusView) for Status, StatusWithoutConflicts;
     /// The subscription as it stands now.

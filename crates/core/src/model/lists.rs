@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use super::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
-    FormerMemberView, MemberView, Position, ResourceView, SelectedConflict, SubscriptionView,
+    FormerMemberView, MemberView, OfficeView, Position, ResourceView, SelectedConflict,
+    SubscriptionView,
 };
 use crate::base::ids::ResourceId;
 use crate::replication::log::graph::Index;
@@ -78,6 +79,12 @@ impl Keyed for MemberView {
 impl Keyed for FormerMemberView {
     fn key(&self) -> String {
         hex::encode(self.office.0)
+    }
+}
+
+impl Keyed for OfficeView {
+    fn key(&self) -> String {
+        hex::encode(self.id.0)
     }
 }
 

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::OfficeId;
 use crate::base::level::Level;
-use crate::model::Act;
-use crate::replication::statement::{Admit, Invite, Remove, Role, Succeed};
+use crate::model::{Act, SignatureView};
+use crate::replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 
 requests! {
     /// Create an invitation ticket for a new office.
@@ -28,6 +28,13 @@ requests! {
     } for Admin;
     /// Rotate this office's key.
     Succeed(Succeed) for Office;
+    /// Replace another office's stolen or lost key.
+    ReplaceKey {
+        /// Any of the office's keys.
+        office: OfficeId,
+        /// The office's request.
+        request: KeyRequest,
+    } for Admin;
     /// Raise the network's feature level.
     ActivateLevel {
         /// The new level. Repeating the active level writes nothing.
@@ -39,6 +46,17 @@ requests! {
     Members {} for Anyone, query = true;
     /// Who belonged to the network and doesn't any more.
     FormerMembers {} for Anyone, query = true;
+    /// All current and former offices, with their keys.
+    Offices {} for Anyone, query = true;
+    /// The message that introduces this node's key to a peer that does not know it.
+    Introduce {} for Anyone, query = true;
+    /// Check a peer's introduction, and return the response to it.
+    AcceptIntroduction {
+        /// The peer's request or response.
+        message: Vec<u8>,
+        /// For a response, the key that the connection authenticated and the address that was dialed.
+        dialed: Option<(OfficeId, String)>,
+    } for Anyone;
     /// Provide the names of this office's users, whose addresses other offices then learn.
     SetUsers {
         /// All of them.
@@ -102,4 +120,43 @@ pub struct FormerMemberView {
     pub removed: i64,
     /// The number of its entries that are rejected because the removing office had not received them.
     pub cut: u64,
+}
+
+/// An office, which keeps its identity when its key changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Office")]
+#[non_exhaustive]
+pub struct OfficeView {
+    /// The office's permanent ID, which is its first key.
+    pub id: OfficeId,
+    /// The office's name.
+    pub name: String,
+    /// Its newest key.
+    pub key: OfficeId,
+    /// False if it left or was removed.
+    pub member: bool,
+    /// All its keys, oldest first.
+    pub keys: Vec<KeyView>,
+}
+
+impl OfficeView {
+    /// Whether the office has or had this key.
+    pub fn has_key(&self, key: &OfficeId) -> bool {
+        self.keys.iter().any(|known| known.key == *key)
+    }
+}
+
+/// One key of an office.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "OfficeKey")]
+#[non_exhaustive]
+pub struct KeyView {
+    /// The public key.
+    pub key: OfficeId,
+    /// The entry that admitted it: a sponsor's, the previous key's, or the replacing admin's.
+    pub by: SignatureView,
+    /// Whether an admin put it in place of the office's earlier keys.
+    pub replacement: bool,
+    /// Whether it is no longer valid.
+    pub revoked: bool,
 }

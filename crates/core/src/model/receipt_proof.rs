@@ -15,7 +15,7 @@ use crate::model::SignatureView;
 use crate::replication::bodies::approval::{self, Approval};
 use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::entry::{Ed25519, Run, Verifier as _};
-use crate::replication::statement::{Admit, Role, Statement};
+use crate::replication::statement::{Admit, Replace, Role, Statement};
 
 /// The maximum size of an encoded proof.
 pub const RECEIPT_PROOF_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -204,7 +204,7 @@ impl ReceiptProof {
         Ok(signed.into_values().collect())
     }
 
-    /// Follows invitations, promotions and key rotations from the founder.
+    /// Follows invitations, promotions, key rotations and replacements from the founder.
     fn admitted(&self, signed: &[Signed]) -> BTreeMap<OfficeId, Member> {
         let mut by_author: BTreeMap<OfficeId, Vec<&Statement>> = BTreeMap::new();
         let mut by_ticket: BTreeMap<TicketId, Vec<&Admit>> = BTreeMap::new();
@@ -222,6 +222,7 @@ impl ReceiptProof {
         }
         let (mut members, mut removed) = (BTreeMap::<OfficeId, Member>::new(), Vec::new());
         let (mut names, mut promoted) = (BTreeMap::new(), BTreeSet::new());
+        let mut replaced: BTreeMap<OfficeId, Vec<OfficeId>> = BTreeMap::new();
         while let Some((key, name, is_admin)) = queue.pop() {
             let is_admin = is_admin || promoted.contains(&key);
             names.insert(key, name);
@@ -229,6 +230,8 @@ impl ReceiptProof {
                 continue;
             }
             members.insert(key, Member { name: name.clone(), is_admin, is_removed: false });
+            queue
+                .extend(replaced.get(&key).into_iter().flatten().map(|new| (*new, name, is_admin)));
             for statement in by_author.get(&key).into_iter().flatten() {
                 match statement {
                     Statement::Invite(invite) if is_admin => {
@@ -244,6 +247,14 @@ impl ReceiptProof {
                         queue.extend(
                             names.get(&amend.office).map(|name| (amend.office, *name, true)),
                         );
+                    }
+                    Statement::Replace(Replace { office, request })
+                        if is_admin && request.is_proved(&Ed25519) =>
+                    {
+                        removed.extend([*office, request.previous]);
+                        replaced.entry(*office).or_default().push(request.key);
+                        let old = names.get(office).zip(members.get(office));
+                        queue.extend(old.map(|(name, old)| (request.key, *name, old.is_admin)));
                     }
                     Statement::Remove(remove) if is_admin => removed.push(remove.office),
                     _ => {}

@@ -215,6 +215,23 @@ pub struct Compliance {
     pub flags: Vec<FlagView>,
     /// The labels of the fields whose concurrent values await a decision.
     pub conflicts: Vec<String>,
+    /// The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub key_replacements: Vec<KeyReplacement>,
+}
+
+/// An admin's replacement of an office's key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct KeyReplacement {
+    /// The office's permanent ID.
+    pub office: OfficeId,
+    /// The office's name.
+    pub name: String,
+    /// The new key.
+    pub key: OfficeId,
+    /// The admin, and the time.
+    pub by: SignatureView,
 }
 
 /// One office's standing and duties under a policy.

@@ -87,7 +87,9 @@ impl<'a> Concern<'a> {
         let Current { log, calendars, uid, .. } = &self.current;
         calendars.documents().latest(log.graph(), uid).into_iter().all(|edit| {
             let receipts = calendars.receipts().naming(edit, Claim::Confirmed);
-            receipts.into_iter().any(|at| log.graph().author(at) == *office)
+            receipts
+                .into_iter()
+                .any(|at| log.roster().is_same_office(&log.graph().author(at), office))
         })
     }
 }

@@ -208,6 +208,7 @@ impl<'a> Current<'a> {
             kind: self.kind_for(interest),
             calendar: calendar.unwrap_or_default(),
             office: self.office,
+            roster: self.log.roster(),
             approved: decided && self.approved.was_granted,
             gone: self.gone,
             rooms: &self.rooms,

@@ -78,6 +78,7 @@ impl Outbox {
             // Events in the default calendar do not name it.
             calendar: if calendar == DEFAULT_CALENDAR { "" } else { calendar },
             office: log.office(),
+            roster: log.roster(),
             approved: false,
             gone: false,
             rooms: &[],

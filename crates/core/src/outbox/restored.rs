@@ -81,7 +81,7 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
         // Only this office's receipts still tell a delivered policy from a draft.
         let mut receipts =
             entries.iter().flat_map(|at| calendars.receipts().naming(*at, Claim::Confirmed));
-        return receipts.any(|at| graph.author(at) == log.office());
+        return receipts.any(|at| log.is_own_key(&graph.author(at)));
     }
     let sets_audience = |at: &&Index| {
         let mut fields = edit_of(graph, **at).into_iter().flat_map(|edit| edit.fields);

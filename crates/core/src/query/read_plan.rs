@@ -73,7 +73,7 @@ impl ReadPlan {
             scope,
             actor: actor.clone(),
             network: log.network(),
-            office: log.office(),
+            office: log.admitted_key(),
             limits: log.limits(),
             time,
             hashes: log.graph().recent_hashes(),

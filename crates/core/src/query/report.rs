@@ -19,7 +19,7 @@ mod review;
 use std::collections::BTreeSet;
 
 use self::compliance::Audit;
-pub(crate) use self::excerpt::receipt_proof;
+pub(crate) use self::excerpt::{receipt_proof, signed_runs};
 use self::gather::gather;
 use self::offices::Offices;
 use crate::base::error::CommandError;
@@ -200,11 +200,12 @@ fn stands_alone(log: &Replica, cut: &Cut) -> bool {
     let has = |at: Index| cut.has(graph, at);
     let offices = roster.offices().filter_map(|office| roster.known(office));
     let mut statements = log.membership().statements().iter();
-    statements.all(|(at, statement)| !matches!(statement, Statement::Amend(_)) || has(*at))
-        && offices.into_iter().all(|member| {
-            let admissions: BTreeSet<bool> = member.admissions().map(has).collect();
-            member.removals.values().all(|removal| has(removal.at)) && admissions.len() < 2
-        })
+    statements.all(|(at, statement)| {
+        !matches!(statement, Statement::Amend(_) | Statement::Replace(_)) || has(*at)
+    }) && offices.into_iter().all(|member| {
+        let admissions: BTreeSet<bool> = member.admissions().map(has).collect();
+        member.removals.values().all(|removal| has(removal.at)) && admissions.len() < 2
+    })
 }
 
 /// With all policies, or with `some`: those after a uid, at most so many. With `legacy`, it is the report of Fasti 0.1

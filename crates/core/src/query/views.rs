@@ -6,6 +6,7 @@ mod choices;
 pub(crate) mod conflicts;
 pub(crate) mod erasures;
 pub(crate) mod levels;
+pub(crate) mod offices;
 pub(crate) mod policies;
 pub(crate) mod systems;
 pub(crate) mod terms;
@@ -142,8 +143,14 @@ pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     let when = utc(removal.time);
     let when = when.as_str().unwrap_or_default();
     let (who, by) = (&member.name, log.name_of(&removal.by));
+    if let Some(new) = log.roster().replacements().get(&removal.at) {
+        let who = log.name_of(new);
+        return format!(
+            "this key of {who} was replaced by {by} on {when}; restart its node to use the new key"
+        );
+    }
     format!(
-        "{who} was removed from the network by {by} on {when}; to join again it needs a new ticket and a new data directory"
+        "{who} was removed from the network by {by} on {when}; to return it needs a new key (fasti key replace), or a new ticket and a new data directory"
     )
 }
 

@@ -39,7 +39,11 @@ impl Membership {
         statement: Statement,
         counts: bool,
     ) -> Option<BTreeSet<OfficeId>> {
-        let is_decided = needs_decision(&statement) || self.roster.has_kept_last_admin;
+        // A replacement also revokes the keys of concurrent rotations.
+        let may_be_revoked =
+            matches!(statement, Statement::Succeed(_)) && !self.roster.replacements().is_empty();
+        let is_decided =
+            needs_decision(&statement) || may_be_revoked || self.roster.has_kept_last_admin;
         self.statements.push((at, statement));
         if is_decided {
             return Some(self.decide(context, at));
@@ -107,5 +111,5 @@ impl Membership {
 
 /// Whether a statement can change which removals and demotions are effective.
 fn needs_decision(statement: &Statement) -> bool {
-    matches!(statement, Statement::Remove(_) | Statement::Amend(_))
+    matches!(statement, Statement::Remove(_) | Statement::Amend(_) | Statement::Replace(_))
 }

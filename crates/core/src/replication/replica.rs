@@ -26,11 +26,12 @@ pub(crate) use self::bundle::{Refused, RunCost};
 use self::erasures::Erasures;
 use self::levels::Levels;
 pub(crate) use self::local::{Branch, Draft};
+pub(crate) use self::members::EARLIER_KEYS;
 use self::startup::Startup;
 pub(crate) use self::state_machine::{StateMachine, Update};
 use self::validation::Validator;
 use crate::base::disk::{Disk, DiskError, Pages, Write};
-use crate::base::ids::NetworkId;
+use crate::base::ids::{NetworkId, OfficeId};
 use crate::base::level::{Feature, Level};
 use crate::replication::log::entry::{Capacity, RULES, Signer, Verifier};
 use crate::replication::log::graph::{Graph, Index};
@@ -55,6 +56,8 @@ pub(crate) struct Replica {
     startup: Startup,
     /// The node was recovered from its key, and is still fetching the log.
     is_rebuilding: bool,
+    /// The keys with which this database was used before.
+    earlier_keys: Vec<OfficeId>,
     alarms: Vec<String>,
 }
 
@@ -100,6 +103,7 @@ impl Replica {
             erasures: Erasures::default(),
             startup: Startup::default(),
             is_rebuilding: false,
+            earlier_keys: Vec::new(),
             alarms: Vec::new(),
         }
     }

@@ -2,6 +2,7 @@
 //! resources.
 
 mod amend;
+mod replace;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -9,6 +10,8 @@ use sha2::{Digest as _, Sha256};
 
 pub use self::amend::Amend;
 pub(crate) use self::amend::MEMBER_EDITS;
+pub(crate) use self::replace::KEY_REPLACEMENT;
+pub use self::replace::{KeyRequest, Replace};
 use crate::base::codec;
 use crate::base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::base::level::{Activate, Feature};
@@ -252,8 +255,11 @@ const SIGN_OFF_REQUESTS: u16 = 27;
 const RETRACT_SIGN_OFF: u16 = 28;
 const SETTING: u16 = 29;
 
+/// The kind of [`Replace`].
+pub(crate) const REPLACE: u16 = 30;
+
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = SETTING;
+pub(crate) const NEWEST: u16 = REPLACE;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
@@ -269,6 +275,7 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
     (SIGN_OFF_REQUESTS, TIMELINES),
     (RETRACT_SIGN_OFF, Feature { name: "retracting sign-offs", ..TIMELINES }),
     (SETTING, TIMELINES),
+    (REPLACE, KEY_REPLACEMENT),
 ];
 
 /// Whether this is the kind of a sign-off or of its retraction.
@@ -341,12 +348,14 @@ pub enum Statement {
     RetractSignOff(SignOff),
     /// Kind 29.
     Setting(Setting),
+    /// Kind 30.
+    Replace(Replace),
 }
 
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
 /// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
 pub(crate) fn is_for_all(kind: u16) -> bool {
-    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND | SETTING)
+    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND | SETTING | REPLACE)
 }
 
 /// Why a body could not be read.
@@ -366,6 +375,7 @@ impl Statement {
         match self {
             Self::Admit(admit) => Some(admit.office),
             Self::Succeed(succeed) => Some(succeed.office),
+            Self::Replace(replace) => Some(replace.request.key),
             Self::Found(_)
             | Self::Invite(_)
             | Self::Edit(_)
@@ -387,10 +397,10 @@ impl Statement {
         }
     }
 
-    /// Whether it is a removal or a demotion.
+    /// Whether it is a removal, a key replacement or a demotion.
     pub(crate) fn revokes(&self) -> bool {
         match self {
-            Self::Remove(_) => true,
+            Self::Remove(_) | Self::Replace(_) => true,
             Self::Amend(amend) => amend.is_demotion(),
             _ => false,
         }
@@ -459,6 +469,7 @@ impl Statement {
             | Self::Succeed(_)
             | Self::Reservation(_)
             | Self::FourEyes(_)
+            | Self::Replace(_)
             | Self::Activate(_) => true,
         }
     }
@@ -476,6 +487,7 @@ impl Statement {
             | Self::Activate(_)
             | Self::Setting(_)
             | Self::Amend(_)
+            | Self::Replace(_)
             | Self::Cleanup(Cleanup::ErasePerson(_)) => &[Role::Admin],
             Self::Admit(_)
             | Self::Remove(_)
@@ -513,6 +525,7 @@ impl Statement {
             | Self::Admit(_)
             | Self::Remove(_)
             | Self::Amend(_)
+            | Self::Replace(_)
             | Self::Succeed(_) => true,
         }
     }
@@ -554,6 +567,7 @@ impl Statement {
             }
             Self::RetractSignOff(retraction) => (RETRACT_SIGN_OFF, postcard::to_stdvec(retraction)),
             Self::Setting(setting) => (SETTING, postcard::to_stdvec(setting)),
+            Self::Replace(replace) => (REPLACE, postcard::to_stdvec(replace)),
         };
         (kind, body.unwrap_or_default())
     }
@@ -602,6 +616,7 @@ impl Statement {
             }
             RETRACT_SIGN_OFF => exactly(body).map(Self::RetractSignOff),
             SETTING => exactly(body).map(Self::Setting),
+            REPLACE => exactly(body).map(Self::Replace),
             _ => Err(Unreadable::Unknown),
         }
     }

@@ -49,6 +49,27 @@ pub(crate) fn is_same_substance(one: &[u8], other: &[u8], ignoring: Ignoring) ->
 pub(crate) struct Said {
     pub(crate) by: OfficeId,
     pub(crate) what: What,
+    /// The first key of the author's office.
+    office: OfficeId,
+    spans_keys: bool,
+}
+
+impl Said {
+    /// Whether, as a retraction, it applies to the author of a proposal.
+    pub(crate) fn acts_for(&self, proposal: &Self) -> bool {
+        self.by == proposal.by || self.spans_keys && self.office == proposal.office
+    }
+}
+
+/// The author of a proposal or a decision.
+#[derive(Clone, Copy)]
+pub(crate) struct Author {
+    pub(crate) key: OfficeId,
+    /// The office's first key.
+    pub(crate) office: OfficeId,
+    pub(crate) approves: bool,
+    /// Whether the entry's feature level lets it retract the proposals of the office's other keys.
+    pub(crate) spans_keys: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -206,31 +227,32 @@ impl Approvals {
     pub(crate) fn take(
         &mut self,
         graph: &Graph,
-        (by, approves): (OfficeId, bool),
+        Author { key: by, office, approves, spans_keys }: Author,
         said: &Approval,
         at: Index,
     ) {
         let uid = said.uid();
+        let statement = |what| Said { by, what, office, spans_keys };
         let content = Quoted::new(at, said.quoted(), &mut self.cache_bytes);
         match said {
             Approval::Propose(_) => {
-                self.add(graph, uid, Said { by, what: What::Proposed(content) }, at);
+                self.add(graph, uid, statement(What::Proposed(content)), at);
             }
             Approval::Approve(it) => {
-                self.add(graph, uid, Said { by, what: What::Approved(content) }, at);
+                self.add(graph, uid, statement(What::Approved(content)), at);
                 for old in &it.supersedes {
                     self.predecessors.entry(uid.to_owned()).or_default().insert(old.clone());
-                    self.add(graph, old, Said { by, what: What::Superseded(uid.to_owned()) }, at);
+                    self.add(graph, old, statement(What::Superseded(uid.to_owned())), at);
                 }
             }
             Approval::Withdraw(_) => {
                 let what = if approves { What::Withdrawn } else { What::TakenBack };
-                self.add(graph, uid, Said { by, what }, at);
+                self.add(graph, uid, statement(what), at);
             }
-            Approval::Retract(_) => self.add(graph, uid, Said { by, what: What::TakenBack }, at),
+            Approval::Retract(_) => self.add(graph, uid, statement(What::TakenBack), at),
             Approval::Reject(Reject { reason, .. }) => {
                 let what = What::Rejected { content, reason: reason.clone() };
-                self.add(graph, uid, Said { by, what }, at);
+                self.add(graph, uid, statement(what), at);
             }
         }
     }
@@ -278,7 +300,7 @@ impl Policy {
         let Self { said: all, proposals, decisions, rejections, .. } = self;
         let node = graph.node(at);
         let is_over = |old: &Index| graph.is_ancestor(*old, &node.parents);
-        let is_own = |old: &Index| all.get(old).is_some_and(|it| it.by == said.by);
+        let is_own = |old: &Index| all.get(old).is_some_and(|it| said.acts_for(it));
         let takes_back = matches!(said.what, What::TakenBack);
         proposals.retain(|old| !is_over(old) || takes_back && !is_own(old));
         if matches!(said.what, What::Proposed(_)) {

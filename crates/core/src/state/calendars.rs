@@ -56,8 +56,8 @@ use crate::replication::log::graph::{Graph, Index};
 use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::membership::roster::{Proposal, Roster};
 use crate::replication::replica::{Replica, StateMachine, Update};
-use crate::replication::statement::{EDIT, Role, Statement};
-use crate::state::approvals::{Approval, Approvals};
+use crate::replication::statement::{EDIT, KEY_REPLACEMENT, Role, Statement};
+use crate::state::approvals::{self, Approval, Approvals};
 use crate::state::retention::Retention;
 use crate::state::settings::{Settings, day_in};
 
@@ -371,7 +371,11 @@ impl CalendarState {
     fn reapply(&mut self, members: &Members<'_>, at: Index, statement: Statement, cause: Index) {
         match &statement {
             Statement::Edit(edit) => self.merge_queue.rebuild(&edit.uid, cause),
-            Statement::Approval(approval) => self.rebuild_policies(members.graph, approval, cause),
+            Statement::Approval(approval) => {
+                // The author's roles or office may have changed with the verdict.
+                self.add_approval(members, at, approval);
+                self.rebuild_policies(members.graph, approval, cause);
+            }
             Statement::Setting(_) => self.recheck_all_policies(),
             Statement::Review(_) => self.apply_statement(members, at, statement),
             Statement::Keep(_) | Statement::Cleanup(_) => {
@@ -399,7 +403,13 @@ impl CalendarState {
         at: Index,
         approval: &Approval,
     ) {
-        let author = (graph.author(at), roster.had_role(graph, at, Role::Approver));
+        let key = graph.author(at);
+        let author = approvals::Author {
+            key,
+            office: roster.origin(graph, key, &[at]),
+            approves: roster.had_role(graph, at, Role::Approver),
+            spans_keys: self.documents.has_level(graph, KEY_REPLACEMENT.level, &[at]),
+        };
         self.approvals.take(graph, author, approval, at);
     }
 
@@ -423,7 +433,6 @@ impl CalendarState {
                 && let Some(Statement::Approval(approval @ Approval::Withdraw(_))) =
                     Statement::read(graph, at)
             {
-                self.add_approval(members, at, &approval);
                 self.reapply(members, at, Statement::Approval(approval), cause);
             }
         }
@@ -468,16 +477,20 @@ impl StateMachine for CalendarState {
         proposal: &Proposal<'_>,
     ) -> Result<(), Rejection> {
         let Proposal { author, parents, .. } = proposal;
+        // A later key needs no proposal, because a verdict must not depend on those of another key's entries.
+        let may_retract = |uid: &str| {
+            self.approvals.has_proposed(graph, author, uid, parents)
+                || roster.origin(graph, *author, parents) != *author
+                    && self.documents.has_level(graph, KEY_REPLACEMENT.level, parents)
+        };
         match proposal.statement {
             // Approvers can withdraw anything, and other offices their own proposals.
             Statement::Approval(Approval::Withdraw(withdraw)) => {
-                let is_allowed = roster.is_approver(graph, proposal)
-                    || self.approvals.has_proposed(graph, author, &withdraw.uid, parents);
+                let is_allowed = roster.is_approver(graph, proposal) || may_retract(&withdraw.uid);
                 is_allowed.then_some(()).ok_or(Rejection::NotAllowed)
             }
             Statement::Approval(Approval::Retract(retract)) => {
-                let is_allowed = self.approvals.has_proposed(graph, author, &retract.uid, parents);
-                is_allowed.then_some(()).ok_or(Rejection::NotAllowed)
+                may_retract(&retract.uid).then_some(()).ok_or(Rejection::NotAllowed)
             }
             Statement::Reservation(reservation) => {
                 self.bookings.judge(graph, reservation, *author, parents)

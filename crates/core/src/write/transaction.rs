@@ -19,7 +19,7 @@ use crate::replication::bodies::resource::Reservation;
 use crate::replication::log::entry::BODY_BYTES_MAX;
 use crate::replication::replica::{Branch, Draft, Replica};
 use crate::replication::statement::{
-    Admit, Amend, Erase, EventEdit, Invite, Remove, Review, Setting, Statement, Succeed,
+    Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
 use crate::state::CalendarState;
 use crate::state::approvals::{Approval, FourEyes};
@@ -79,6 +79,7 @@ records!(
     Invite,
     Keep,
     Remove,
+    Replace,
     Reservation,
     Review,
     Setting,

@@ -10,6 +10,7 @@ use super::kind::{Direction, TargetKind};
 use crate::base::error::CommandError;
 use crate::base::ids::{OfficeId, ResourceId};
 use crate::policy::PolicyKind;
+use crate::replication::membership::roster::Roster;
 
 /// Most subscriptions of a node: as many as its status has room to tell of.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
@@ -185,7 +186,7 @@ pub struct Filter {
     pub types: BTreeSet<String>,
     /// Calendar IDs.
     pub calendars: BTreeSet<String>,
-    /// The offices that made the change.
+    /// The offices that made the change, each by any of its current or earlier keys.
     pub offices: BTreeSet<OfficeId>,
     /// Whether to deliver only approved versions of policies.
     pub approved: bool,
@@ -200,6 +201,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) kind: &'a str,
     pub(crate) calendar: &'a str,
     pub(crate) office: OfficeId,
+    pub(crate) roster: &'a Roster,
     /// What is approved was approved, or no longer is.
     pub(crate) approved: bool,
     /// Nobody wrote it who counts.
@@ -226,7 +228,8 @@ impl Filter {
         // Who was told of what is gone must hear that, and nobody knows any more what it was.
         let is_wanted = self.accepts(facts.kind)
             && (calendars.is_empty() || calendars.contains(facts.calendar))
-            && (offices.is_empty() || offices.contains(&facts.office))
+            && (offices.is_empty()
+                || offices.iter().any(|key| facts.roster.is_same_office(key, &facts.office)))
             && (!approved || facts.approved);
         room.is_none_or(|it| facts.rooms.contains(&it)) && (facts.gone || is_wanted)
     }

@@ -276,6 +276,9 @@ fn words(statement: &Statement) -> Value {
         Statement::Amend(amend) => {
             json!({ "about": "members", "renamed": amend.name, "granted": amend.grant, "revoked": amend.revoke })
         }
+        Statement::Replace(replace) => {
+            json!({ "about": "members", "replaced_key": replace.office, "new_key": replace.request.key })
+        }
         Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
         Statement::Cleanup(_) | Statement::Erase(_) => json!({ "about": "retention" }),
         Statement::FourEyes(_) | Statement::Setting(_) => json!({ "about": "approval" }),

@@ -10,7 +10,8 @@ use crate::base::error::Object;
 use crate::base::ids::OfficeId;
 use crate::events::policy_terms::Policy;
 use crate::model::{
-    Compliance, DutyView, FlagView, OfficeDuties, PeriodView, ReportDetail, SignOffRecord,
+    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PeriodView, ReportDetail,
+    SignOffRecord,
 };
 use crate::policy::duties::Request;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
@@ -116,7 +117,20 @@ impl Audit<'_> {
             offices: rows,
             flags: self.flags(&edits),
             conflicts: self.conflicts(&edits),
+            key_replacements: self.key_replacements(),
         }
+    }
+
+    fn key_replacements(&self) -> Vec<KeyReplacement> {
+        let (log, mut all) = (self.scope.log, Vec::new());
+        for (&at, &key) in log.roster().replacements() {
+            if (self.scope.includes)(at) && log.roster().is_admitted(&key) {
+                let (office, name) = (log.roster().identity(&key), log.name_of(&key));
+                all.push(KeyReplacement { office, name, key, by: signature(log, at) });
+            }
+        }
+        all.sort_by_key(|replacement| (replacement.by.time, replacement.by.entry));
+        all
     }
 
     fn record(&self, signed: &Signed, requests: &[Request]) -> SignOffRecord {

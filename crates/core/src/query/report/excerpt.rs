@@ -59,7 +59,7 @@ pub(crate) fn receipt_proof(
     wanted.extend(version.signed_entries.iter().copied());
     // The verifier needs promotions, because a promoted admin can invite. It cannot tell which ones were rejected.
     let is_needed = |(at, statement): &&(Index, Statement)| match statement {
-        Statement::Amend(_) => log.is_accepted(*at),
+        Statement::Amend(_) | Statement::Replace(_) => log.is_accepted(*at),
         _ => true,
     };
     wanted.extend(log.membership().statements().iter().filter(is_needed).map(|(at, _)| *at));
@@ -68,7 +68,7 @@ pub(crate) fn receipt_proof(
 }
 
 /// Each wanted entry, with the headers that follow it in its log up to the next signature.
-fn signed_runs(
+pub(crate) fn signed_runs(
     graph: &Graph,
     network: NetworkId,
     mut wanted: BTreeSet<Index>,

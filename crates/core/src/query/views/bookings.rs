@@ -83,7 +83,7 @@ fn resource_view(
 /// An office that owns something.
 fn owner(log: &Replica, office: &OfficeId) -> OwnerView {
     let member = log.roster().has_member(office);
-    OwnerView { office: *office, name: log.name_of(office), member }
+    OwnerView { office: *office, name: log.name_of(&log.roster().current_key(office)), member }
 }
 
 /// One step of a page: reads a few resources.

@@ -54,10 +54,9 @@ pub(crate) fn view(
     day: Date,
 ) -> TermsView {
     let (payload, roster) = (payload(adopted, day), scope.log.roster());
-    let key = roster.keys(office).into_iter().find(|key| roster.member(key).is_some());
     TermsView {
         policy: id.to_owned(),
-        office: scope.log.name_of(&key.unwrap_or(*office)),
+        office: scope.log.name_of(&roster.current_key(office)),
         on: day.to_string(),
         time_zone: zone_name(scope),
         standing: adopted.timeline.standing(office, day),

@@ -72,7 +72,8 @@ impl Gossip {
         if !self.overlay.mesh && self.unlinked().len() >= UNLINKED_MAX {
             let known = |it: &OfficeId| self.is_connected(it) || self.last_seen.contains_key(it);
             found.extend(self.substitutes.iter().copied().filter(known));
-            found.extend(sponsors(replica));
+            found
+                .extend(sponsors(replica).iter().flat_map(|key| replica.roster().office_keys(key)));
             let members: Vec<OfficeId> = replica.roster().members().keys().copied().collect();
             if self.peers.len() < LINKS_MIN {
                 let lots = (0..UNLINKED_MAX).map(|_| self.rng.below(members.len() as u64));

@@ -11,10 +11,12 @@
 //! would have been decided before, and then his last removal would have to be below it, and would have
 //! been decided before that. (No admin removes himself.)
 //!
-//! Demotions are decided in the same sequence, and `roles` applies them.
+//! Demotions are decided in the same sequence, and `roles` applies them. So are key replacements: each removes the keys that
+//! its office has when its turn comes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::ids::OfficeId;
 use crate::base::mutation::{Mutation, is};
 use crate::replication::log::graph::{Index, Node};
 use crate::replication::membership::roles::Rank;
@@ -24,15 +26,19 @@ use crate::replication::statement::Statement;
 /// What is said of membership, in the order in which it came, whether it counts or not.
 pub(crate) type Statements = [(Index, Statement)];
 
+/// The effective removals, demotions and replacements, with the keys that each replacement revokes.
+type Effective = BTreeMap<Index, Vec<OfficeId>>;
+
 /// The roster that all of it comes to.
 pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
     let removals: Vec<&(Index, Statement)> =
         statements.iter().filter(|(_, statement)| statement.revokes()).collect();
     // An office can leave as a non-admin while, in another history, it is promoted and demotes the other admins.
-    // Without amendments the check is skipped, so that the result is that of Fasti 0.1.
-    let needs_admin_check =
-        statements.iter().any(|(_, statement)| matches!(statement, Statement::Amend(_)));
-    let (mut counting, mut decided) = (BTreeSet::new(), BTreeSet::new());
+    // Without amendments or replacements the check is skipped, so that the result is that of Fasti 0.1.
+    let needs_admin_check = statements
+        .iter()
+        .any(|(_, statement)| matches!(statement, Statement::Amend(_) | Statement::Replace(_)));
+    let (mut counting, mut decided) = (Effective::new(), BTreeSet::new());
     let (mut roster, mut has_kept_last_admin) = (fold(context, statements, &counting), false);
     loop {
         let open = removals.iter().filter(|(at, _)| !decided.contains(at));
@@ -58,7 +64,14 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
         // What is below it and was not decided before counts for nothing.
         decided.extend(removals.iter().map(|it| it.0).filter(|at| is_below(*at, next)));
         decided.insert(next);
-        counting.insert(next);
+        let revoked = match removals.iter().find(|(at, _)| *at == next) {
+            Some((_, Statement::Replace(replace))) => {
+                roster.revoked_by(context.graph, replace, next)
+            }
+            _ => Some(Vec::new()),
+        };
+        let Some(revoked) = revoked else { continue };
+        counting.insert(next, revoked);
         let result = fold(context, statements, &counting);
         if needs_admin_check && !result.has_admin() {
             counting.remove(&next);
@@ -70,12 +83,18 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
 }
 
 /// The roster, as far as it was found which removals count.
-fn fold(context: &Context<'_>, statements: &Statements, counting: &BTreeSet<Index>) -> Roster {
+fn fold(context: &Context<'_>, statements: &Statements, counting: &Effective) -> Roster {
     let mut roster = Roster::default();
-    for (at, statement) in statements.iter().filter(|(at, _)| counting.contains(at)) {
+    for (at, statement) in statements.iter().filter(|(at, _)| counting.contains_key(at)) {
         match statement {
             Statement::Remove(remove) => roster.cut(remove.office, &context.graph.clock([*at])),
             Statement::Amend(amend) => roster.demote(amend, *at),
+            Statement::Replace(_) => {
+                let known = context.graph.clock([*at]);
+                for key in &counting[at] {
+                    roster.cut(*key, &known);
+                }
+            }
             _ => {}
         }
     }
@@ -83,12 +102,15 @@ fn fold(context: &Context<'_>, statements: &Statements, counting: &BTreeSet<Inde
         let node = context.graph.node(*at);
         let proposal = proposal(context, &node, statement);
         let counts = if statement.revokes() {
-            counting.contains(at)
+            counting.contains_key(at)
         } else {
             roster.judge_held(context, &proposal, *at).is_ok()
         };
         if counts {
             roster.fold(context.graph, &proposal, *at);
+        }
+        for key in counting.get(at).into_iter().flatten() {
+            roster.remove(&proposal, *key, *at);
         }
     }
     roster

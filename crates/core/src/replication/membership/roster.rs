@@ -10,7 +10,7 @@ use crate::replication::log::graph::{Clock, Graph, Index};
 use crate::replication::log::row::Rejection;
 use crate::replication::membership::roles::{Grant, Rank, Roles, Viewpoint};
 use crate::replication::statement::{
-    Admit, Amend, Found, Invite, Remove, Role, Statement, Succeed, WRITERS,
+    Admit, Amend, Found, Invite, Remove, Replace, Role, Statement, Succeed, WRITERS,
 };
 
 /// Who is or was a member.
@@ -90,6 +90,8 @@ pub(crate) struct Roster {
     /// Everyone whom an entry that is held would admit, rightly or not. Entries of others are not taken
     /// from anybody, so that strangers can't fill our disk.
     named: BTreeSet<OfficeId>,
+    /// The effective key replacements, and the new key of each.
+    replacements: BTreeMap<Index, OfficeId>,
     /// A removal was rejected because no admin would have remained. A later admission can reverse that.
     pub(super) has_kept_last_admin: bool,
 }
@@ -171,14 +173,15 @@ impl Roster {
     /// The office as others knew it first, whatever key it writes under: the one that this key succeeds, by an
     /// admission under these, and so on.
     pub(crate) fn origin(&self, graph: &Graph, office: OfficeId, parents: &[Index]) -> OfficeId {
+        self.first_key(office, |at| graph.is_ancestor(at, parents))
+    }
+
+    fn first_key(&self, office: OfficeId, includes: impl Fn(Index) -> bool) -> OfficeId {
         let mut found = office;
         // One that succeeds itself, over others, is nobody's.
         for _ in 0..=self.members.len() + self.removed.len() {
             let admissions = self.known(&found).into_iter().flat_map(|it| it.admissions.values());
-            let succeeds = |it: &Admission| {
-                let under = || graph.is_ancestor(it.at, parents);
-                it.predecessor.filter(|_| under())
-            };
+            let succeeds = |it: &Admission| it.predecessor.filter(|_| includes(it.at));
             match admissions.into_iter().find_map(succeeds) {
                 Some(predecessor) => found = predecessor,
                 None => return found,
@@ -205,6 +208,36 @@ impl Roster {
             }
             keys.extend(new);
         }
+    }
+
+    /// The first key of a key's office, by all known entries. An unknown key is its own office.
+    pub(crate) fn identity(&self, key: &OfficeId) -> OfficeId {
+        self.first_key(*key, |_| true)
+    }
+
+    pub(crate) fn is_same_office(&self, one: &OfficeId, other: &OfficeId) -> bool {
+        one == other || self.identity(one) == self.identity(other)
+    }
+
+    /// All keys of the office that has or had this key.
+    pub(crate) fn office_keys(&self, key: &OfficeId) -> BTreeSet<OfficeId> {
+        self.keys(&self.identity(key))
+    }
+
+    /// The newest key of a key's office, preferring those that are not revoked.
+    pub(crate) fn current_key(&self, key: &OfficeId) -> OfficeId {
+        let keys = self.office_keys(key);
+        let has_successor = |old: &OfficeId| keys.iter().any(|new| self.succeeds(new, old));
+        let newest = keys.iter().min_by_key(|key| (self.member(key).is_none(), has_successor(key)));
+        *newest.unwrap_or(key)
+    }
+
+    pub(crate) fn is_admitted(&self, key: &OfficeId) -> bool {
+        self.known(key).is_some_and(|member| !member.admissions.is_empty())
+    }
+
+    pub(crate) fn replacements(&self) -> &BTreeMap<Index, OfficeId> {
+        &self.replacements
     }
 
     /// Whether an office is a member, under whatever key.
@@ -240,6 +273,7 @@ impl Roster {
         };
         let has_place = |office: &OfficeId, it: &Admission| match &it.predecessor {
             None => true,
+            Some(_) if self.replacements.contains_key(&it.at) => true,
             Some(old) => first.get(old).is_some_and(|it| it.1 == *office) && !is_concurrent(old),
         };
         self.members
@@ -306,6 +340,10 @@ impl Roster {
                     && !self.is_known_under(context.graph, &succeed.office, proposal.parents)
                     && succeed.is_proved(context.network, &proposal.author, context.verifier);
                 good.then_some(()).ok_or(Rejection::BadAdmission)
+            }
+            Statement::Replace(replace) => {
+                may(&[Role::Admin])?;
+                self.check_replace(context, proposal, replace)
             }
             // Decoding has checked the form of edits.
             Statement::Edit(_) => may(proposal.statement.authorized_roles()),
@@ -385,6 +423,53 @@ impl Roster {
         let writes = || self.rank_as(graph, proposal, &WRITERS).is_some();
         // Whether it is known isn't asked: what admitted it may count again, by a removal that is decided later.
         (is_admin || own && writes()).then_some(()).ok_or(Rejection::NotAllowed)
+    }
+
+    fn check_replace(
+        &self,
+        context: &Context<'_>,
+        proposal: &Proposal<'_>,
+        Replace { office, request }: &Replace,
+    ) -> Result<(), Rejection> {
+        let origin = |key: OfficeId| self.origin(context.graph, key, proposal.parents);
+        let is_known = |key: &OfficeId| self.is_known_under(context.graph, key, proposal.parents);
+        // Like a removal, it must leave its author as an admin.
+        if origin(proposal.author) == origin(*office) {
+            return Err(Rejection::NotAllowed);
+        }
+        let is_valid = is_known(office)
+            && origin(request.previous) == origin(*office)
+            && !is_known(&request.key)
+            && request.is_proved(context.verifier);
+        is_valid.then_some(()).ok_or(Rejection::BadAdmission)
+    }
+
+    /// The keys that a replacement revokes. `None` if it loses to a concurrent removal of the office, or to a concurrent
+    /// replacement with another key, that has already been decided.
+    pub(super) fn revoked_by(
+        &self,
+        graph: &Graph,
+        replace: &Replace,
+        at: Index,
+    ) -> Option<Vec<OfficeId>> {
+        let keys = self.keys(&self.origin(graph, replace.office, &[at]));
+        let is_other = |key: &OfficeId| *key != replace.request.key;
+        let removals = (keys.iter().filter_map(|key| self.removed.get(key)))
+            .flat_map(|member| member.removals.values())
+            .filter(|removal| {
+                !keys.contains(&removal.by) && !self.replacements.contains_key(&removal.at)
+            })
+            .map(|removal| removal.at);
+        let replacements = (self.replacements.iter())
+            .filter(|(_, key)| keys.contains(*key) && is_other(key))
+            .map(|(rival, _)| *rival);
+        let has_lost = removals.chain(replacements).any(|rival| !graph.is_ancestor(rival, &[at]));
+        if has_lost || keys.contains(&graph.author(at)) {
+            return None;
+        }
+        // Revoking a key again would accept the entries that its first revocation cut off.
+        let kept = self.keys(&replace.request.key);
+        Some(keys.difference(&kept).copied().filter(|key| self.member(key).is_some()).collect())
     }
 
     /// Whether an office goes on under a new key by something under these.
@@ -468,7 +553,8 @@ impl Roster {
             Statement::Found(found) => self.found(graph, proposal, found, at),
             Statement::Invite(invite) => self.invite(graph, proposal, invite, at),
             Statement::Admit(admit) => self.admit(graph, proposal, admit, at),
-            Statement::Remove(remove) => self.remove(proposal, remove, at),
+            Statement::Remove(remove) => self.remove(proposal, remove.office, at),
+            Statement::Replace(replace) => self.replace(graph, proposal, replace, at),
             Statement::Succeed(succeed) => self.succeed(graph, proposal, succeed, at),
             Statement::Amend(amend) => self.amend(graph, proposal, amend, at),
             _ => {}
@@ -503,10 +589,11 @@ impl Roster {
         self.named.iter().copied()
     }
 
-    /// Whether this entry is an effective removal or demotion.
+    /// Whether this entry is an effective removal, key replacement or demotion.
     pub(crate) fn is_effective(&self, at: Index) -> bool {
         let mut removals = self.removed.values().flat_map(|member| member.removals.values());
         removals.any(|removal| removal.at == at)
+            || self.replacements.contains_key(&at)
             || self.roles.values().any(|roles| roles.has_demotion(at))
     }
 
@@ -594,27 +681,45 @@ impl Roster {
         }
     }
 
-    fn remove(&mut self, proposal: &Proposal<'_>, remove: &Remove, at: Index) {
+    pub(super) fn remove(&mut self, proposal: &Proposal<'_>, key: OfficeId, at: Index) {
         let removal = Removal { at, by: proposal.author, time: proposal.time };
         // Even if what admitted it counts for nothing: something that comes later may admit it as well.
-        let member = self.members.remove(&remove.office).unwrap_or_default();
-        let removed = self.removed.entry(remove.office).or_insert(member);
+        let member = self.members.remove(&key).unwrap_or_default();
+        let removed = self.removed.entry(key).or_insert(member);
         removed.removals.insert(proposal.hash, removal);
     }
 
     fn succeed(&mut self, graph: &Graph, proposal: &Proposal<'_>, succeed: &Succeed, at: Index) {
         let Some(rank) = self.rank(graph, proposal) else { return };
-        let Some(member) = self.known(&proposal.author) else { return };
+        self.inherit(graph, proposal, (proposal.author, succeed.office), rank, at);
+    }
+
+    /// Admits the new key. `removal` revokes the old ones.
+    fn replace(&mut self, graph: &Graph, proposal: &Proposal<'_>, replace: &Replace, at: Index) {
+        self.replacements.insert(at, replace.request.key);
+        let Some(rank) = self.rank_below(graph, proposal) else { return };
+        self.inherit(graph, proposal, (replace.office, replace.request.key), rank, at);
+    }
+
+    /// Admits a new key with the name and roles of an old one.
+    fn inherit(
+        &mut self,
+        graph: &Graph,
+        proposal: &Proposal<'_>,
+        (old, new): (OfficeId, OfficeId),
+        rank: Rank,
+        at: Index,
+    ) {
+        let Some(member) = self.known(&old) else { return };
         let is_ancestor = |at: Index| graph.is_ancestor(at, proposal.parents);
         let first = member.admissions.values().find(|admission| is_ancestor(admission.at));
-        let name = first.map(|first| first.name.clone()).unwrap_or_default();
+        let Some(name) = first.map(|first| first.name.clone()) else { return };
         let renamed = member.renames.values().rfind(|(at, _)| is_ancestor(*at)).cloned();
-        let roles = self.roles_of(&proposal.author, proposal.viewpoint(graph));
+        let roles = self.roles_of(&old, proposal.viewpoint(graph));
         if let Some((renamed_at, name)) = renamed {
-            self.rename(graph, succeed.office, name, renamed_at);
+            self.rename(graph, new, name, renamed_at);
         }
-        let admission = Admission { at, name, roles, predecessor: Some(proposal.author) };
-        self.add(graph, succeed.office, admission, rank);
+        self.add(graph, new, Admission { at, name, roles, predecessor: Some(old) }, rank);
     }
 
     // ---- Tickets ----

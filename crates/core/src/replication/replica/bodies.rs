@@ -8,7 +8,7 @@ use crate::replication::log::entry::{About, Body, Erased, Run};
 use crate::replication::log::graph::Index;
 use crate::replication::log::graph::bodies::Said;
 use crate::replication::membership::removal::proposal;
-use crate::replication::statement::{ACTIVATE, AMEND};
+use crate::replication::statement::{ACTIVATE, AMEND, REPLACE};
 
 impl Replica {
     /// Marks an erasure as finished, or as still having bodies to destroy.
@@ -56,14 +56,16 @@ impl Replica {
         }
     }
 
-    /// Later entries depend on an activation or an amendment, so a deferred one needs its body too.
+    /// Later entries depend on an activation or a membership change, so a deferred one needs its body too.
     pub(super) fn request_activation_body(
         &mut self,
         state: &dyn StateMachine,
         at: Index,
         position: Position,
     ) {
-        if matches!(position.kind, ACTIVATE | AMEND) && self.levels.supported() > Level::BASE {
+        if matches!(position.kind, ACTIVATE | AMEND | REPLACE)
+            && self.levels.supported() > Level::BASE
+        {
             self.request_body(state, at, &position.about);
         }
     }

@@ -1,11 +1,11 @@
 //! Loads a stored log at startup.
 
-use super::Replica;
 use super::erasures::Erasures;
 use super::startup::Startup;
 use super::state_machine::{StateMachine, Update};
+use super::{EARLIER_KEYS, Replica};
 use crate::base::disk::Table;
-use crate::base::ids::LogId;
+use crate::base::ids::{LogId, OfficeId};
 use crate::replication::log::row::Verdict;
 use crate::replication::log::writer::INCARNATION;
 use crate::replication::membership::roster::Context;
@@ -21,6 +21,9 @@ impl Replica {
         self.writer.own =
             incarnation.map(|incarnation| LogId { author: self.office(), incarnation });
         self.graph.load(self.limits.cached_entries)?;
+        self.earlier_keys = self
+            .pages
+            .collect(Table::Meta, EARLIER_KEYS, |key, _| key.try_into().ok().map(OfficeId));
         self.erasures = Erasures::load(&self.pages);
         self.startup = Startup::open(&self.pages);
         if !self.startup.is_current(&self.graph) {

@@ -4,8 +4,11 @@ use super::Replica;
 use crate::base::ids::OfficeId;
 use crate::replication::log::graph::Index;
 use crate::replication::membership::Membership;
-use crate::replication::membership::roster::Roster;
-use crate::replication::statement::Role;
+use crate::replication::membership::roster::{Member, Roster};
+use crate::replication::statement::{KEY_REPLACEMENT, Role};
+
+/// The prefix of the `Meta` rows that name the keys with which a database was used before.
+pub(crate) const EARLIER_KEYS: &[u8] = b"earlier key ";
 
 impl Replica {
     pub(crate) fn membership(&self) -> &Membership {
@@ -26,10 +29,28 @@ impl Replica {
         self.writer.office()
     }
 
+    /// This office's current key, or an earlier one while the log lacks the current key's admission. Otherwise a node that
+    /// awaits a key replacement would leave every audience, and cancel those policies in its systems.
+    pub(crate) fn admitted_key(&self) -> OfficeId {
+        let mut keys = std::iter::once(self.office()).chain(self.earlier_keys.iter().copied());
+        keys.find(|key| self.roster().is_admitted(key)).unwrap_or(self.office())
+    }
+
+    /// Whether this office has or had a key.
+    pub(crate) fn is_own_key(&self, key: &OfficeId) -> bool {
+        self.roster().is_same_office(key, &self.admitted_key())
+    }
+
+    /// Whether this node can retract a key's proposals. Below level 3, only that key can.
+    pub(crate) fn acts_for(&self, key: &OfficeId) -> bool {
+        *key == self.office()
+            || self.levels().active() >= KEY_REPLACEMENT.level && self.is_own_key(key)
+    }
+
     /// This office's first key, which identifies it across key rotations.
     pub(crate) fn origin(&self) -> OfficeId {
         let tips: Vec<_> = self.graph.tips().collect();
-        self.roster().origin(&self.graph, self.office(), &tips)
+        self.roster().origin(&self.graph, self.admitted_key(), &tips)
     }
 
     /// The first key of the office that wrote an entry.
@@ -69,12 +90,16 @@ impl Replica {
 
     /// An office's name. Empty for an unknown key.
     pub(crate) fn name_of(&self, office: &OfficeId) -> String {
-        self.roster().known(office).map(|member| member.name.clone()).unwrap_or_default()
+        self.named(office).map(|member| member.name.clone()).unwrap_or_default()
     }
 
     /// The name in the calendar addresses of an office's users. Events store those, so renaming does not change it.
     pub(crate) fn address_name_of(&self, office: &OfficeId) -> String {
-        self.roster().known(office).map(|member| member.original_name().into()).unwrap_or_default()
+        self.named(office).map(|member| member.original_name().into()).unwrap_or_default()
+    }
+
+    fn named(&self, key: &OfficeId) -> Option<&Member> {
+        self.roster().known(&if *key == self.office() { self.admitted_key() } else { *key })
     }
 
     /// An office's name and the start of its key, because names need not be unique.

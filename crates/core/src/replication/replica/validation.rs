@@ -14,7 +14,9 @@ use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::membership::Membership;
 use crate::replication::membership::removal::{decide, proposal};
 use crate::replication::membership::roster::{Context, Proposal};
-use crate::replication::statement::{ACTIVATE, AMEND, EDIT, NEWEST, Role, Statement, Unreadable};
+use crate::replication::statement::{
+    ACTIVATE, AMEND, EDIT, NEWEST, REPLACE, Role, Statement, Unreadable,
+};
 
 /// The header fields that classify an entry even when its body is erased.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +65,7 @@ impl<'a> Validator<'a> {
             let is_valid = self.is_valid_activation(activate, author, position, parents);
             return is_valid.then_some(Ok(statement));
         }
-        if kind == AMEND {
+        if matches!(kind, AMEND | REPLACE) {
             // An erasure of the subject would destroy the body, and nodes would then disagree.
             if position.about != About::NOTHING {
                 return Some(Err(Rejection::Malformed));

@@ -130,6 +130,13 @@ impl Documents {
         self.activations.insert(at, level);
     }
 
+    /// Whether these entries or their ancestors activate a level.
+    pub(super) fn has_level(&self, graph: &Graph, level: Level, entries: &[Index]) -> bool {
+        self.activations
+            .iter()
+            .any(|(at, active)| *active >= level && graph.is_ancestor(*at, entries))
+    }
+
     pub(crate) fn rules<'a>(&'a self, graph: &'a Graph) -> Rules<'a> {
         Rules { graph, activations: &self.activations }
     }

@@ -203,7 +203,7 @@ impl<'a> Scope<'a> {
         let is_retracted = |proposal: Index| {
             let mut retractions = matching(policy, |what| matches!(what, What::TakenBack));
             retractions.any(|at| {
-                policy.said[&at].by == policy.said[&proposal].by
+                policy.said[&at].acts_for(&policy.said[&proposal])
                     && self.precedes(proposal, at)
                     && !matching(policy, |what| {
                         matches!(what, What::Rejected { .. } | What::Withdrawn)

@@ -147,7 +147,7 @@ pub(crate) fn withdraws_as_proposer(
     let Some(policy) = calendars.approvals().policy(uid) else { return false };
     let is_own = |at: &Index| {
         let proposer = log.person_of(*at).unwrap_or_default();
-        policy.said[at].by == log.office()
+        log.acts_for(&policy.said[at].by)
             && (!actor.has_role(PersonRole::Approver) || actor.wrote(&proposer))
     };
     log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
@@ -171,7 +171,7 @@ pub(crate) fn check_withdrawal(
     if withdraws_as_proposer(log, calendars, actor, uid) {
         return actor.require(PersonRole::Editor, "withdraw proposals");
     }
-    if !policy.proposals.iter().any(|at| policy.said[at].by == log.office()) {
+    if !policy.proposals.iter().any(|at| log.acts_for(&policy.said[at].by)) {
         check_approver(log, actor, "withdraw another user's proposal or an approval")?;
     }
     let is_approved = policy.approvals().next().is_some();
@@ -192,14 +192,14 @@ pub(crate) fn check_withdrawal(
 /// Whether only other users' later proposals have ended the actor's, so that the actor may believe it to be open.
 fn is_proposal_replaced(log: &Replica, policy: &Policy, actor: &Actor) -> bool {
     let is_own = |at: &Index| {
-        policy.said[at].by == log.office() && actor.wrote(&log.person_of(*at).unwrap_or_default())
+        log.acts_for(&policy.said[at].by) && actor.wrote(&log.person_of(*at).unwrap_or_default())
     };
     if policy.proposals.is_empty() || policy.proposals.iter().any(is_own) {
         return false;
     }
     let ends = |at: &Index| match policy.said[at].what {
         What::Proposed(_) => false,
-        What::TakenBack => policy.said[at].by == log.office(),
+        What::TakenBack => log.acts_for(&policy.said[at].by),
         _ => true,
     };
     let (ends, others): (Vec<Index>, Vec<Index>) = policy.said.keys().copied().partition(ends);

@@ -1,15 +1,15 @@
-//! Commands that invite, admit, edit and remove offices, and rotate this office's key.
+//! Commands that invite, admit, edit and remove offices, and change their keys.
 
 use std::collections::BTreeSet;
 
 use super::found::check_name;
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::{NetworkId, OfficeId};
-use crate::model::command::EditMember;
+use crate::model::command::{EditMember, OfficeView, ReplaceKey};
 use crate::query::views;
 use crate::replication::membership::roster::{TicketFault, is_sound};
 use crate::replication::statement::{
-    Admit, Amend, Invite, MEMBER_EDITS, Remove, Role, Succeed, WRITERS,
+    Admit, Amend, Invite, KEY_REPLACEMENT, MEMBER_EDITS, Remove, Replace, Role, Succeed, WRITERS,
 };
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
@@ -56,8 +56,7 @@ pub(crate) fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), Com
     if roster.member(&edit.office).is_none() {
         return Err(CommandError::UnknownMember(edit.office.to_string()));
     }
-    let tips: Vec<_> = log.graph().tips().collect();
-    let keys = roster.keys(&roster.origin(log.graph(), edit.office, &tips));
+    let keys = roster.office_keys(&edit.office);
     let mut amendments = Vec::new();
     for (office, member) in keys.iter().filter_map(|key| Some((*key, roster.member(key)?))) {
         let (grant, revoke) = role_changes(&member.roles, &edit)?;
@@ -134,8 +133,7 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
     let mut keys = BTreeSet::from([office]);
     // Removing an office removes all its keys. After a rotation, an office removes only its old key.
     if !roster.succeeds(&own, &office) {
-        let tips: Vec<_> = log.graph().tips().collect();
-        let others = roster.keys(&roster.origin(log.graph(), office, &tips)).into_iter();
+        let others = roster.office_keys(&office).into_iter();
         keys.extend(others.filter(|key| *key != own && roster.member(key).is_some()));
     }
     if !is_admin && !keys.iter().all(is_own_key) {
@@ -165,4 +163,38 @@ pub(crate) fn rotate_key(tx: &mut Transaction<'_>, succeed: Succeed) -> Result<(
         tx.append(Remove { office })?;
     }
     tx.append(succeed).map(drop)
+}
+
+pub(crate) fn replace_key(
+    tx: &mut Transaction<'_>,
+    ReplaceKey { office, request }: ReplaceKey,
+) -> Result<OfficeView, CommandError> {
+    let (log, roster) = (tx.log(), tx.log().roster());
+    check_admin(log, "replace an office's key")?;
+    log.levels().require(log.graph(), KEY_REPLACEMENT)?;
+    if !roster.is_admitted(&office) {
+        return Err(CommandError::UnknownMember(office.to_string()));
+    }
+    if log.is_own_key(&office) {
+        return Err(CommandError::NotAllowed(
+            "an admin cannot replace its own key; ask another admin, or use `fasti key rotate`"
+                .into(),
+        ));
+    }
+    let office = roster.current_key(&office);
+    if !roster.is_same_office(&request.previous, &office) {
+        let (found, expected) = (log.label(&request.previous), log.label(&office));
+        return Err(invalid("request", format!("it is for {found}, not for {expected}")));
+    }
+    let is_retry = office == request.key && roster.member(&office).is_some();
+    if !is_retry {
+        if roster.known(&request.key).is_some() || !request.is_proved(log.context().verifier) {
+            return Err(invalid(
+                "request",
+                "its key has been used before, or its signature is invalid",
+            ));
+        }
+        tx.append(Replace { office, request })?;
+    }
+    Ok(views::offices::one(tx.log(), &office))
 }

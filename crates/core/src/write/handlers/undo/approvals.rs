@@ -34,7 +34,7 @@ pub(super) fn plan(
         return Ok(None);
     };
     let (log, withdraw) = (tx.log(), Withdraw { uid: uid.to_owned() });
-    if policy.said[proposal].by != log.office() {
+    if !log.acts_for(&policy.said[proposal].by) {
         return Err(refusal(
             "the proposal has this office's former key; an approver can reject it",
         ));

@@ -1,0 +1,196 @@
+//! Lets two nodes connect although one of them lacks the entry that admits the other's key.
+//!
+//! Each sends the signed entries that lead from the founder to its key. If a current member signed the first one that the
+//! receiver lacks, the key becomes a *guest*: it may connect until the log says whether it is a member. That gives it no
+//! more than the signer could relay, and its entries are validated as usual.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::error::{CommandError, invalid};
+use crate::base::ids::{EntryHash, OfficeId};
+use crate::model::AcceptIntroduction;
+use crate::query::report::signed_runs;
+use crate::replication::gossip::Gossip;
+use crate::replication::log::entry::Run;
+use crate::replication::replica::Replica;
+use crate::replication::statement::Statement;
+
+const MESSAGE_BYTES_MAX: usize = 256 * 1024;
+/// The number of admissions and key changes that an introduction can bridge.
+const CHAIN_MAX: usize = 32;
+/// One guest is enough to fetch the log, so the oldest makes room for a new one.
+const GUESTS_MAX: usize = 16;
+
+pub(super) struct Introductions {
+    /// The members from the ticket, which a newcomer trusts until its log knows them.
+    bootstrap: BTreeSet<OfficeId>,
+    guests: VecDeque<Guest>,
+    /// The peers that have reported this node's key as revoked since it last had a link.
+    refusing: BTreeSet<OfficeId>,
+    has_changed: bool,
+}
+
+struct Guest {
+    key: OfficeId,
+    /// The key that admitted it, the key that admitted that one, and so on.
+    signers: Vec<OfficeId>,
+    address: Option<String>,
+}
+
+/// A request or a response. Trailing bytes are ignored, so that later releases can append fields.
+#[derive(Serialize, Deserialize)]
+struct Message {
+    key: OfficeId,
+    /// Each run starts with an entry that admits the previous run's author, or `key`.
+    chain: Vec<Run>,
+    /// In a response, an entry that revokes the requester's key.
+    revocation: Option<EntryHash>,
+}
+
+impl Introductions {
+    pub(super) fn new(bootstrap: BTreeSet<OfficeId>) -> Self {
+        Self { bootstrap, guests: VecDeque::new(), refusing: BTreeSet::new(), has_changed: false }
+    }
+
+    pub(super) fn accept(
+        &mut self,
+        log: &Replica,
+        gossip: &Gossip,
+        request: AcceptIntroduction,
+    ) -> Result<Vec<u8>, CommandError> {
+        let (peer, address) = request.dialed.unzip();
+        let received = Some(request.message.as_slice())
+            .filter(|bytes| bytes.len() <= MESSAGE_BYTES_MAX)
+            .and_then(|bytes| postcard::from_bytes::<Message>(bytes).ok())
+            .filter(|received| peer.is_none_or(|peer| peer == received.key))
+            .ok_or_else(|| invalid("message", "expected the peer's introduction"))?;
+        let key = received.key;
+        if let Some(signers) = self.verify(log, &received) {
+            // A revocation that this node already has was overruled, and the peer is outdated.
+            let is_news =
+                received.revocation.is_some_and(|hash| log.graph().index(&hash).is_none());
+            if peer.is_some() && is_news && gossip.peers().next().is_none() {
+                self.refusing.insert(key);
+            } else if peer.is_some() {
+                self.refusing.remove(&key);
+            }
+            if !signers.is_empty() {
+                self.add(Guest { key, signers, address });
+            }
+        }
+        message(log, revocation(log, &received))
+    }
+
+    /// The guests that may connect, with the address at which each was found.
+    pub(super) fn guests(&self, log: &Replica) -> BTreeMap<OfficeId, Option<&str>> {
+        let is_valid = |guest: &&Guest| {
+            self.is_member(log, &guest.key).is_none()
+                && guest.signers.iter().find_map(|key| self.is_member(log, key)) == Some(true)
+        };
+        self.guests
+            .iter()
+            .filter(is_valid)
+            .map(|guest| (guest.key, guest.address.as_deref()))
+            .collect()
+    }
+
+    pub(super) fn take_changed(&mut self) -> bool {
+        std::mem::take(&mut self.has_changed)
+    }
+
+    /// A peer has accepted this node's key.
+    pub(super) fn connected(&mut self) {
+        self.refusing.clear();
+    }
+
+    /// Why writes would not replicate, although the log has no removal of this node's key.
+    pub(super) fn refusal(&self, log: &Replica) -> Option<String> {
+        if log.admitted_key() != log.office() {
+            return Some(
+                "this office's new key has not been admitted; an admin must run `fasti member replace-key` with the request \
+                 that `fasti key replace` prints, and this node must then reach another office"
+                    .into(),
+            );
+        }
+        let names: Vec<String> = self.refusing.iter().map(|key| log.label(key)).collect();
+        (!names.is_empty()).then(|| {
+            format!(
+                "no member accepts this office anymore, so writes here would not replicate: its key is refused by {}. The office \
+                 was removed, or its key was changed after this data directory was copied or backed up. Restore a newer \
+                 backup, or request a new key with `fasti key replace`",
+                names.join(", ")
+            )
+        })
+    }
+
+    /// `None` if this node knows nothing about the key.
+    fn is_member(&self, log: &Replica, key: &OfficeId) -> Option<bool> {
+        let roster = log.roster();
+        if roster.is_named(key) || roster.known(key).is_some() {
+            return Some(roster.member(key).is_some());
+        }
+        (log.is_newcomer() && self.bootstrap.contains(key)).then_some(true)
+    }
+
+    /// The signers from the sender's key up to the first known key, if that is a member's.
+    fn verify(&self, log: &Replica, received: &Message) -> Option<Vec<OfficeId>> {
+        let (mut key, mut signers) = (received.key, Vec::new());
+        let mut chain = received.chain.iter().take(CHAIN_MAX);
+        loop {
+            if let Some(is_member) = self.is_member(log, &key) {
+                return is_member.then_some(signers);
+            }
+            let run = chain.next().filter(|run| run.check_shape().is_ok())?;
+            let admitted = Statement::of(run.links.first()?).ok()?.admits()?;
+            let last = run.hashes().pop()?;
+            if admitted != key
+                || !log.context().verifier.verify(&run.log.author, &last.0, &run.signature)
+            {
+                return None;
+            }
+            key = run.log.author;
+            signers.push(key);
+        }
+    }
+
+    fn add(&mut self, mut guest: Guest) {
+        let position = self.guests.iter().position(|known| known.key == guest.key);
+        if let Some(known) = position.and_then(|position| self.guests.remove(position)) {
+            guest.address = guest.address.or(known.address);
+        }
+        self.guests.push_front(guest);
+        self.guests.truncate(GUESTS_MAX);
+        self.has_changed = true;
+    }
+}
+
+/// This node's introduction.
+pub(super) fn message(
+    log: &Replica,
+    revocation: Option<EntryHash>,
+) -> Result<Vec<u8>, CommandError> {
+    let (graph, roster) = (log.graph(), log.roster());
+    let (mut key, mut chain) = (log.office(), Vec::new());
+    while chain.len() < CHAIN_MAX
+        && let Some(at) = roster.known(&key).and_then(|member| member.admissions().min())
+        && graph.author(at) != key
+    {
+        chain.extend(signed_runs(graph, log.network(), BTreeSet::from([at]))?);
+        key = graph.author(at);
+    }
+    Ok(postcard::to_stdvec(&Message { key: log.office(), chain, revocation }).unwrap_or_default())
+}
+
+/// The entry that revoked the sender's key, or the earlier key from which the sender rotated concurrently.
+fn revocation(log: &Replica, received: &Message) -> Option<EntryHash> {
+    let is_rotation = |run: &&Run| {
+        matches!(run.links.first().map(Statement::of), Some(Ok(Statement::Succeed(_))))
+    };
+    let earlier =
+        received.chain.iter().take(CHAIN_MAX).take_while(is_rotation).map(|run| run.log.author);
+    let newest =
+        std::iter::once(received.key).chain(earlier).find_map(|key| log.roster().known(&key))?;
+    Some(log.graph().node(newest.removal()?.at).hash)
+}
