@@ -104,6 +104,8 @@ impl Life {
             Happening::Remove => self.remove_someone(),
             Happening::EditMember => self.edit_member(),
             Happening::Rotate => self.rotate(),
+            Happening::ReplaceKey => self.replace_key(),
+            Happening::UseReplacement { old, new } => self.use_replacement(old, new),
             Happening::TakeOver { old, new } => self.take_over(old, new),
             Happening::Compare => self.compare_some(),
         }
@@ -129,7 +131,8 @@ impl Life {
                 self.clients.conflicts = fields.collect();
             }
             (Asked::Invite { newcomer }, Ok(_)) => {
-                self.world.after(MILLISECOND, Happening::Knock { newcomer });
+                let delay = self.world.scenario.faults.join_after_ms * MILLISECOND;
+                self.world.after(delay, Happening::Knock { newcomer });
             }
             (Asked::Invite { .. }, Err(_)) => self.world.after(SECOND, Happening::Invite),
             (Asked::Erase, Ok(Answer::Erased(view))) => {
@@ -145,7 +148,15 @@ impl Life {
             (Asked::EditMember, Ok(_)) => self.world.stats.member_edits += 1,
             (Asked::Remove, Ok(_)) => self.world.stats.removals += 1,
             // People ask for what was true when they looked.
-            (Asked::Remove | Asked::Activate | Asked::EditMember, Err(_)) => {}
+            (
+                Asked::Remove | Asked::Activate | Asked::EditMember | Asked::ReplaceKey { .. },
+                Err(_),
+            ) => {}
+            (Asked::ReplaceKey { old, new }, Ok(_)) => {
+                // Until then the old key keeps writing, as a thief would.
+                let delay = self.world.rng.below(3 * SECOND);
+                self.world.after(delay, Happening::UseReplacement { old, new });
+            }
             (Asked::Succeed { old, new }, Ok(_)) => {
                 self.world.after(0, Happening::TakeOver { old, new });
             }

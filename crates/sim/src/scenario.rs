@@ -227,6 +227,8 @@ pub struct Faults {
     pub garbage_every_ms: u64,
     /// Offices that join in the course of the run.
     pub joins: usize,
+    /// The time from an invitation to its use, in milliseconds. If it is short, the inviting admin is the sponsor.
+    pub join_after_ms: u64,
     /// An admin removes somebody, or two of them each other; or an office leaves.
     pub remove_every_seconds: u64,
     /// No more removals than this.
@@ -239,6 +241,8 @@ pub struct Faults {
     pub edit_member_every_ms: u64,
     /// An office goes on under a new key.
     pub rotate_every_seconds: u64,
+    /// An admin replaces an office's key, often concurrently with a rotation, a removal or another replacement. Needs level 3.
+    pub replace_every_seconds: u64,
     /// Members at the start that lie; never the founder.
     pub liars: usize,
     /// How often one of them does, in milliseconds, besides what it does when it is asked: see `liars`.
@@ -261,12 +265,14 @@ impl Default for Faults {
             hidden: 0.0,
             garbage_every_ms: 0,
             joins: 0,
+            join_after_ms: 1,
             remove_every_seconds: 0,
             removals_max: 3,
             activates: false,
             activate_after_edits: 0,
             edit_member_every_ms: 0,
             rotate_every_seconds: 0,
+            replace_every_seconds: 0,
             liars: 0,
             lie_every_ms: 0,
         }
@@ -276,7 +282,9 @@ impl Default for Faults {
 impl Faults {
     /// Whether members may be removed.
     pub(crate) fn removes(&self) -> bool {
-        self.remove_every_seconds > 0 || self.rotate_every_seconds > 0
+        self.remove_every_seconds > 0
+            || self.rotate_every_seconds > 0
+            || self.replace_every_seconds > 0
     }
 
     pub(crate) fn edits_members(&self) -> bool {

@@ -90,6 +90,10 @@ pub(crate) enum Happening {
     EditMember,
     /// An office draws a new key.
     Rotate,
+    /// An admin replaces an office's key.
+    ReplaceKey,
+    /// The office restarts with the key that an admin gave it.
+    UseReplacement { old: usize, new: usize },
     /// It goes on under it, if others have heard of it.
     TakeOver { old: usize, new: usize },
     /// A wall clock jumps.
@@ -189,6 +193,10 @@ pub struct Stats {
     pub removals: u64,
     /// Offices that went on under a new key.
     pub rotated: u64,
+    /// Key replacements that are effective at the end.
+    pub replaced: u64,
+    /// Key replacements that lost to a concurrent entry.
+    pub replacements_lost: u64,
     /// Successful requests to activate a feature level.
     pub activations: u64,
     /// Checked fields whose concurrent values were written below level 3, at mixed levels, and at level 3.

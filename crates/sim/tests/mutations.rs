@@ -82,8 +82,7 @@ fn a_junior_admin_who_stays_is_found() {
 
 #[test]
 fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
-    // Seldom: whoever removes it must not have heard of the guest.
-    let found = found("all_faults.toml", Mutation::GuestsGo, 120).unwrap();
+    let found = found("sponsors.toml", Mutation::GuestsGo, 10).unwrap();
     // The guest's entries are rejected, or the guest stops receiving entries.
     let either = [Invariant::RemovedCountsForNothing, Invariant::AllAgreeInTheEnd];
     assert!(either.contains(&found), "{found}");

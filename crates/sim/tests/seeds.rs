@@ -70,6 +70,7 @@ scenarios! {
     forks: 12,
     garbage: 20,
     joins: 12,
+    keys: 40,
     levels: 10,
     liars: 12,
     lossy: 6,
@@ -83,4 +84,5 @@ scenarios! {
     roles: 20,
     rooms: 6,
     slow_disks: 6,
+    sponsors: 10,
 }

@@ -135,6 +135,22 @@ fn in_the_scenario_of_removals_all_of_it_happens() {
     assert!(removals > 8 && cut > 8 && stayed > 8 && rotated > 2 && lies > 100);
 }
 
+#[test]
+fn key_replacements_both_win_and_lose_in_their_scenario() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/keys.toml");
+    let scenario = Scenario::load(&path).unwrap();
+    let (mut won, mut lost, mut cut) = (0, 0, 0);
+    let has_seen_all = (1..=20).any(|seed| {
+        let outcome = run(&scenario, seed, Options::default());
+        outcome.result.unwrap();
+        won += outcome.stats.replaced;
+        lost += outcome.stats.replacements_lost;
+        cut += outcome.stats.cut;
+        won > 0 && lost > 0 && cut > 0
+    });
+    assert!(has_seen_all, "{won} won, {lost} lost, {cut} entries cut off");
+}
+
 /// That the oracle of bookings has something to look at, where promises are kept and where some are broken.
 #[test]
 fn in_the_scenarios_of_bookings_most_that_is_settled_is_looked_for() {

@@ -36,6 +36,7 @@ impl Life {
         self.world.some_time(faults.remove_every_seconds * SECOND, Happening::Remove);
         self.world.some_time(faults.edit_member_every_ms * MILLISECOND, Happening::EditMember);
         self.world.some_time(faults.rotate_every_seconds * SECOND, Happening::Rotate);
+        self.world.some_time(faults.replace_every_seconds * SECOND, Happening::ReplaceKey);
         self.world.some_time(faults.lie_every_ms * MILLISECOND, Happening::Lie);
         self.world.some_time(scenario.clock.jump_every_seconds * SECOND, Happening::Jump);
         self.world.some_time(2 * SECOND, Happening::Compare);

@@ -1,10 +1,10 @@
 //! Who comes and who leaves: newcomers are invited and knock, admins remove members and each other, offices leave, and offices
 //! go on under a new key, as the program has them do it.
 
-use fasti_core::command::ActivateLevel;
+use fasti_core::command::{ActivateLevel, ReplaceKey};
 use fasti_core::entry::Signer;
 use fasti_core::level::Level;
-use fasti_core::statement::{Admit, Invite, Remove, Role, Statement, Succeed};
+use fasti_core::statement::{Admit, Invite, KeyRequest, Remove, Role, Statement, Succeed};
 use fasti_core::{Command, TicketId};
 
 use crate::life::Life;
@@ -90,6 +90,10 @@ impl Life {
         let Some(old) = self.world.someone_up().filter(|at| self.world.is_honest(*at)) else {
             return Ok(());
         };
+        self.rotate_at(old)
+    }
+
+    fn rotate_at(&mut self, old: usize) -> Result<(), Broken> {
         let signer = Signer::from_seed(&self.world.rng.bytes());
         let succeed = Succeed::new(&self.world.network, &self.world.offices[old].id, &signer);
         let new = self.world.add_office(signer, Disk::default());
@@ -120,6 +124,16 @@ impl Life {
             self.world.after(500 * MILLISECOND, Happening::TakeOver { old, new });
             return Ok(());
         }
+        self.move_node(old, new)?;
+        self.world.stats.rotated += 1;
+        self.open(new)?;
+        let office = self.world.offices[old].id;
+        self.ask(new, Asked::Remove, Command::Remove(Remove { office }));
+        self.work(new)
+    }
+
+    /// Stops a node for good, and gives its disk to the office's new key.
+    fn move_node(&mut self, old: usize, new: usize) -> Result<(), Broken> {
         self.crash(old)?;
         self.world.offices[old].retired = true;
         self.world.offices[new].admin = std::mem::take(&mut self.world.offices[old].admin);
@@ -128,11 +142,46 @@ impl Life {
         self.oracles.move_claims(old, new);
         self.world.apart.moved(old, new);
         self.oracles.move_deliveries(old, new);
-        self.world.stats.rotated += 1;
-        self.open(new)?;
-        let office = self.world.offices[old].id;
-        self.ask(new, Asked::Remove, Command::Remove(Remove { office }));
-        self.work(new)
+        Ok(())
+    }
+
+    /// An admin replaces an office's key, while that office or another admin acts without knowing it.
+    pub(crate) fn replace_key(&mut self) -> Result<(), Broken> {
+        if !self.world.unkind {
+            return Ok(());
+        }
+        let interval = self.world.scenario.faults.replace_every_seconds * SECOND;
+        self.world.some_time(interval, Happening::ReplaceKey);
+        let (Some(admin), Some(rival), Some(old)) =
+            (self.world.some_admin(), self.world.some_admin(), self.world.someone_up())
+        else {
+            return Ok(());
+        };
+        self.request_replacement(admin, old)?;
+        match self.world.rng.below(6) {
+            0 | 1 => self.rotate_at(old),
+            2 => self.remove(rival, old),
+            3 => self.request_replacement(rival, old),
+            4 => self.remove(old, admin),
+            _ => Ok(()),
+        }
+    }
+
+    fn request_replacement(&mut self, admin: usize, old: usize) -> Result<(), Broken> {
+        let (office, signer) =
+            (self.world.offices[old].id, Signer::from_seed(&self.world.rng.bytes()));
+        let request = KeyRequest::new(office, &signer);
+        let new = self.world.add_office(signer, Disk::default());
+        self.oracles.promises.succeeded(office, request.key);
+        self.request(admin, Asked::ReplaceKey { old, new }, ReplaceKey { office, request }.into())
+    }
+
+    pub(crate) fn use_replacement(&mut self, old: usize, new: usize) -> Result<(), Broken> {
+        if !self.world.unkind || self.world.offices[old].core.is_none() {
+            return Ok(());
+        }
+        self.move_node(old, new)?;
+        self.open(new)
     }
 
     /// An admin invites somebody, when one is up.

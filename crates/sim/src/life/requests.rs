@@ -86,6 +86,8 @@ pub(crate) enum Asked {
     EditMember,
     /// To be succeeded by a new key.
     Succeed { old: usize, new: usize },
+    /// To replace another office's key.
+    ReplaceKey { old: usize, new: usize },
 }
 
 /// Requests that are not answered yet.

@@ -51,7 +51,44 @@ impl Held<'_> {
             Statement::Remove(remove) => Some((at, remove.office)),
             _ => None,
         };
-        self.counting().filter_map(removal).collect()
+        let mut removals: Vec<_> = self.counting().filter_map(removal).collect();
+        // A replacement revokes every key of the office that does not descend from it, unless that is revoked already.
+        for (at, said) in self.counting() {
+            let Statement::Replace(replace) = said else { continue };
+            let keys = office_keys(self.rows, replace.office);
+            for (key, admissions) in self.admissions() {
+                let is_later = admissions
+                    .iter()
+                    .any(|admission| *admission == at || self.lies_over(*admission, at));
+                let is_revoked = removals.iter().any(|(removal, removed)| {
+                    *removed == key
+                        && (self.lies_over(at, *removal) || keys.contains(&self.author(*removal)))
+                });
+                if keys.contains(&key) && !is_later && !is_revoked {
+                    removals.push((at, key));
+                }
+            }
+        }
+        removals
+    }
+
+    /// Checks that an office never gets two keys from concurrent replacements. Returns how many won and how many lost.
+    fn check_replacements(&self) -> Result<(u64, u64), Broken> {
+        let all = (0..self.rows.len()).filter_map(|at| match self.said(at) {
+            Some(Statement::Replace(replace)) => Some((at, replace.office)),
+            _ => None,
+        });
+        let (won, lost): (Vec<_>, Vec<_>) = all.partition(|(at, _)| self.counts(*at));
+        for (later, office) in &won {
+            let keys = office_keys(self.rows, *office);
+            if won
+                .iter()
+                .any(|(at, key)| at < later && keys.contains(key) && !self.lies_over(*later, *at))
+            {
+                broken(format!("two concurrent replacements of {office:?} are effective"))?;
+            }
+        }
+        Ok((won.len() as u64, lost.len() as u64))
     }
 
     /// Where each office was admitted, by what counts.
@@ -61,6 +98,7 @@ impl Held<'_> {
             let office = match said {
                 Statement::Admit(admit) => admit.office,
                 Statement::Succeed(succeed) => succeed.office,
+                Statement::Replace(replace) => replace.request.key,
                 Statement::Found(_) => self.author(at),
                 _ => continue,
             };
@@ -117,10 +155,29 @@ impl Held<'_> {
 
 /// Whom anybody wished to remove, rightly or not.
 pub(crate) fn named(rows: &[Rc<Kept>]) -> impl Iterator<Item = OfficeId> {
-    rows.iter().filter_map(|row| match &*row.said {
-        Some(Statement::Remove(remove)) => Some(remove.office),
-        _ => None,
+    rows.iter().flat_map(move |row| match &*row.said {
+        Some(Statement::Remove(remove)) => BTreeSet::from([remove.office]),
+        Some(Statement::Replace(replace)) => {
+            &office_keys(rows, replace.office) - &BTreeSet::from([replace.request.key])
+        }
+        _ => BTreeSet::new(),
     })
+}
+
+/// The keys that rotations and replacements with any verdict connect to this one.
+fn office_keys(rows: &[Rc<Kept>], key: OfficeId) -> BTreeSet<OfficeId> {
+    let mut first_keys = BTreeMap::new();
+    for row in rows {
+        let (old, new) = match &*row.said {
+            Some(Statement::Succeed(succeed)) => (row.entry.log.author, succeed.office),
+            Some(Statement::Replace(replace)) => (replace.office, replace.request.key),
+            _ => continue,
+        };
+        let first = *first_keys.entry(old).or_insert(old);
+        first_keys.insert(new, first);
+    }
+    let first = *first_keys.entry(key).or_insert(key);
+    first_keys.into_iter().filter(|(_, other)| *other == first).map(|(key, _)| key).collect()
 }
 
 fn broken(detail: String) -> Result<(), Broken> {
@@ -157,7 +214,13 @@ impl Oracles {
         for (place, row) in held.rows.iter().enumerate() {
             let wrong = match row.verdict {
                 // Of removals it is decided one after the other: what counted first goes on counting.
-                _ if matches!(held.said(place), Some(Statement::Remove(_))) => None,
+                _ if matches!(
+                    held.said(place),
+                    Some(Statement::Remove(_) | Statement::Replace(_))
+                ) =>
+                {
+                    None
+                }
                 _ if matches!(held.said(place), Some(Statement::Amend(amend)) if !amend.revoke.is_empty()) => {
                     None
                 }
@@ -210,11 +273,16 @@ impl Oracles {
             let held = Held { rows: &world.offices[circle[0]].disk.rows, shelf: &world.shelf };
             self.check_removals(world, &circle, &held)?;
             // With demotions, `roles` checks seniority.
-            if !world.scenario.faults.edits_members() {
+            if !world.scenario.faults.edits_members()
+                && world.scenario.faults.replace_every_seconds == 0
+            {
                 self.check_seniority(world, &circle, &held)?;
             }
             self.check_the_rest(world, &circle, &held)?;
             self.check_answered(world, &circle, &held)?;
+            let (won, lost) = held.check_replacements()?;
+            world.stats.replaced = world.stats.replaced.max(won);
+            world.stats.replacements_lost = world.stats.replacements_lost.max(lost);
             let cut = held.cut();
             let stayed = (0..held.rows.len()).filter(|at| {
                 !cut.contains(at) && held.marks(*at).next().is_some() && held.counts(*at)
