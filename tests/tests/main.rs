@@ -32,6 +32,7 @@ mod flood;
 mod https;
 mod icalendar;
 mod invitations;
+mod keys;
 mod large_events;
 mod layers;
 mod level_three;

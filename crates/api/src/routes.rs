@@ -22,9 +22,10 @@ use crate::state::ServerState;
 use crate::v1::{attempts, automerge, documents, people, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
-    events, export, faults, feeds, idempotency, import, level, login, me, members, passwords,
-    peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
-    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo, users,
+    events, export, faults, feeds, idempotency, import, level, login, me, members, offices,
+    passwords, peer_addresses, person_erasures, policies, privacy, probes, publish, records,
+    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo,
+    users,
 };
 use crate::v1::{credentials, hand_over, tickets};
 use crate::{caldav, openapi, page};
@@ -167,6 +168,9 @@ fn routes() -> Vec<Route> {
         OPERATOR put    "/v1/members/{office}/addresses"   peer_addresses::{set, SET};
         OPERATOR patch  "/v1/members/{office}"             members::{edit, EDIT};
         OPERATOR delete "/v1/members/{office}"             members::{remove, REMOVE};
+        OPERATOR get    "/v1/members/{office}/removal"     offices::{preview_removal, PREVIEW_REMOVAL};
+        OPERATOR post   "/v1/members/{office}/key"         offices::{replace_key, REPLACE_KEY};
+        READER   get    "/v1/offices"                      offices::{list, LIST};
         OPERATOR post   "/v1/invite"                       members::{invite, INVITE};
         OPERATOR post   "/v1/successor"                    members::{succeed, SUCCEED};
         OPERATOR get    "/v1/doctor"                       doctor::{diagnose, DIAGNOSE};

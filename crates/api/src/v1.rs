@@ -25,6 +25,7 @@ pub(crate) mod level;
 pub(crate) mod login;
 pub(crate) mod me;
 pub(crate) mod members;
+pub(crate) mod offices;
 pub(crate) mod passwords;
 pub(crate) mod peer_addresses;
 pub(crate) mod people;

@@ -10,7 +10,7 @@ use common::description::check;
 use common::{Got, ask, json};
 use fasti_api::testing::TestNode;
 use fasti_core::entry::Signer;
-use fasti_core::statement::Succeed;
+use fasti_core::statement::{KeyRequest, Succeed};
 use serde_json::{Value, json};
 
 /// Those that can't be answered here, and where they are.
@@ -368,8 +368,12 @@ fn members(tour: &mut Tour) {
     let change = json!({ "name": "Cambridge", "role": "admin", "approver": true });
     tour.ask(&format!("PATCH /v1/members/{boston}"), change);
     tour.get("/v1/doctor");
+    tour.get(&format!("/v1/members/{boston}/removal"));
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
+    let request = KeyRequest::new(boston.parse().unwrap(), &Signer::from_seed(&[77; 32]));
+    tour.ask(&format!("POST /v1/members/{boston}/key"), json!({ "request": request.to_text() }));
+    tour.get("/v1/offices");
     let new = Signer::from_seed(&[1; 32]);
     let proof = Succeed::new(&tour.node.network(), &tour.node.office(), &new).proof.to_bytes();
     tour.ask("POST /v1/successor", json!({ "office": new.office(), "proof": hex::encode(proof) }));

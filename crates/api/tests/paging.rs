@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 9] = [
+const NOT_LISTS: [&str; 10] = [
     "/v1/people/busy",
     "/v1/doctor",
     "/v1/status",
     "/v1/members/{office}/addresses",
+    "/v1/members/{office}/removal",
     "/v1/me",
     "/v1/policies/{id}",
     "/v1/policies/{id}/review",
@@ -45,6 +46,7 @@ const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/bookings", "/v1/bookings?", "bookings"),
     ("/v1/passwords", "/v1/passwords?", "passwords"),
     ("/v1/members/former", "/v1/members/former?", "members"),
+    ("/v1/offices", "/v1/offices?", "offices"),
     ("/v1/users", "/v1/users?", "users"),
     ("/v1/tokens", "/v1/tokens?", "tokens"),
     ("/v1/feeds", "/v1/feeds?", "feeds"),

@@ -28,7 +28,7 @@ pub fn is_loopback(address: &Multiaddr) -> bool {
 }
 
 /// An address without the peer's id at its end.
-fn without_peer(mut address: Multiaddr, peer: &PeerId) -> Multiaddr {
+pub(crate) fn without_peer(mut address: Multiaddr, peer: &PeerId) -> Multiaddr {
     if address.iter().last() == Some(Protocol::P2p(*peer)) {
         address.pop();
     }

@@ -47,6 +47,10 @@ pub(crate) struct Driver {
     static_addresses: BTreeMap<Key, Vec<Multiaddr>>,
     /// Peers with a new static address. Their next dial does not wait for one to the old address to time out.
     moved: BTreeSet<PeerId>,
+    /// The address of the last outbound connection to each member.
+    dialed: BTreeMap<PeerId, Multiaddr>,
+    /// Members that answered a dial for another key since their last link. Only the first answer skips their backoff.
+    sighted: BTreeSet<PeerId>,
     /// When each connection last answered a ping. libp2p forgives a first failure, so the answers are
     /// watched and not the failures.
     last_answers: BTreeMap<ConnectionId, (PeerId, Instant)>,
@@ -84,6 +88,8 @@ impl Driver {
             proxy: Arc::new(config.proxy.clone()),
             static_addresses: BTreeMap::new(),
             moved: BTreeSet::new(),
+            dialed: BTreeMap::new(),
+            sighted: BTreeSet::new(),
             last_answers: BTreeMap::new(),
             unanswered_max: config.unanswered_max(),
             known_addresses: BTreeMap::new(),
@@ -168,6 +174,8 @@ impl Driver {
         for peer in changes.disallow {
             allowed.disallow_peer(peer);
             self.known_addresses.remove(&peer);
+            self.dialed.remove(&peer);
+            self.sighted.remove(&peer);
         }
         for peer in changes.allow {
             allowed.allow_peer(peer);
@@ -260,7 +268,10 @@ impl Driver {
     fn handle_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.handle_behaviour_event(event),
-            SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } => {
+            SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
+                if endpoint.is_dialer() {
+                    self.dialed.insert(peer_id, endpoint.get_remote_address().clone());
+                }
                 Cells::increment(&self.cells.connections);
                 if let Some(key) = identity::key_of(&peer_id) {
                     self.cells.dial_errors().remove(&key);
@@ -274,6 +285,12 @@ impl Driver {
             }
             SwarmEvent::OutgoingConnectionError { peer_id: Some(peer), error, .. } => {
                 tracing::debug!(%peer, %error, "dial failed");
+                if let swarm::DialError::WrongPeerId { obtained, address } = &error {
+                    self.found_other_key(
+                        *obtained,
+                        addresses::without_peer(address.clone(), &peer),
+                    );
+                }
                 Cells::increment(&self.cells.dial_failures);
                 self.dial_failed(&peer, &error);
             }
@@ -337,6 +354,7 @@ impl Driver {
             LinkEvent::Up { peer, office, connection, address, dialled, outbox } => {
                 tracing::debug!(%peer, %office, %address, dialled, "link up");
                 self.redial.linked(&peer, now);
+                self.sighted.remove(&peer);
                 self.cells.links.fetch_add(1, Relaxed);
                 self.outboxes.insert(office, outbox);
                 let address = addresses::with_peer(address, &peer);
@@ -359,10 +377,28 @@ impl Driver {
                 if refused && let Some(&office) = self.admission.members.get(&peer) {
                     tracing::debug!(%peer, %office, "the peer does not admit this office");
                     self.report(Event::Refused { peer: office });
+                    if let Some(address) = self.dialed.remove(&peer) {
+                        let address = addresses::with_peer(address, &peer);
+                        self.report(Event::Unrecognized { peer: office, address });
+                    }
                 }
                 self.redial.failed(&peer, now, random());
             }
             LinkEvent::Drained { office } => self.report(Event::Congested { peer: office }),
+        }
+    }
+
+    /// An office may have restarted with a new key.
+    fn found_other_key(&mut self, found: PeerId, address: Multiaddr) {
+        if self.admission.members.contains_key(&found) {
+            if self.sighted.insert(found) {
+                self.redial.retry_now(&found, Instant::now());
+            }
+        } else if let Some(peer) = identity::key_of(&found).filter(|_| found != self.local) {
+            self.report(Event::Unrecognized {
+                peer,
+                address: addresses::with_peer(address, &found),
+            });
         }
     }
 

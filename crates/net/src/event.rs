@@ -61,6 +61,13 @@ pub enum Event {
         /// Who.
         peer: Key,
     },
+    /// A dial ended because one side does not admit the other's key. One of them may have missed a key change.
+    Unrecognized {
+        /// The key that completed the handshake.
+        peer: Key,
+        /// Where it was reached, ending in `/p2p/<peer>`.
+        address: Multiaddr,
+    },
     /// A frame arrived.
     Frame {
         /// From whom; the transport has authenticated it.

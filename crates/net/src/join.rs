@@ -52,6 +52,8 @@ const TIME_MAX: Duration = Duration::from_secs(30);
 /// What an office may answer, in bytes. The roster of a thousand offices is well below.
 const ANSWER_MAX: usize = 16 << 20;
 
+const OTHER_KEY: &str = "the node there has another key; a key change invalidates unused tickets, so ask for a new ticket";
+
 /// Joining failed.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
@@ -249,7 +251,13 @@ impl Attempt {
             }
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
                 if let Some(address) = self.dialled(connection_id) {
-                    self.failed.push((address, why(&error)));
+                    let reason = match error {
+                        DialError::WrongPeerId { .. } if !self.requests.is_empty() => {
+                            OTHER_KEY.into()
+                        }
+                        error => why(&error),
+                    };
+                    self.failed.push((address, reason));
                 }
             }
             _ => {}

@@ -278,7 +278,7 @@ pub enum Call {
     ///   fasti audit --json                  (one JSON object per line)
     #[command(verbatim_doc_comment)]
     Audit(AuditArgs),
-    /// Rotate this office's signing key
+    /// Rotate or replace this office's signing key
     Key {
         /// What to do with it.
         #[command(subcommand)]
@@ -382,6 +382,22 @@ pub enum MemberCall {
         #[arg(long, short)]
         yes: bool,
     },
+    /// List the policies, rooms and subscriptions that removing an office would affect
+    PreviewRemoval {
+        /// The office's name or ID prefix
+        office: String,
+    },
+    /// Replace another office's stolen or lost key; requires an admin office
+    ///
+    /// The office keeps its name, roles, policies, sign-offs and rooms. Its old keys and unused tickets become invalid,
+    /// and changes signed with those keys stay only if this node has already received them. A removed office becomes a
+    /// member again.
+    ReplaceKey(ReplaceKeyArgs),
+    /// List an office's current and earlier keys
+    Keys {
+        /// The office's name or ID prefix
+        office: String,
+    },
     /// Enable new features after all offices have upgraded; requires an admin office
     ///
     /// Activation is permanent. Afterward, releases that do not support the level cannot join. `fasti status` shows
@@ -450,11 +466,16 @@ pub struct KeepArgs {
 /// `fasti key`
 #[derive(Debug, Subcommand)]
 pub enum KeyCall {
-    /// Replace this office's key if it may have been exposed; the node must be running
+    /// Change this office's key if it may have been exposed; the node must be running
     ///
-    /// The node uses the new key from its next start, which invalidates the old key. If the old key was stolen, have an
-    /// admin remove the office and invite it again instead.
+    /// The node uses the new key from its next start, which invalidates the old key and the unused tickets that it
+    /// issued. If the old key was stolen or lost, use `fasti key replace` instead.
     Rotate,
+    /// Create a key to replace a stolen or lost one, and print the request for an admin
+    ///
+    /// An admin at another office passes the request to `fasti member replace-key`. The node uses the new key from its
+    /// next start, and refuses writes until the admin has done so. Repeating this command prints the same request.
+    Replace(KeyReplaceArgs),
 }
 
 /// `fasti demo`

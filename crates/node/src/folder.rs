@@ -11,6 +11,7 @@ pub(crate) mod keys;
 pub(crate) mod local;
 mod node_file;
 pub(crate) mod pin;
+pub(crate) mod replacement;
 pub(crate) mod settings;
 pub(crate) mod startup;
 pub(crate) mod trial;
@@ -34,7 +35,8 @@ pub(crate) const RESTORING: &str = ".restoring";
 pub(crate) const UNKNOWN_NAME: &str = "Recovered office";
 
 /// What nobody else may read: secrets, and the calendar with the hashes of people's passwords.
-const PRIVATE: [&str; 8] = [
+const PRIVATE: [&str; 9] = [
+    keys::PREVIOUS,
     keys::OFFICE,
     keys::NEXT,
     keys::SUCCESSOR,

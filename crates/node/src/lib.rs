@@ -123,6 +123,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Repair { dry_run } => calls::repair::repair(&dir, dry_run, json),
         Call::Doctor => calls::doctor::doctor(&dir, json),
         Call::Member { call } => calls::member::call(&client()?, call, json),
+        Call::Key { call: KeyCall::Replace(args) } => calls::key::replace(&dir, &args, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
         Call::Run(args) => daemon::run(&dir, *args, calls::login::greet).map(|()| String::new()),
         Call::Backup(args) => calls::backup::backup(&dir, &args, json),

@@ -35,6 +35,7 @@ const READS: &[&str] = &[
     "/v1/export/policies",
     "/v1/members",
     "/v1/members/former",
+    "/v1/offices",
     "/v1/openapi.json",
     "/v1/policies",
     "/v1/policies/{id}",

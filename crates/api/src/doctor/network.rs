@@ -23,14 +23,13 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
         Check::error(
             ID,
             format!("This office is not admitted: {reason}."),
-            "After a key rotation, restore a newer backup. Otherwise ask an admin for a ticket, and run `fasti join` \
-             in an empty directory.",
+            "After a key change, restore a newer backup. Otherwise run `fasti key replace`, and send its request to an admin.",
         )
     } else if status.elsewhere > 0 {
         Check::error(
             ID,
             "Another node is writing with this office's key.",
-            "Stop one of the two permanently. If the other is not yours, have an admin remove this office.",
+            "Stop one of the two permanently. If the other is not yours, run `fasti key replace`.",
         )
     } else if facts.is_catching_up {
         Check::warning(

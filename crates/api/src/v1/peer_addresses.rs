@@ -81,11 +81,12 @@ impl From<StaticAddresses> for MemberAddresses {
     }
 }
 
-async fn member(app: &AppState, Id(id): Id) -> Result<MemberView, Problem> {
-    let mut members = app.handle.ask(Members).await?.into_iter();
-    let office = id.parse().ok();
-    let member = members.find(|member| Some(member.office) == office);
-    Ok(member.ok_or(CommandError::UnknownMember(id))?)
+async fn member(app: &AppState, id: Id) -> Result<MemberView, Problem> {
+    let office = super::offices::find(app, id).await?;
+    let members = app.handle.ask(Members).await?.into_iter();
+    let member =
+        members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);
+    Ok(member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?)
 }
 
 fn invalid(problem: String) -> Problem {

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
-use fasti_core::NetworkId;
 use fasti_core::statement::Role;
+use fasti_core::{NetworkId, OfficeId};
 use fasti_net::Multiaddr;
 
 use super::ProxyArgs;
@@ -27,6 +27,29 @@ pub struct EditMemberArgs {
     /// The new name
     #[arg(long, value_name = "NAME", group = "change")]
     pub name: Option<String>,
+}
+
+/// `fasti member replace-key`
+#[derive(Debug, Args)]
+pub struct ReplaceKeyArgs {
+    /// The office's name or ID prefix
+    pub office: String,
+    /// The line that `fasti key replace` printed at that office
+    pub request: String,
+    /// Skip the confirmation prompt
+    #[arg(long, short)]
+    pub yes: bool,
+}
+
+/// `fasti key replace`
+#[derive(Debug, Args)]
+pub struct KeyReplaceArgs {
+    /// This office's ID in another office's `fasti member list`; required if the data directory is lost too
+    #[arg(long, value_name = "ID")]
+    pub office: Option<OfficeId>,
+    /// Discard the new key and return to the old one, if no admin has replaced it yet
+    #[arg(long, conflicts_with = "office")]
+    pub cancel: bool,
 }
 
 /// `fasti recover`

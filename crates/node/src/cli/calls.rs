@@ -20,6 +20,7 @@ pub(crate) mod login;
 pub(crate) mod man;
 pub(crate) mod member;
 mod member_address;
+mod office;
 mod plan;
 pub(crate) mod policy;
 pub(crate) mod repair;

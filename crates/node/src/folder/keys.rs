@@ -17,6 +17,9 @@ pub(crate) const NEXT: &str = "office.key.next";
 /// The key that takes its place when the node starts.
 pub(crate) const SUCCESSOR: &str = "office.key.successor";
 
+/// The old key, until an admin has replaced it.
+pub(super) const PREVIOUS: &str = "office.key.previous";
+
 /// The key in the folder, or a new one. A key without a store is what an interrupted `init` or `join`
 /// leaves; using it again lets the second attempt go on where the first ended.
 pub(crate) fn find_or_draw(dir: &Path) -> Result<Zeroizing<[u8; 32]>, DirectoryError> {
@@ -45,7 +48,7 @@ pub(crate) fn keep(dir: &Path, seed: &[u8; 32]) -> Result<(), DirectoryError> {
     keep_as(dir, OFFICE, seed)
 }
 
-fn keep_as(dir: &Path, name: &str, seed: &[u8; 32]) -> Result<(), DirectoryError> {
+pub(super) fn keep_as(dir: &Path, name: &str, seed: &[u8; 32]) -> Result<(), DirectoryError> {
     write_private(dir, name, &Zeroizing::new(hex::encode(seed)))
         .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error))
 }

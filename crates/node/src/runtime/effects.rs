@@ -12,6 +12,7 @@ use fasti_net::{self as net, Key};
 use tokio::sync::oneshot;
 
 use super::chunks::ChunkServer;
+use super::introductions::Introducer;
 use super::services::NodeServices;
 use super::system_log::SystemLog;
 use crate::folder::audit::INTERNAL;
@@ -23,6 +24,7 @@ pub(crate) struct EffectRunner {
     pub(crate) services: Arc<NodeServices>,
     pub(crate) net: net::Handle,
     pub(crate) chunks: ChunkServer,
+    pub(crate) introducer: Introducer,
     pub(crate) deliverer: Deliverer,
     pub(crate) systems: SystemLog,
     pub(crate) appended: tokio::sync::broadcast::Sender<Arc<[Appended]>>,
@@ -48,8 +50,13 @@ impl EffectRunner {
                 Effect::Present { to, from } => self.chunks.show(to, from),
                 Effect::Admit { members, tickets } => {
                     let members = members.into_iter().map(|it| Key(it.0)).collect();
-                    let tickets = tickets.into_iter().map(|it| Key(it.0)).collect();
+                    let tickets = tickets
+                        .into_iter()
+                        .map(|it| Key(it.0))
+                        .chain([self.introducer.key()])
+                        .collect();
                     self.net.admit(members, tickets);
+                    self.services.peers.refresh();
                 }
                 Effect::Neighbours(neighbours) => self.net.neighbours(parse(neighbours)),
                 Effect::Appended(appended) => {

@@ -21,7 +21,6 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::effects::{Callers, EffectRunner};
 use super::joins::{self, Protocol};
-use super::membership::Membership;
 use super::requests::Requests;
 use super::services::NodeServices;
 use super::transfers::{Transfers, is_transfer};
@@ -96,7 +95,6 @@ pub(crate) struct Engine {
     /// What the core is told again after it was opened anew.
     linked: BTreeSet<OfficeId>,
     addresses: Vec<String>,
-    membership: Membership,
     /// The disk failed a moment ago: until then nothing is taken from the network.
     quiet_until: Option<tokio::time::Instant>,
 }
@@ -131,7 +129,6 @@ impl Engine {
             turn: 0,
             linked: BTreeSet::new(),
             addresses: Vec::new(),
-            membership: Membership::default(),
             quiet_until: None,
         }
     }
@@ -267,13 +264,6 @@ impl Engine {
     }
 
     fn ask(&mut self, command: Command, reply: oneshot::Sender<Reply>) {
-        // Nobody would ever get it. Better that whoever writes it knows now.
-        if command.writes()
-            && let Some(why) = self.refusal()
-        {
-            let _ = reply.send(Err(CommandError::NotAllowed(why)));
-            return;
-        }
         if !command.is_query() && self.io.services.monitor.background.is_deleted() {
             let _ = reply.send(Err(CommandError::Storage(CommitError::Deleted.to_string())));
             return;
@@ -290,23 +280,9 @@ impl Engine {
         self.core.handle(self.io.clock.now(), input);
     }
 
-    /// Why no member lets this office in, if none does.
-    fn refusal(&self) -> Option<String> {
-        let refusing = self.membership.refusing();
-        let names: Vec<_> = refusing.iter().map(|it| self.core.called(it)).collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "no member accepts this office anymore, so writes here would not replicate: its key is refused by {}. The office \
-                 was removed, or its key was rotated after this data directory was copied or backed up. Restore a newer \
-                 backup, or have an admin invite the office again",
-                names.join(", ")
-            )
-        })
-    }
-
     /// Tells operators, once, and whoever asks whether this node can be worked with.
     fn note_membership(&mut self) {
-        let why_not = self.core.removal().or_else(|| self.refusal());
+        let why_not = self.core.not_admitted();
         match (self.io.services.monitor.not_admitted(), &why_not) {
             (before, now) if before == *now => return,
             (None, Some(why)) => tracing::error!("{why}"),
@@ -328,7 +304,6 @@ impl Engine {
                 let office = self.core.called(&peer);
                 tracing::info!(office, %address, "link up");
                 self.linked.insert(peer);
-                self.membership.linked(peer);
                 self.io.services.addresses.connected(peer, dialled.then_some(address));
                 self.io.transfers.note_link();
                 Some(Input::Connected(peer))
@@ -337,16 +312,22 @@ impl Engine {
                 let peer = OfficeId(peer.0);
                 tracing::info!(office = self.core.called(&peer), %reason, "link down");
                 self.linked.remove(&peer);
-                self.membership.lost(&peer);
                 self.io.services.addresses.disconnected(&peer);
                 Some(Input::Disconnected(peer))
             }
-            net::Event::Refused { peer } => {
-                self.membership.refused(OfficeId(peer.0), std::time::Instant::now());
+            net::Event::Unrecognized { peer, address } => {
+                self.io.effects.introducer.request(peer, address);
                 None
             }
-            // What is not taken is lost.
-            net::Event::Frame { .. } => None,
+            net::Event::Join { ticket, request, reply }
+            | net::Event::JoinV2 { ticket, request, reply }
+                if ticket == self.io.effects.introducer.key() =>
+            {
+                self.io.effects.introducer.respond(request, reply);
+                None
+            }
+            // What is not taken is lost. A refusal alone may only mean that the peer is outdated.
+            net::Event::Frame { .. } | net::Event::Refused { .. } => None,
             net::Event::Congested { peer } => {
                 let peer = OfficeId(peer.0);
                 tracing::debug!(office = self.core.called(&peer), "pushes were dropped");

@@ -24,6 +24,7 @@ use super::effects::EffectRunner;
 use super::engine::{Engine, Io};
 use super::error::{RunError, StartError};
 use super::http::HttpServer;
+use super::introductions::Introducer;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
 use super::requests::Requests;
@@ -196,6 +197,7 @@ impl Parts {
             services: Arc::clone(&services),
             deliverer: deliverer.clone(),
             systems: SystemLog::default(),
+            introducer: Introducer::new(store.meta().network, handle.clone(), config.proxy.clone()),
             net: network.clone(),
             chunks: ChunkServer::new(disk, network.clone(), runtime.clone()),
             appended: core_end.appended,
@@ -262,9 +264,8 @@ impl Parts {
         if let Some(key) = predecessor {
             tokio::spawn(successor::remove_predecessor(key, handle.clone(), Arc::clone(store)));
         }
-        if !config.peer_addresses.is_empty() {
-            tokio::spawn(Arc::clone(&services.peers).follow(config.peer_addresses, handle.clone()));
-        }
+        tokio::spawn(successor::finish_replacement(config.dir.clone(), handle.clone()));
+        tokio::spawn(Arc::clone(&services.peers).follow(config.peer_addresses, handle.clone()));
         if let Some(backups) = config.backups {
             keeper::start(
                 backups,

@@ -1,10 +1,11 @@
-//! The second half of a change of the office's key, whose first half is the call `fasti key rotate`.
+//! The second half of a change of the office's key, whose first half is the call `fasti key rotate` or `fasti key replace`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_api::Client;
+use fasti_core::command::Members;
 use fasti_core::entry::Signer;
 use fasti_core::statement::Remove;
 use fasti_core::{CommandError, OfficeId};
@@ -12,6 +13,7 @@ use fasti_store::Store;
 
 use super::error::StartError;
 use crate::folder::keys::{self, SUCCESSOR};
+use crate::folder::replacement;
 use crate::folder::settings::PREDECESSOR;
 
 /// At the node's start: puts a key that is ready in the place of the old one.
@@ -23,6 +25,7 @@ pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartEr
     let new = Signer::from_seed(&seed).office();
     let old = store.meta().office;
     if new != old {
+        store.commit(&[fasti_core::backup::remember_key(old)])?;
         store.succeed(new, &[(PREDECESSOR, &old.0)])?;
         tracing::warn!(
             office = %new, predecessor = %old,
@@ -55,5 +58,19 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Client, store: Arc<
             tracing::warn!(%error, "cannot write to the database");
         }
         return;
+    }
+}
+
+/// Deletes the request for a key replacement, and the old key, when the node runs with the new key as a member.
+pub(crate) async fn finish_replacement(dir: PathBuf, handle: Client) {
+    while let Some(request) = replacement::pending(&dir) {
+        let members = handle.ask(Members).await.unwrap_or_default();
+        if members.iter().any(|member| member.this && member.office == request.key) {
+            if let Err(error) = replacement::finish(&dir) {
+                tracing::warn!(%error, "cannot delete the replaced key");
+            }
+            return;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }

@@ -18,6 +18,18 @@ fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
     facts.extend(fields.map(|field| ("term", format!("{}: {}", field.label, field.text))));
     facts.extend(timeline(compliance).into_iter().map(|period| ("timeline", period)));
     facts.extend(flags(compliance).into_iter().map(|flag| ("review", flag)));
+    facts.extend(compliance.key_replacements.iter().map(|new| {
+        (
+            "new key",
+            format!(
+                "{} gave {} the key {} at {}",
+                signer(&new.by),
+                new.name,
+                new.key,
+                dated(&new.by)
+            ),
+        )
+    }));
     facts.extend(
         conflicts
             .iter()
@@ -76,6 +88,8 @@ pub(super) fn sign_offs(office: &OfficeDuties) -> Vec<String> {
                 .as_ref()
                 .map(|by| format!("and RETRACTED by {} at {}", signer(by), dated(by))),
             record.retraction_note.as_ref().map(note),
+            (record.by.office != office.office)
+                .then(|| format!("(signed with its earlier key {})", record.by.office)),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
     };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fasti_core::OfficeId;
-use fasti_core::command::Members;
+use fasti_core::command::Offices;
 use fasti_core::names::{self, CalendarNames, NameError};
 use fasti_core::outbox::Filter;
 
@@ -20,7 +20,15 @@ pub(crate) struct FilterNames {
 
 impl FilterNames {
     pub(crate) async fn load(app: &AppState) -> Result<Self, Problem> {
-        let offices = app.handle.ask(Members).await?.iter().map(|member| member.office).collect();
+        let offices = app
+            .handle
+            .ask(Offices)
+            .await?
+            .into_iter()
+            .filter(|office| office.member)
+            .flat_map(|office| office.keys)
+            .map(|key| key.key)
+            .collect();
         Ok(Self { calendars: calendars::names(app).await?, offices })
     }
 

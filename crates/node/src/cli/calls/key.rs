@@ -1,4 +1,4 @@
-//! A new key for an office: `fasti key rotate`, and what the node's next start makes of it.
+//! A new key for an office: `fasti key replace` and `fasti key rotate`. A rotation has three steps:
 //!
 //! 1. The call draws the new key (`office.key.next`) and has the running node write that it succeeds the old one.
 //! 2. Once another member holds that entry, the call makes the key ready (`office.key.successor`): before, nobody
@@ -11,16 +11,19 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::{Context as _, bail};
 use fasti_core::OfficeId;
 use fasti_core::command::{MemberView, StatusView};
 use fasti_core::entry::Signer;
 use fasti_core::statement::Succeed;
+use fasti_store::Store;
 use serde_json::json;
 
+use crate::args::KeyReplaceArgs;
 use crate::cli::client::{Client, read};
-use crate::cli::print::pretty;
+use crate::cli::print::{fact, pretty};
 use crate::folder::keys::{self, NEXT, SUCCESSOR};
+use crate::folder::{self, replacement};
 
 /// How long the call waits for another member to hold the entry.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -54,9 +57,50 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     } else {
         format!(
             "the new key is ready; restart the node to use it\noffice  {new}\nthen take a new backup: earlier backups contain \
-             the old key, which members no longer accept\n"
+             the old key, which members no longer accept\nunused tickets of this office become invalid at the restart\n"
         )
     })
+}
+
+pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::Result<String> {
+    let pending = replacement::pending(dir);
+    if args.cancel {
+        let request = pending.context("no key replacement is pending")?;
+        return Ok(match replacement::cancel(dir)? {
+            _ if json => pretty(&json!({ "canceled": request.key })),
+            true => "canceled; the node uses the old key from its next start\n".into(),
+            false => "canceled; the old key is still missing\n".into(),
+        });
+    }
+    let request = match pending {
+        Some(request) if args.office.is_none_or(|office| office == request.previous) => request,
+        _ => replacement::prepare(dir, args.office.map_or_else(|| own_key(dir), Ok)?)?,
+    };
+    if json {
+        return Ok(pretty(
+            &json!({ "request": request.to_text(), "key": request.key, "previous": request.previous }),
+        ));
+    }
+    let next =
+        if folder::has_node(dir) { "restart this node" } else { "run `fasti recover ADDRESS`" };
+    anstream::eprintln!(
+        "the new key is {}\nhave an admin at another office run `fasti member replace-key OFFICE REQUEST` with the request below\nthen {next}, and take a new backup",
+        request.key
+    );
+    Ok(fact("request", &request.to_text(), false))
+}
+
+/// The public key that the directory was last used with.
+fn own_key(dir: &Path) -> anyhow::Result<OfficeId> {
+    const CACHE_BYTES: usize = 1 << 20;
+    const HINT: &str = "cannot tell which office this is; add --office with its ID from `fasti member list` at another office";
+    match keys::read(dir) {
+        Ok(seed) => Ok(Signer::from_seed(&seed).office()),
+        Err(_) if folder::has_node(dir) => {
+            Ok(Store::open(dir, CACHE_BYTES).context(HINT)?.meta().office)
+        }
+        Err(_) => bail!(HINT),
+    }
 }
 
 /// Whether a member besides this office holds all that it holds, or there is none.

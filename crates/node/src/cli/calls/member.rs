@@ -1,12 +1,13 @@
 //! `fasti member`: the network.
 
-use anyhow::bail;
+use anyhow::Context as _;
 use fasti_api::doctor::duplicate_names;
 use fasti_core::command::{FormerMemberView, MemberView};
 use fasti_core::statement::Role;
 use jiff::Timestamp;
 use serde_json::json;
 
+use super::office;
 use crate::args::{EditMemberArgs, InviteArgs, MemberCall};
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
@@ -23,9 +24,14 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
         MemberCall::Tickets => super::ticket::list(client, json),
         MemberCall::RevokeTicket { id } => super::ticket::revoke(client, &id, json),
+        MemberCall::PreviewRemoval { office } => {
+            office::preview_removal(client, find(client, &office)?.office, json)
+        }
+        MemberCall::ReplaceKey(args) => office::replace_key(client, &args, json),
+        MemberCall::Keys { office } => office::keys(client, &office, json),
         MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
         MemberCall::Address(args) => {
-            super::member_address::call(client, find(&all(client)?, &args.office)?, &args, json)
+            super::member_address::call(client, &find(client, &args.office)?, &args, json)
         }
     }
 }
@@ -42,7 +48,7 @@ fn invite(client: &Client, args: &InviteArgs, json: bool) -> anyhow::Result<Stri
 }
 
 fn edit(client: &Client, args: &EditMemberArgs, json: bool) -> anyhow::Result<String> {
-    let office = find(&all(client)?, &args.office)?.office;
+    let office = find(client, &args.office)?.office;
     let approver = (args.approver || args.no_approver).then_some(args.approver);
     let change = json!({ "name": args.name, "role": args.role, "approver": approver });
     let (answer, _) = client.ask("PATCH", &format!("/v1/members/{office}"), None, Some(&change))?;
@@ -87,12 +93,11 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
 }
 
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
-    let members = all(client)?;
-    let MemberView { office, name, .. } = find(&members, who)?;
+    let MemberView { office, name, .. } = find(client, who)?;
     if !yes {
+        anstream::eprint!("{}", office::preview_removal(client, office, false)?);
         ask::confirm(&format!(
-            "This permanently ends {name}'s membership. Its key and open tickets become invalid, and it can return only as a new \
-             office.\nRemove {name}?"
+            "This ends {name}'s membership. Its key and open tickets become permanently invalid.\nRemove {name}?"
         ))?;
     }
     client.ask("DELETE", &format!("/v1/members/{office}"), None, None)?;
@@ -108,21 +113,20 @@ pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberView>> {
     read(&client.get("/v1/members")?["members"])
 }
 
-/// The one member of this name, or whose id begins so.
-pub(crate) fn find<'a>(members: &'a [MemberView], who: &str) -> anyhow::Result<&'a MemberView> {
-    let keys = fasti_core::names::offices(
+/// The member with this name or ID prefix. An office has two keys during a rotation, and its earlier keys name it too.
+pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberView> {
+    let members = all(client)?;
+    let mut keys = fasti_core::names::offices(
         members.iter().map(|member| (member.office, &*member.name)),
         who,
     );
-    let found: Vec<_> = members.iter().filter(|member| keys.contains(&member.office)).collect();
-    match found[..] {
-        [one] => Ok(one),
-        [] => bail!("member {who:?} not found; see `fasti member list`"),
-        _ => {
-            let ids: Vec<String> = found.iter().map(|it| it.office.to_string()).collect();
-            bail!("several members are named {who:?}; use an ID: {}", ids.join(", "))
-        }
+    if keys.len() != 1 {
+        keys = office::find(client, who)?.keys.iter().map(|key| key.key).collect();
     }
+    let found = members.into_iter().filter(|member| keys.contains(&member.office));
+    found
+        .max_by_key(|member| (member.this, member.connected))
+        .with_context(|| format!("member {who:?} not found; see `fasti member list`"))
 }
 
 pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
@@ -135,7 +139,7 @@ pub(crate) fn roster(members: &[MemberView]) -> String {
     let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
     for name in duplicate_names(members) {
         text += &format!(
-            "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME\n"
+            "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME (after a key rotation, restart its node instead)\n"
         );
     }
     text

@@ -10,7 +10,7 @@ use jiff::civil::Date;
 use serde_json::json;
 
 use crate::args::{AsOf, ReportArgs, ReportFormat};
-use crate::cli::calls::member;
+use crate::cli::calls::office;
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{BOLD, clean, pretty, signer, time, warnings};
 
@@ -67,10 +67,10 @@ fn about(
     if records.is_empty() {
         return Ok(format!("this office has no records about {}\n{note}", clean(person)));
     }
-    let members = member::all(client)?;
+    let offices = office::all(client)?;
     let mut out = String::new();
     for it in records {
-        let office = members.iter().find(|member| member.office == it.office);
+        let office = offices.iter().find(|office| office.has_key(&it.office));
         let office = office.map_or_else(|| it.office.to_string(), |member| member.name.clone());
         let by = signer(&office, Some(it.person.as_str()).filter(|it| !it.is_empty()));
         out.push_str(&format!("{BOLD}{}  {}{BOLD:#}\n", time(it.time), clean(&by)));

@@ -68,7 +68,7 @@ fn wanted(terms: &TermsArgs) -> Map<String, Value> {
 
 /// The id of an office that people name.
 fn office(client: &Client, name: &str) -> anyhow::Result<OfficeId> {
-    Ok(member::find(&member::all(client)?, name)?.office)
+    Ok(member::find(client, name)?.office)
 }
 
 fn resources(all: &[ResourceView]) -> String {

@@ -80,8 +80,7 @@ fn wanted(client: &Client, args: &FilterArgs) -> anyhow::Result<Map<String, Valu
         }
     }
     if let Some(offices) = &args.offices {
-        let all = member::all(client)?;
-        let ids = offices.iter().map(|name| Ok(member::find(&all, name)?.office));
+        let ids = offices.iter().map(|name| Ok(member::find(client, name)?.office));
         body.insert("offices".into(), json!(ids.collect::<anyhow::Result<Vec<_>>>()?));
     }
     body.extend(args.format.as_ref().map(|format| ("format".to_owned(), json!(format))));

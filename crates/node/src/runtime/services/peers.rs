@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use fasti_api::Client;
 use fasti_api::services::{PeerAddressError, PeerAddresses, ServiceError, StaticAddresses};
-use fasti_core::command::{MemberView, Members};
+use fasti_core::command::{OfficeView, Offices};
 use fasti_core::{DiskError, OfficeId};
 use fasti_net::{self as net, Multiaddr};
 use fasti_store::Store;
+use tokio::sync::Notify;
 
 use crate::folder::settings;
 use crate::runtime::config::PeerAddress;
 
-/// How often configured names are looked up again, because offices join and rotate their keys.
+/// How often configured names are looked up again, because offices can be renamed.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 type ByOffice = BTreeMap<OfficeId, Vec<Multiaddr>>;
@@ -25,12 +26,25 @@ pub(crate) struct AddressBook {
     entries: Mutex<Entries>,
     /// Serializes writes, so that readers of `entries` never wait for the disk.
     writing: Mutex<()>,
+    members_changed: Notify,
 }
 
 #[derive(Default)]
 struct Entries {
     stored: ByOffice,
     configured: ByOffice,
+    offices: Vec<OfficeView>,
+}
+
+impl Entries {
+    /// An address belongs to an office, so it applies to all of that office's keys.
+    fn keys_of(&self, key: &OfficeId) -> Vec<OfficeId> {
+        let office = self.offices.iter().find(|office| office.has_key(key));
+        office.map_or_else(
+            || vec![*key],
+            |office| office.keys.iter().map(|known| known.key).collect(),
+        )
+    }
 }
 
 impl AddressBook {
@@ -40,20 +54,30 @@ impl AddressBook {
             tracing::warn!(%error, "the stored peer addresses are damaged; set them again");
             ByOffice::new()
         });
-        let book = Self { store, net, entries: Mutex::default(), writing: Mutex::default() };
+        let book = Self {
+            store,
+            net,
+            entries: Mutex::default(),
+            writing: Mutex::default(),
+            members_changed: Notify::new(),
+        };
         book.update(|entries| entries.stored = stored);
         Ok(book)
     }
 
-    /// Keeps the configured addresses matched to offices until the node stops.
+    pub(crate) fn refresh(&self) {
+        self.members_changed.notify_one();
+    }
+
+    /// Keeps the addresses matched to offices until the node stops.
     pub(crate) async fn follow(self: Arc<Self>, configured: Vec<PeerAddress>, handle: Client) {
         let mut warned = vec![false; configured.len()];
         loop {
-            if let Ok(members) = handle.ask(Members).await {
+            if let Ok(known) = handle.ask(Offices).await {
                 let mut matched = ByOffice::new();
                 for (PeerAddress { office, address }, warned) in configured.iter().zip(&mut warned)
                 {
-                    let offices = find(&members, office);
+                    let offices = find(&known, office);
                     if offices.is_empty() && !std::mem::replace(warned, true) {
                         tracing::warn!(
                             office,
@@ -64,11 +88,15 @@ impl AddressBook {
                         matched.entry(office).or_default().push(address.clone());
                     }
                 }
-                if self.entries().configured != matched {
-                    self.update(|entries| entries.configured = matched);
+                let has_changed = {
+                    let entries = self.entries();
+                    entries.configured != matched || entries.offices != known
+                };
+                if has_changed {
+                    self.update(|entries| (entries.configured, entries.offices) = (matched, known));
                 }
             }
-            tokio::time::sleep(REFRESH_INTERVAL).await;
+            let _ = tokio::time::timeout(REFRESH_INTERVAL, self.members_changed.notified()).await;
         }
     }
 
@@ -78,7 +106,9 @@ impl AddressBook {
         change(&mut entries);
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for (office, addresses) in entries.stored.iter().chain(&entries.configured) {
-            all.entry(net::Key(office.0)).or_default().extend_from_slice(addresses);
+            for key in entries.keys_of(office) {
+                all.entry(net::Key(key.0)).or_default().extend(addresses.iter().map(without_key));
+            }
         }
         self.net.static_addresses(all);
     }
@@ -91,7 +121,10 @@ impl AddressBook {
 impl PeerAddresses for AddressBook {
     fn get(&self, office: &OfficeId) -> StaticAddresses {
         let entries = self.entries();
-        let of = |all: &ByOffice| all.get(office).map(|found| texts(found)).unwrap_or_default();
+        let keys = entries.keys_of(office);
+        let of = |all: &ByOffice| -> Vec<String> {
+            keys.iter().filter_map(|key| all.get(key)).flat_map(|found| texts(found)).collect()
+        };
         StaticAddresses { stored: of(&entries.stored), configured: of(&entries.configured) }
     }
 
@@ -100,11 +133,13 @@ impl PeerAddresses for AddressBook {
         office: OfficeId,
         addresses: &[String],
     ) -> Result<StaticAddresses, PeerAddressError> {
+        let keys = self.entries().keys_of(&office);
         let addresses: Result<Vec<_>, _> =
-            addresses.iter().map(|text| parse(text, office)).collect();
+            addresses.iter().map(|text| parse(text, &keys)).collect();
         let addresses = addresses.map_err(PeerAddressError::Invalid)?;
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut stored = self.entries().stored.clone();
+        stored.retain(|key, _| !keys.contains(key));
         stored.insert(office, addresses);
         stored.retain(|_, addresses| !addresses.is_empty());
         let saved = self.store.set(settings::PEER_ADDRESSES, &encode(&stored));
@@ -115,21 +150,27 @@ impl PeerAddresses for AddressBook {
 }
 
 /// The offices with this name or ID. Dialing the wrong one of two namesakes is harmless, because links are authenticated.
-fn find(members: &[MemberView], name_or_id: &str) -> Vec<OfficeId> {
+fn find(offices: &[OfficeView], name_or_id: &str) -> Vec<OfficeId> {
     // A node that has just joined knows no names yet.
     if let Ok(office) = name_or_id.parse() {
         return vec![office];
     }
     fasti_core::names::offices(
-        members.iter().map(|member| (member.office, &*member.name)),
+        offices.iter().filter(|office| office.member).map(|office| (office.key, &*office.name)),
         name_or_id,
     )
 }
 
-fn parse(text: &str, office: OfficeId) -> Result<Multiaddr, ServiceError> {
+fn without_key(address: &Multiaddr) -> Multiaddr {
+    address.iter().filter(|part| part.tag() != "p2p").collect()
+}
+
+fn parse(text: &str, keys: &[OfficeId]) -> Result<Multiaddr, ServiceError> {
     let address = net::parse_address(text)?;
     let named = text.rsplit_once("/p2p/").and_then(|(_, peer)| peer.parse().ok());
-    if named.is_some_and(|peer| net::key_of(&peer) != Some(net::Key(office.0))) {
+    if named
+        .is_some_and(|peer| net::key_of(&peer).is_none_or(|key| !keys.contains(&OfficeId(key.0))))
+    {
         return Err(format!("{address} ends in the ID of another office").into());
     }
     Ok(address)

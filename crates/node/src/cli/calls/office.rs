@@ -1,0 +1,124 @@
+//! The `fasti member` commands that are about an office across its keys.
+
+use std::fmt::Write as _;
+
+use anyhow::{Context as _, bail};
+use fasti_core::OfficeId;
+use fasti_core::command::{KeyView, OfficeView};
+use fasti_core::statement::KeyRequest;
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::args::ReplaceKeyArgs;
+use crate::cli::ask;
+use crate::cli::client::{Client, read};
+use crate::cli::print::{ago, cell, clean, plain, pretty, table};
+
+pub(super) fn all(client: &Client) -> anyhow::Result<Vec<OfficeView>> {
+    read(&client.get("/v1/offices")?["offices"])
+}
+
+/// The office with this name, or with a current or earlier key that has this prefix. Members precede removed offices.
+pub(super) fn find(client: &Client, who: &str) -> anyhow::Result<OfficeView> {
+    let mut offices = all(client)?;
+    let named: Vec<(OfficeId, &str)> = (offices.iter())
+        .flat_map(|office| office.keys.iter().map(move |key| (key.key, office.name.as_str())))
+        .collect();
+    let keys = fasti_core::names::offices(named.into_iter(), who);
+    offices.retain(|office| keys.iter().any(|key| office.has_key(key)));
+    if offices.iter().any(|office| office.member) {
+        offices.retain(|office| office.member);
+    }
+    if offices.len() > 1 {
+        let ids: Vec<String> = offices.iter().map(|office| office.key.to_string()).collect();
+        bail!("several members are named {who:?}; use an ID: {}", ids.join(", "));
+    }
+    offices.pop().with_context(|| format!("member {who:?} not found; see `fasti member list`"))
+}
+
+pub(super) fn keys(client: &Client, who: &str, json: bool) -> anyhow::Result<String> {
+    let office = find(client, who)?;
+    if json {
+        return Ok(pretty(&json!(office)));
+    }
+    let row = |key: &KeyView| {
+        let how = match key.replacement {
+            true => "replacement",
+            false if key.key == office.id => "first key",
+            false => "rotation",
+        };
+        let (state, since) =
+            (if key.revoked { "revoked" } else { "valid" }, ago(key.by.time, Timestamp::now()));
+        [cell(state), cell(since), cell(how), cell(&key.by.name), cell(key.key.to_string())]
+    };
+    Ok(table(["STATE", "ADDED", "AS", "BY", "KEY"], office.keys.iter().map(row).collect()))
+}
+
+pub(super) fn replace_key(
+    client: &Client,
+    args: &ReplaceKeyArgs,
+    json: bool,
+) -> anyhow::Result<String> {
+    let OfficeView { id, name, member, .. } = find(client, &args.office)?;
+    let key = KeyRequest::from_text(&args.request)
+        .context("the request is damaged; copy the whole line that `fasti key replace` printed")?
+        .key;
+    if !args.yes {
+        let effect = if member {
+            "Its old keys become invalid"
+        } else {
+            "It was removed, and becomes a member again"
+        };
+        ask::confirm(&format!(
+            "Anyone can create a request. Check with {name}'s operator that the new key is\n  {key}\n{effect}. Replace {name}'s key?"
+        ))?;
+    }
+    let office =
+        client.post(&format!("/v1/members/{id}/key"), &json!({ "request": args.request }))?;
+    Ok(if json {
+        pretty(&office)
+    } else {
+        clean(&format!("{name} now has the key {key}; restart its node\n"))
+    })
+}
+
+pub(super) fn preview_removal(
+    client: &Client,
+    office: OfficeId,
+    json: bool,
+) -> anyhow::Result<String> {
+    let preview = client.get(&format!("/v1/members/{office}/removal"))?;
+    if json {
+        return Ok(pretty(&preview));
+    }
+    let items = |field: &str| preview[field].as_array().cloned().unwrap_or_default();
+    let policy =
+        |policy: &Value| format!("{}  {}", plain(&policy["policy"]), plain(&policy["title"]));
+    let mut policies: Vec<String> = items("policies").iter().map(policy).collect();
+    let more = preview["more_policies"].as_u64().filter(|more| *more > 0);
+    policies.extend(more.map(|more| format!("and {more} more")));
+    let mut out = format!("Removing {} affects:\n", plain(&preview["name"]));
+    for (heading, lines) in [
+        ("policies that stop applying to it", policies),
+        ("resources that lose their owner", items("resources").iter().map(plain).collect()),
+        (
+            "subscriptions of this node that filter by it",
+            items("subscriptions").iter().map(plain).collect(),
+        ),
+    ] {
+        writeln!(out, "  {heading}:{}", if lines.is_empty() { " none" } else { "" })?;
+        lines.iter().try_for_each(|line| writeln!(out, "    {}", line.replace('\n', " ")))?;
+    }
+    writeln!(
+        out,
+        "  sign-offs that would not count for a newly invited office: {}",
+        preview["sign_offs"]
+    )?;
+    if preview["connected"] == false {
+        out.push_str(
+            "It is offline. Its changes that this node has not received will be discarded.\n",
+        );
+    }
+    out.push_str("If only its key was stolen or lost, use `fasti member replace-key`, which keeps all of these.\n");
+    Ok(clean(&out))
+}
