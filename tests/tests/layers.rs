@@ -134,7 +134,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "doctor inventory",
             "handle",
             "client",
-            "document_keeper listing overdue",
+            "document_keeper duties listing overdue",
             "access",
             "state",
             "guard",

@@ -17,6 +17,7 @@
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
 //! | `document`, `document_keeper` | the policy calendar as an Automerge document |
 //! | `files`, `inventory` | the files that policies name as their documents |
+//! | `duties` | the items that each user must act on |
 //! | [`services`] | the traits that the node implements, one per job |
 //! | `compat` | the combined trait of release 0.1 |
 
@@ -28,6 +29,7 @@ pub mod doctor;
 mod document;
 mod document_keeper;
 mod files;
+mod duties;
 mod guard;
 mod handle;
 mod http;
@@ -55,6 +57,7 @@ pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
 pub use files::{DocumentFiles, IncomingDocument};
+pub use duties::{Assignee, Duties, Duty, DutyKind};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};

@@ -19,7 +19,7 @@ use crate::http::operation::{Doc, Input as _, Operation, Output, Success, descri
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, automerge, documents, people, tokens};
+use crate::v1::{attempts, automerge, documents, duties, people, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, offices,
@@ -113,6 +113,8 @@ fn routes() -> Vec<Route> {
         READER   put    "/v1/calendars/{id}/hidden"        calendars::{hide, HIDE};
         READER   get    "/v1/conflicts"                    conflicts::{list, LIST};
         EDITOR   post   "/v1/conflicts/{id}/resolve"       conflicts::{resolve, RESOLVE};
+        READER   get    "/v1/duties"                       duties::{list, LIST};
+        EDITOR   delete "/v1/duties/{id}"                  duties::{dismiss, DISMISS};
 
         READER   get    "/v1/policies"                     policies::{list, LIST};
         READER   get    "/v1/policies/{id}"                policies::{read, READ};

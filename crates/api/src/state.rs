@@ -25,6 +25,7 @@ use crate::access::sign_on::SignOn;
 use crate::access::sockets::Sockets;
 use crate::access::streams::Streams;
 use crate::access::tokens::Tokens;
+use crate::duties::Duties;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
@@ -131,6 +132,7 @@ pub(crate) struct Shared {
     pub(crate) memory: MemoryBudget,
     /// Locked while a report on all policies is in memory, so that concurrent requests do not multiply it.
     pub(crate) whole_reports: Arc<Mutex<()>>,
+    pub(crate) duties: Duties,
     pub(crate) overdue: OverdueCounts,
     /// Whether TLS ends here.
     pub(crate) https: bool,
@@ -164,6 +166,7 @@ impl ServerState {
             large: Arc::default(),
             memory: MemoryBudget::default(),
             whole_reports: Arc::default(),
+            duties: Duties::default(),
             overdue: OverdueCounts::default(),
             node: handle,
             token: Arc::clone(&guard.token),

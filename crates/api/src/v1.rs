@@ -13,6 +13,7 @@ pub(crate) mod credentials;
 pub(crate) mod deliveries;
 pub(crate) mod doctor;
 pub(crate) mod documents;
+pub(crate) mod duties;
 pub(crate) mod erasures;
 pub(crate) mod events;
 pub(crate) mod export;

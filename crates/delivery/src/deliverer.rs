@@ -69,6 +69,8 @@ pub struct Notified {
     /// The system that says so.
     pub system: SubscriptionId,
     mail: Arc<Mail>,
+    /// A user's address, instead of the subscription's `notices`.
+    address: Option<String>,
 }
 
 impl Notified {
@@ -77,12 +79,18 @@ impl Notified {
         self.mail.tells_daily()
     }
 
+    /// The same sender, for one address.
+    #[must_use]
+    pub fn to(&self, address: String) -> Self {
+        Self { system: self.system, mail: Arc::clone(&self.mail), address: Some(address) }
+    }
+
     /// Sends them a message.
     ///
     /// # Errors
     /// If no recipient gets it.
     pub async fn send(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
-        self.mail.notify(subject, text).await
+        self.mail.notify(self.address.as_deref(), subject, text).await
     }
 }
 
@@ -233,10 +241,20 @@ impl Deliverer {
                 && is_active
                 && mail.tells_of_decisions()
             {
-                all.push(Notified { system: *id, mail: Arc::clone(mail) });
+                all.push(Notified { system: *id, mail: Arc::clone(mail), address: None });
             }
         }
         all
+    }
+
+    /// The first active mail subscription with the option `duties`. Address it with [`Notified::to`].
+    pub fn user_notices(&self) -> Option<Notified> {
+        self.systems().iter().find_map(|(id, known)| match &*known.system {
+            System::Mail(mail) if known.importer.is_some() && mail.notifies_users() => {
+                Some(Notified { system: *id, mail: Arc::clone(mail), address: None })
+            }
+            _ => None,
+        })
     }
 
     /// Why a system can't be read, of those that are.

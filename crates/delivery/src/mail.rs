@@ -84,6 +84,8 @@ struct Options {
     look_every_s: u64,
     /// Who is told what waits for a decision at this office.
     notices: Option<String>,
+    /// Whether each user with a mail address gets notices about their own duties.
+    duties: bool,
     /// Whether they are told once a day, and not at once.
     daily: bool,
     /// The limit on concurrent connections to the server.
@@ -102,6 +104,7 @@ impl Default for Options {
             replies: None,
             look_every_s: 60,
             notices: None,
+            duties: false,
             daily: false,
             connections: CONNECTIONS,
             oauth: None,
@@ -250,15 +253,23 @@ impl Mail {
         !self.notices.is_empty()
     }
 
+    pub(crate) fn notifies_users(&self) -> bool {
+        self.options.duties
+    }
+
     pub(crate) fn tells_daily(&self) -> bool {
         self.options.daily
     }
 
-    /// Tells those people something that is about no event alone.
-    pub(crate) async fn notify(&self, subject: &str, text: String) -> Result<(), DeliveryError> {
-        let message = invitation::notice(&self.from, &self.notices, subject, text)?;
+    /// Sends a notice to an address, or else to the recipients in `notices`.
+    pub(crate) async fn notify(&self, address: Option<&str>, subject: &str, text: String) -> Result<(), DeliveryError> {
+        let to = match address {
+            Some(address) => vec![address.parse::<Mailbox>().map_err(DeliveryError::request)?],
+            None => self.notices.clone(),
+        };
+        let message = invitation::notice(&self.from, &to, subject, text)?;
         let mut sent = Submission::default();
-        self.send(&message, self.notices.clone(), &mut sent).await?;
+        self.send(&message, to, &mut sent).await?;
         if sent.accepted.is_empty() {
             check_deferred(sent.deferred)?;
             return Err(rejected(sent.rejected));

@@ -92,6 +92,18 @@ pub enum Call {
     ///   fasti agenda --from 2024-04-01 --to 2024-04-30 --time-zone America/Denver
     #[command(verbatim_doc_comment)]
     Agenda(AgendaArgs),
+    /// List approvals, sign-offs and other items to act on
+    ///
+    /// Also lists rejected proposals, conflicts and failing integrations.
+    ///
+    ///   fasti duties
+    ///   fasti duties --user maria
+    #[command(verbatim_doc_comment)]
+    Duties {
+        /// List one user's duties [default: those of the whole office]
+        #[arg(long, value_name = "NAME")]
+        user: Option<String>,
+    },
     /// List and resolve conflicts
     ///
     /// Conflicts include concurrent edits to one field, displaced bookings, edits to canceled events or approved

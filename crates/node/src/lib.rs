@@ -83,6 +83,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Status { policy: None } => calls::status::status(&client()?, json),
         Call::Status { policy: Some(policy) } => calls::status::reach(&client()?, &policy, json),
         Call::Agenda(args) => calls::agenda::agenda(&client()?, &args, json),
+        Call::Duties { user } => calls::duties::list(&client()?, user.as_deref(), json),
         Call::Undo(args) => calls::undo::undo(&client()?, &args, json),
         Call::Conflicts { call: None, others } => calls::conflicts::list(&client()?, others, json),
         Call::Conflicts { call: Some(call), .. } => calls::conflicts::call(&client()?, call, json),

@@ -17,6 +17,7 @@ const HEADINGS: [(&str, &[&str]); 3] = [
         &[
             "status",
             "agenda",
+            "duties",
             "conflicts",
             "undo",
             "policy",

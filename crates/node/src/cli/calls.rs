@@ -9,6 +9,7 @@ pub(crate) mod calendar;
 pub(crate) mod conflicts;
 pub(crate) mod doctor;
 mod documents;
+pub(crate) mod duties;
 pub(crate) mod event;
 pub(crate) mod feed;
 pub(crate) mod import;

@@ -1,208 +1,200 @@
-//! Tells people by mail what waits for a decision at this office: who only uses a calendar app learns it so. Each thing once,
-//! also across restarts, unless it was settled and comes again.
+//! Mails duties to users and to the `notices` recipients of mail subscriptions. Each item is sent once, also across restarts.
+
+mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use fasti_api::{Client, Handle};
+use fasti_api::{Assignee, Duties, DutyKind, Handle};
 use fasti_core::CommandError;
-use fasti_core::command::{
-    CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, Members, POLICIES_AT_ONCE,
-    PersonRole, PolicyRange, PolicyView,
-};
-use fasti_core::query::{ListConflicts, Viewer};
-use fasti_core::statement::Role;
 use fasti_delivery::{Deliverer, Notified};
 use fasti_store::Store;
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use self::wording::Item;
 use crate::folder::settings::NOTIFIED;
 
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const INTERVAL: Duration = Duration::from_secs(10);
+const RETRY_MAX: Duration = Duration::from_secs(3600);
+/// An integration looks healthy after a restart and between intermittent failures. It counts as fixed after this time.
+const RECOVERY: Duration = Duration::from_secs(3600);
 const DAY_MS: i64 = 86_400_000;
-/// Times that are free instead: as many as fit into a sentence.
-const CHOICES_MAX: usize = 3;
-/// The size at which the list of conflicts, or of proposals, ends: about 10,000 conflicts.
-const TEXT_BYTES_MAX: usize = 2 << 20;
+const PAGE: usize = 200;
+/// The size at which a list of duties ends: about 20,000 items.
+const TEXT_BYTES_MAX: usize = 4 << 20;
 
-/// What the people of a system were told of.
-#[derive(Clone, Default, Serialize, Deserialize)]
-struct Told {
-    ids: BTreeSet<String>,
-    /// When: milliseconds since 1970.
-    last: i64,
-}
-
-/// Something that waits for a person.
-struct Waiting {
-    id: String,
-    title: String,
-    text: String,
-}
-
-/// Looks now and then, as long as the node runs. `page` is the URL of the web UI, if it serves one.
+/// Sends notices for as long as the node runs. `web_url` is the address of the web UI, if the node serves it.
 pub(crate) fn start(
     handle: &Handle,
     deliverer: Deliverer,
     store: Arc<Store>,
-    page: Option<String>,
+    web_url: Option<String>,
 ) {
-    // The recipients are addresses, not users.
-    let client = Client::new(handle, Viewer::Public(PersonRole::Operator));
+    let stored = store.setting(NOTIFIED).ok().flatten();
+    let mut notifier = Notifier {
+        sent: stored.and_then(|row| serde_json::from_slice(&row).ok()).unwrap_or_default(),
+        handle: handle.clone(),
+        duties: Duties::default(),
+        office_items: Vec::new(),
+        deliverer,
+        store,
+        web_url,
+    };
     tokio::spawn(async move {
-        let known = store.setting(NOTIFIED).ok().flatten();
-        let known = known.and_then(|it| serde_json::from_slice(&it).ok());
-        let mut told: BTreeMap<String, Told> = known.unwrap_or_default();
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
-            let all = deliverer.notified();
-            if all.is_empty() {
-                continue;
-            }
-            // While the node can't answer, nothing is new.
-            let Ok(waiting) = waiting(&client).await else { continue };
-            for people in all {
-                let before = told.entry(people.system.to_string()).or_default();
-                let after = tell(&people, before, &waiting, page.as_deref()).await;
-                if after.ids != before.ids {
-                    *before = after;
-                    let row = serde_json::to_vec(&told).unwrap_or_default();
-                    if let Err(error) = store.set(NOTIFIED, &row) {
-                        tracing::warn!(%error, "cannot record sent notifications; they may be repeated");
-                    }
-                }
+            tokio::time::sleep(INTERVAL).await;
+            if let Err(error) = notifier.notify_all().await {
+                tracing::debug!(%error, "cannot list duties; retrying");
             }
         }
     });
 }
 
-/// Tells them what is new, if it is time for that; gives what they know then.
-async fn tell(people: &Notified, told: &Told, waiting: &[Waiting], page: Option<&str>) -> Told {
-    let now = Timestamp::now().as_millisecond();
-    let still: BTreeSet<String> =
-        waiting.iter().map(|it| it.id.clone()).filter(|it| told.ids.contains(it)).collect();
-    let new: Vec<&Waiting> = waiting.iter().filter(|it| !told.ids.contains(&it.id)).collect();
-    let is_early = people.is_daily() && now - told.last < DAY_MS;
-    let known = Told { ids: still, last: told.last };
-    let Some(first) = new.first().filter(|_| !is_early) else { return known };
-    let subject = match new.len() {
-        1 => format!("Needs a decision: {}", first.title),
-        count => format!("{count} items need a decision"),
-    };
-    let texts: Vec<&str> = new.iter().map(|it| &*it.text).collect();
-    let link = page.map(|page| format!("\nReview in Fasti: {page}/#/today\n"));
-    let text = texts.join("\n") + &link.unwrap_or_default();
-    match people.send(&subject, text).await {
-        Ok(()) => {
-            let ids = waiting.iter().map(|it| it.id.clone()).collect();
-            Told { ids, last: now }
+struct Notifier {
+    handle: Handle,
+    deliverer: Deliverer,
+    store: Arc<Store>,
+    web_url: Option<String>,
+    duties: Duties,
+    /// The office's duties in the last round. Users' lists are computed again only when these change.
+    office_items: Vec<Item>,
+    /// By subscription ID or user ID.
+    sent: BTreeMap<String, Sent>,
+}
+
+/// The open items that a recipient knows about.
+#[derive(Default, Serialize, Deserialize)]
+struct Sent {
+    ids: BTreeSet<String>,
+    /// The time of the last notice (Unix milliseconds).
+    last: i64,
+    /// The keys in `ids` that stand for failing integrations.
+    #[serde(default)]
+    repairs: BTreeSet<String>,
+    /// When each of those integrations began to look healthy.
+    #[serde(skip)]
+    recovering: BTreeMap<String, Instant>,
+    /// The recipient's items, and the role and settings for which they were computed.
+    #[serde(skip)]
+    cached: Option<(Assignee, Vec<Arc<Item>>)>,
+    /// The time of the last failure, and the wait before the next attempt.
+    #[serde(skip)]
+    retry: Option<(Instant, Duration)>,
+}
+
+impl Notifier {
+    async fn notify_all(&mut self) -> Result<(), CommandError> {
+        let recipients = self.recipients()?;
+        if recipients.is_empty() {
+            return Ok(());
         }
-        Err(error) => {
-            let problem = error.to_string();
-            tracing::warn!(system = %people.system, problem, "cannot send notifications about pending decisions");
-            known
+        let office_items = self.items(&Assignee::office()).await?;
+        if office_items != self.office_items {
+            self.office_items = office_items;
+            self.sent.values_mut().for_each(|sent| sent.cached = None);
         }
-    }
-}
-
-/// The conflicts and proposals that this office can decide.
-async fn waiting(client: &Client) -> Result<Vec<Waiting>, CommandError> {
-    let (mut conflicts, mut next) = (Vec::new(), Some(String::new()));
-    while let Some(after) = next.filter(|_| has_room(&conflicts)) {
-        let query = ConflictsQuery { to_decide: Some(true), after };
-        let page = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
-        conflicts.extend(page.items.iter().map(of_conflict));
-        next = page.next;
-    }
-    let members = client.ask(Members).await?;
-    let approves = members.iter().any(|own| own.this && own.roles.contains(&Role::Approver));
-    let (mut proposals, mut next) = (Vec::new(), approves.then(String::new));
-    while let Some(after) = next.filter(|_| has_room(&proposals)) {
-        let range = PolicyRange { after, limit: POLICIES_AT_ONCE, proposed: true, approved: false };
-        let page = client.policies(range).await?;
-        proposals.extend(page.items.iter().map(of_policy));
-        next = page.next;
-    }
-    Ok(conflicts.into_iter().chain(proposals).collect())
-}
-
-fn has_room(items: &[Waiting]) -> bool {
-    let has_room = items.iter().map(|item| item.text.len()).sum::<usize>() < TEXT_BYTES_MAX;
-    if !has_room {
-        tracing::warn!(listed = items.len(), "too many pending decisions; notices omit the rest");
-    }
-    has_room
-}
-
-fn of_conflict(conflict: &ConflictView) -> Waiting {
-    let ConflictView { id, title, problem, values, choices, .. } = conflict;
-    let mut text = format!("{title}\n  {problem}.\n");
-    for value in values {
-        let shown = describe(conflict.kind, &value.value);
-        let who = signer(&value.name, value.person.as_deref());
-        let _ = writeln!(text, "  - {who}: {shown} ({})", value.what);
-    }
-    if conflict.kind == ConflictKind::Booking {
-        let free = choices.iter().filter_map(|it| it.keep.as_str()?.parse::<Timestamp>().ok());
-        let free = free.filter(|it| *it > Timestamp::now()).take(CHOICES_MAX);
-        let free: Vec<String> = free.map(local_time).collect();
-        if !free.is_empty() {
-            let _ = writeln!(text, "  Next available: {}", free.join("; "));
+        let mut public: Option<BTreeMap<String, Arc<Item>>> = None;
+        for (id, assignee, recipient) in recipients {
+            let cached = self.sent.get_mut(&id).and_then(|sent| sent.cached.take());
+            let items = match cached.filter(|(known, _)| *known == assignee) {
+                Some((_, items)) => items,
+                None => {
+                    let own = self.items(&assignee).await?;
+                    let lacks = |item: &Item| public.as_ref().is_none_or(|all| !all.contains_key(&item.key));
+                    if own.iter().any(lacks) {
+                        let items = self.items(&Assignee::public()).await?.into_iter();
+                        public = Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
+                    }
+                    own.into_iter().map(|item| redact(item, public.as_ref())).collect()
+                }
+            };
+            let sent = self.sent.entry(id).or_default();
+            let before = sent.ids.clone();
+            sent.forget_settled(&items);
+            sent.send_new(&recipient, &items, self.web_url.as_deref()).await;
+            sent.cached = Some((assignee, items));
+            if sent.ids != before {
+                let row = serde_json::to_vec(&self.sent).unwrap_or_default();
+                if let Err(error) = self.store.set(NOTIFIED, &row) {
+                    tracing::warn!(%error, "cannot record sent notifications; they may be repeated");
+                }
+            }
         }
+        Ok(())
     }
-    Waiting { id: id.clone(), title: title.clone(), text }
-}
 
-/// One side of a conflict. Bookings and schedules are JSON objects, which mail shows in words.
-fn describe(kind: ConflictKind, value: &serde_json::Value) -> String {
-    let start = value["start"].as_str().and_then(|start| start.parse().ok());
-    match (kind, value["title"].as_str(), start) {
-        (ConflictKind::Booking, Some(title), Some(start)) => {
-            format!("{title}, {}", local_time(start))
+    fn recipients(&self) -> Result<Vec<(String, Assignee, Notified)>, CommandError> {
+        let lists = self.deliverer.notified().into_iter();
+        let mut all: Vec<_> =
+            lists.map(|list| (list.system.to_string(), Assignee::public(), list)).collect();
+        if let Some(sender) = self.deliverer.user_notices() {
+            let users = fasti_api::mail_recipients(&self.handle)
+                .map_err(|error| CommandError::Unavailable(error.to_string()))?;
+            for user in users {
+                all.push((format!("user {}", user.id), user.assignee, sender.to(user.address)));
+            }
         }
-        _ => value["summary"]
-            .as_str()
-            .or(value.as_str())
-            .map_or_else(|| value.to_string(), str::to_owned),
+        Ok(all)
+    }
+
+    async fn items(&self, assignee: &Assignee) -> Result<Vec<Item>, CommandError> {
+        let (mut items, mut next) = (Vec::<Item>::new(), Some(String::new()));
+        while let Some(after) = next {
+            if items.iter().map(|item| item.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
+                tracing::warn!(listed = items.len(), "too many duties; notices omit the rest");
+                break;
+            }
+            let page = self.duties.page(&self.handle, assignee, &after, PAGE).await?;
+            items.extend(page.items.into_iter().map(Item::of));
+            next = page.next;
+        }
+        Ok(items)
     }
 }
 
-fn local_time(time: Timestamp) -> String {
-    time.to_zoned_datetime(TimeZone::system()).strftime("%a, %b %-d, %H:%M").to_string()
+/// Mail never has the details of a private event, even for its owner.
+fn redact(item: Item, public: Option<&BTreeMap<String, Arc<Item>>>) -> Arc<Item> {
+    match public.and_then(|all| all.get(&item.key)) {
+        Some(public) => Arc::clone(public),
+        None if item.kind == DutyKind::Resolve => Arc::new(item.without_details()),
+        None => Arc::new(item),
+    }
 }
 
-fn signer(office: &str, person: Option<&str>) -> String {
-    person.map_or_else(|| office.to_owned(), |person| format!("{person}, {office}"))
-}
+impl Sent {
+    /// An item that is settled and comes back is mailed again.
+    fn forget_settled(&mut self, items: &[Arc<Item>]) {
+        let open: BTreeSet<&String> = items.iter().map(|item| &item.key).collect();
+        self.recovering.retain(|key, _| self.repairs.contains(key) && !open.contains(key));
+        self.repairs.retain(|key| {
+            open.contains(key)
+                || self.recovering.entry(key.clone()).or_insert_with(Instant::now).elapsed() < RECOVERY
+        });
+        self.ids.retain(|key| open.contains(key) || self.repairs.contains(key));
+    }
 
-fn of_policy(policy: &PolicyView) -> Waiting {
-    let PolicyView { uid, title, version, proposed, .. } = policy;
-    let by = proposed.iter().flat_map(|it| &it.by).next();
-    let by = by.map_or_else(|| "A user".to_owned(), |it| signer(&it.name, it.person.as_deref()));
-    let text = format!("{title}\n  {by} requests your approval.\n");
-    // A new version is another question.
-    Waiting { id: format!("{uid} {version}"), title: title.clone(), text }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn the_sides_of_a_conflict_are_described_without_json() {
-        let booking = json!({ "title": "Review", "uid": "a", "start": "2027-05-15T12:00:00Z" });
-        let text = describe(ConflictKind::Booking, &booking);
-        // The day depends on this machine's time zone.
-        assert!(text.starts_with("Review, S") && text.contains(", May 1"), "{text}");
-        let schedule = json!({ "start": "2027-05-15T12:00:00", "summary": "all day" });
-        assert_eq!(describe(ConflictKind::Field, &schedule), "all day");
-        assert_eq!(describe(ConflictKind::Field, &json!("Room 2")), "Room 2");
-        assert_eq!(describe(ConflictKind::Field, &json!(12)), "12");
+    async fn send_new(&mut self, recipient: &Notified, items: &[Arc<Item>], web_url: Option<&str>) {
+        let now = Timestamp::now().as_millisecond();
+        let new: Vec<&Item> =
+            items.iter().map(Arc::as_ref).filter(|item| !self.ids.contains(&item.key)).collect();
+        let is_early = recipient.is_daily() && now - self.last < DAY_MS
+            || self.retry.is_some_and(|(failed, wait)| failed.elapsed() < wait);
+        if new.is_empty() || is_early {
+            return;
+        }
+        let (subject, body) = wording::message(&new, web_url);
+        if let Err(error) = recipient.send(&subject, body).await {
+            let wait = self.retry.map_or(INTERVAL, |(_, wait)| (wait * 2).min(RETRY_MAX));
+            self.retry = Some((Instant::now(), wait));
+            tracing::warn!(system = %recipient.system, problem = %error, "cannot send a notice about duties");
+            return;
+        }
+        (self.last, self.retry) = (now, None);
+        for item in new {
+            self.ids.insert(item.key.clone());
+            self.repairs.extend((item.kind == DutyKind::Repair).then(|| item.key.clone()));
+        }
     }
 }

@@ -1,0 +1,161 @@
+//! One duty, with its wording and its link.
+
+use fasti_core::command::{
+    ConflictKind, ConflictView, DutyView, PolicyView, RejectionView, SubscriptionView,
+};
+use fasti_core::outbox::SystemState;
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::http::extract::path_segment;
+
+/// The prefix of a policy's UID.
+pub(super) const POLICY_PREFIX: &str = "policy-";
+
+/// The action that a duty asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DutyKind {
+    /// Approve or reject a proposal or a pending change.
+    Approve,
+    /// Revise a rejected proposal, or dismiss the duty.
+    Revise,
+    /// Record that this office has implemented a policy.
+    SignOff,
+    /// Resolve a conflict.
+    Resolve,
+    /// Fix a failing integration.
+    Repair,
+}
+
+/// Something that a user must act on.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "UserDuty")]
+#[non_exhaustive]
+pub struct Duty {
+    /// An opaque ID, which stays the same while the duty is open.
+    pub id: String,
+    /// The requested action.
+    pub kind: DutyKind,
+    /// The policy ID, the conflict ID or the subscription's name.
+    pub subject: String,
+    /// The title of the policy or event, or the subscription's name.
+    pub title: String,
+    /// An explanation in English.
+    pub summary: String,
+    /// The item's URL in the web UI, relative to the node's address.
+    pub link: String,
+    /// The user and office that proposed or rejected the policy.
+    pub by: Option<String>,
+    /// The reason for a rejection.
+    pub reason: Option<String>,
+    /// The sign-off request: `original`, or the day of an amendment.
+    pub request: Option<String>,
+    /// The last day for a sign-off.
+    pub due: Option<String>,
+    /// The days until `due` in the network's time zone. Negative if the sign-off is overdue.
+    pub days_left: Option<i64>,
+    /// The number of a subscription's pending and failed deliveries.
+    pub undelivered: Option<u64>,
+    /// The conflict or pending change.
+    pub conflict: Option<ConflictView>,
+}
+
+impl Duty {
+    fn new(kind: DutyKind, id: String, subject: &str, title: &str, summary: String) -> Self {
+        let link = match kind {
+            DutyKind::Repair => "/#/systems".into(),
+            DutyKind::Resolve => format!("/#/today/{}", path_segment(subject)),
+            _ => format!("/#/policies/{}", path_segment(subject)),
+        };
+        Self {
+            id,
+            kind,
+            subject: subject.into(),
+            title: title.into(),
+            summary,
+            link,
+            by: None,
+            reason: None,
+            request: None,
+            due: None,
+            days_left: None,
+            undelivered: None,
+            conflict: None,
+        }
+    }
+
+    pub(super) fn approve(policy: &PolicyView) -> Self {
+        let by = policy.proposed.iter().flat_map(|version| &version.by).next();
+        let by = by.map(|by| signer(&by.name, by.person.as_deref()));
+        let summary = format!("{} requests your approval.", by.as_deref().unwrap_or("A user"));
+        let id = format!("{} {}", policy.uid, policy.version);
+        Self { by, ..Self::new(DutyKind::Approve, id, &policy.policy, &policy.title, summary) }
+    }
+
+    pub(super) fn revise(policy: &PolicyView, rejection: &RejectionView) -> Self {
+        let by = signer(&rejection.by.name, rejection.by.person.as_deref());
+        let summary = format!("{by} rejected the proposal: {}", rejection.reason);
+        let id = rejection.by.entry.to_string();
+        Self {
+            by: Some(by),
+            reason: Some(rejection.reason.clone()),
+            ..Self::new(DutyKind::Revise, id, &policy.policy, &policy.title, summary)
+        }
+    }
+
+    pub(super) fn sign_off(policy: &str, title: &str, view: &DutyView, today: &str) -> Option<Self> {
+        let DutyView { request, due, .. } = view;
+        let (last_day, today) = (due.parse::<Date>().ok()?, today.parse::<Date>().ok()?);
+        let days_left = last_day.duration_since(today).as_hours() / 24;
+        let terms = match request.as_str() {
+            "original" => String::new(),
+            day => format!(" of the amendment from {day}"),
+        };
+        let summary = match days_left {
+            ..0 => format!("Your office's sign-off{terms} is overdue. It was due on {due}."),
+            _ => format!("Your office's sign-off{terms} is due on {due}."),
+        };
+        let id = format!("sign-off {policy} {request} {due}");
+        Some(Self {
+            request: Some(request.clone()),
+            due: Some(due.clone()),
+            days_left: Some(days_left),
+            ..Self::new(DutyKind::SignOff, id, policy, title, summary)
+        })
+    }
+
+    /// Omits the error itself, which can quote a private event.
+    pub(super) fn repair(subscription: &SubscriptionView, cannot_read: bool) -> Option<Self> {
+        let SubscriptionView { id, name, state, pending, dead, .. } = subscription;
+        let summary = match state {
+            SystemState::Gone => "The integration reports that it no longer exists.",
+            SystemState::Failing => "Deliveries to the integration are failing.",
+            SystemState::Active if *dead > 0 => "Some deliveries failed and are no longer retried.",
+            SystemState::Active if cannot_read => "Changes cannot be read from the integration.",
+            _ => return None,
+        };
+        let duty = Self::new(DutyKind::Repair, format!("repair {id}"), name, name, summary.into());
+        Some(Self { undelivered: Some(pending + dead), ..duty })
+    }
+
+    pub(super) fn of_conflict(conflict: ConflictView) -> Self {
+        let ConflictView { id, uid, title, problem, values, .. } = &conflict;
+        let duty = if conflict.kind == ConflictKind::Approval {
+            let by = values.first().map(|value| signer(&value.name, value.person.as_deref()));
+            let author = by.as_deref().unwrap_or("A user");
+            let summary = format!("{author} requests your approval of a change.");
+            let policy = uid.strip_prefix(POLICY_PREFIX).unwrap_or(uid);
+            Self { by, ..Self::new(DutyKind::Approve, id.clone(), policy, title, summary) }
+        } else {
+            Self::new(DutyKind::Resolve, id.clone(), id, title, format!("Conflict: {problem}."))
+        };
+        Self { conflict: Some(conflict), ..duty }
+    }
+}
+
+fn signer(office: &str, person: Option<&str>) -> String {
+    person.map_or_else(|| office.to_owned(), |person| format!("{person}, {office}"))
+}
