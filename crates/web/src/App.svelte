@@ -1,6 +1,6 @@
 <!-- The page's frame: who is logged in, where one can go, and what has just happened. -->
 <script lang="ts">
-  import { flushSync, onMount, tick, untrack } from 'svelte';
+  import { flushSync, onMount, untrack } from 'svelte';
   import CalendarView from './calendar/CalendarView.svelte';
   import { drafts } from './calendar/drafts.svelte';
   import { edits } from './calendar/edits.svelte';
@@ -20,7 +20,7 @@
   import { href, route } from './lib/route.svelte';
   import Search from './lib/Search.svelte';
   import { login } from './lib/session.svelte';
-  import { sendsByItself, shortcuts } from './lib/settings';
+  import { hidesUndo, shortcuts } from './lib/settings';
   import { LANGUAGES, speak, t } from './lib/texts';
   import { THEMES, setTheme, theme } from './lib/theme.svelte';
   import Today from './today/Today.svelte';
@@ -30,7 +30,7 @@
   const MAIN = ['today', 'calendar', 'policies', 'rooms'] as const;
   const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door' } as const;
   const POLICY_VIEWS = ['policies', 'compliance', 'timeline', 'report'];
-  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'network', 'systems', 'health', 'start'];
+  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'network', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
   const loadPolicies = () => import('./policies/Policies.svelte');
   const loadSettings = () => import('./settings/Settings.svelte');
@@ -112,8 +112,6 @@
 
   async function logOut() {
     if (edits.unsent.length + drafts.unsent.length > 0 && !confirm(t.frame.leaveUnsent)) return;
-    notices.releaseAll();
-    await tick();
     await login.end().catch(notices.fail);
   }
 
@@ -187,7 +185,7 @@
     <Dialog title={t.keys.title} close={() => (showsKeys = false)}>
       <dl class="keys">{#each t.keys.all as [key, does] (key)}<div><dt><kbd>{key}</kbd></dt><dd>{does}</dd></div>{/each}</dl>
       <p><label><input type="checkbox" bind:checked={shortcuts.isOn} /> {t.keys.areOn}</label></p>
-      <p><label><input type="checkbox" bind:checked={sendsByItself.isOn} /> {t.keys.sends}</label></p>
+      <p><label><input type="checkbox" bind:checked={hidesUndo.isOn} /> {t.keys.sends}</label></p>
     </Dialog>
   {/if}
 {/if}

@@ -57,8 +57,8 @@ pub struct Duty {
     pub due: Option<String>,
     /// The days until `due` in the network's time zone. Negative if the sign-off is overdue.
     pub days_left: Option<i64>,
-    /// The number of a subscription's pending and failed deliveries.
-    pub undelivered: Option<u64>,
+    /// The number of deliveries that a failing subscription is retrying.
+    pub retrying: Option<u64>,
     /// The conflict or pending change.
     pub conflict: Option<ConflictView>,
 }
@@ -82,7 +82,7 @@ impl Duty {
             request: None,
             due: None,
             days_left: None,
-            undelivered: None,
+            retrying: None,
             conflict: None,
         }
     }
@@ -138,7 +138,7 @@ impl Duty {
             _ => return None,
         };
         let duty = Self::new(DutyKind::Repair, format!("repair {id}"), name, name, summary.into());
-        Some(Self { undelivered: Some(pending + dead), ..duty })
+        Some(Self { retrying: (*state == SystemState::Failing).then_some(*pending), ..duty })
     }
 
     pub(super) fn of_conflict(conflict: ConflictView) -> Self {

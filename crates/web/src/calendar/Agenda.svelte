@@ -2,7 +2,7 @@
 <script lang="ts">
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { atHour, format, wall } from '../lib/time';
+  import { DAY, atHour, dayAfter, format, wall } from '../lib/time';
   import { dayAfterLast, marksOf, whereOf, type Entry } from './entries';
   import type { Flag } from './flags';
   import Marks from './Marks.svelte';
@@ -23,6 +23,12 @@
   const about = (it: Entry) =>
     [whereOf(it), ...marksOf(it), it.mark === 'tentative' && t.event.tentative, it.occurrence?.approval?.changed && t.policies.changed, directory.calendarName(it.calendar), directory.offices.length > 1 && directory.officeName(it.occurrence?.office)]
       .filter(Boolean).join(' · ');
+  function hoursOn(day: string, { start, end, isWholeDays }: Entry): string {
+    const hour = (time: string) => atHour(time).replace(' ', '\u00a0');
+    if (isWholeDays || (start < day && end >= dayAfter(day))) return t.today.wholeDay;
+    if (start < day) return t.today.until(hour(end));
+    return wall(end) - wall(start) >= DAY ? t.today.from(hour(start)) : `${hour(start)} – ${hour(end)}`;
+  }
   const filled = $derived(
     days
       .map((day) => ({
@@ -44,7 +50,7 @@
       {#each entries as entry (entry.id)}
         <li>
           <button type="button" class="row" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
-            <time>{entry.isWholeDays || entry.start.slice(0, 10) < day ? t.today.wholeDay : [entry.start, entry.end].map((time) => atHour(time).replace(' ', '\u00a0')).join(' – ')}</time>
+            <time>{hoursOn(day, entry)}</time>
             <span class="dot" style:background-color={directory.colourOf(entry.calendar)}></span>
             <span><span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>
           </button>

@@ -5,28 +5,27 @@
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
   import { uniqueBy } from '../lib/unique';
+  import { parseAddresses } from './addresses';
   import { nameOf, originOf, type Invitee } from './attendees';
 
   let { attendees, update }: { attendees: Invitee[]; update: (attendees: Invitee[]) => void } = $props();
 
   const PAUSE_MS = 150;
   const SUGGESTIONS_MAX = 6;
-  const EMAIL = /^[^\s@,;<>]+@[^\s@,;<>]+\.[^\s@,;<>]+$/;
 
   let words = $state('');
   let suggestions = $state.raw<Invitee[] | null>(null);
   let problem = $state<string | null>(null);
   let input: HTMLInputElement;
 
-  const isNew = ({ address }: Invitee) => address !== directory.me?.address && !attendees.some((other) => other.address === address);
-  const byEmail = (text: string): Invitee | undefined => (EMAIL.test(text) ? { address: text.toLowerCase(), name: nameOf(text.toLowerCase()) } : undefined);
+  const isNew = ({ address }: Invitee) => !directory.isMe(address) && !attendees.some((other) => other.address === address);
 
   async function search(text: string, signal?: AbortSignal): Promise<Invitee[]> {
     const { people } = await get<ColleagueList>(withQuery('/v1/people', { words: text }), signal);
     const found = people.map(({ address, name }) => ({ address, name: name ?? nameOf(address) }));
     // A complete address means that person, even if it is part of a colleague's.
-    const typed = byEmail(text);
-    return (typed ? [found.find(({ address }) => address === typed.address) ?? typed] : found).filter(isNew).slice(0, SUGGESTIONS_MAX);
+    const typed = parseAddresses(text);
+    return (typed.length > 0 ? typed.map((guest) => found.find(({ address }) => address === guest.address) ?? guest) : found).filter(isNew).slice(0, SUGGESTIONS_MAX);
   }
 
   $effect(() => {
@@ -41,16 +40,17 @@
     };
   });
 
-  function add(invitee: Invitee) {
-    if (isNew(invitee)) update([...attendees, invitee]);
+  function add(invitees: Invitee[]) {
+    update([...attendees, ...uniqueBy(invitees, 'address').filter(isNew)]);
     words = '';
   }
 
   async function addFirst() {
     const text = words.trim();
     try {
-      const first = byEmail(text) ?? (await search(text))[0];
-      if (first && text === words.trim()) add(first);
+      const typed = parseAddresses(text);
+      const chosen = typed.length > 0 ? typed : (await search(text)).slice(0, 1);
+      if (chosen.length > 0 && text === words.trim()) add(chosen);
     } catch (error) {
       problem = explain(error);
     }
@@ -68,10 +68,17 @@
     input.focus();
   }
 
+  function paste(event: ClipboardEvent) {
+    const list = parseAddresses(event.clipboardData?.getData('text') ?? '');
+    if (list.length < 2 || words.trim() !== '') return;
+    event.preventDefault();
+    add(list);
+  }
+
   /** An address that was typed but not entered is still meant. */
   function leave({ relatedTarget }: FocusEvent) {
-    const typed = byEmail(words.trim());
-    if (typed && !input.parentElement?.contains(relatedTarget as Node | null)) add(typed);
+    const typed = parseAddresses(words.trim());
+    if (typed.length > 0 && !input.parentElement?.contains(relatedTarget as Node | null)) add(typed);
   }
 </script>
 
@@ -80,13 +87,13 @@
 {/snippet}
 
 <div class="invitees">
-  <input aria-label={t.meeting.invite} placeholder={t.meeting.invite} autocomplete="off" bind:value={words} bind:this={input} onkeydown={keys} onblur={leave} />
+  <input aria-label={t.meeting.invite} placeholder={t.meeting.invite} autocomplete="off" bind:value={words} bind:this={input} onkeydown={keys} onblur={leave} onpaste={paste} />
   <p class="quiet" class:hidden={suggestions?.length !== 0} aria-live="polite">{suggestions === null ? '' : suggestions.length > 0 ? t.search.found(suggestions.length) : t.meeting.noMatch}</p>
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   {#if suggestions?.length}
     <ul class="suggestions">
       {#each uniqueBy(suggestions, 'address') as suggestion (suggestion.address)}
-        <li><button type="button" class="row" onkeydown={keys} onclick={() => (add(suggestion), input.focus())}>{@render person(suggestion)}</button></li>
+        <li><button type="button" class="row" onkeydown={keys} onclick={() => (add([suggestion]), input.focus())}>{@render person(suggestion)}</button></li>
       {/each}
     </ul>
   {/if}

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte';
   import { MediaQuery } from 'svelte/reactivity';
+  import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
   import Icon from '../lib/Icon.svelte';
   import { isShortcut } from '../lib/keys';
@@ -10,12 +11,14 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { isDay, localNow } from '../lib/time';
+  import { inviteesOf } from './attendees';
   import { drafts, nextHour } from './drafts.svelte';
   import { edits } from './edits.svelte';
   import { hasVersions, isPart, parentOf } from './effective';
   import { addressOf, idOf, isSaved, type Actions } from './entries';
   import EventPanel from './EventPanel.svelte';
   import { filter } from './filter.svelte';
+  import { describeTimes, formOf, withSpan } from './form';
   import type { Scope, Span } from './moving';
   import NewEvent from './NewEvent.svelte';
   import Period from './Period.svelte';
@@ -117,12 +120,23 @@
   const inert = $derived(isNarrow.current && (isNew || edits.open !== null));
   let stage: HTMLElement;
   async function close() {
-    const id = openId;
+    const [id, edit] = [openId, edits.open];
+    if (edit?.hasDraft) {
+      if (!(await confirm({ title: t.event.discarding, action: t.event.discard, isDanger: true }))) return;
+      edit.discard();
+    }
     if (id === null) drafts.discard();
     else go(date);
     await tick();
     const entries = [...stage.querySelectorAll<HTMLElement>('.period:not(.ahead) [data-entry]')];
     (entries.find((it) => it.dataset.entry === id) ?? stage).focus({ preventScroll: true });
+  }
+
+  /** The deleted event cannot keep the focus. */
+  async function removed() {
+    go(date);
+    await tick();
+    stage.focus({ preventScroll: true });
   }
 
   let asked = $state.raw<{ title: string; canSplit: boolean; choose: (scope: Scope | null) => void } | null>(null);
@@ -149,7 +163,13 @@
     },
     async move(entry, span) {
       if (!isSaved(entry)) return begin(span);
+      if (edits.open?.id === entry.id && edits.open.hasDraft) return void (edits.open.form = withSpan(edits.open.form, span));
       const isOne = entry.occurrence.recurrence_id === null;
+      // Undo cannot recall invitations or restore responses. For a series, the choice of occurrences is the confirmation.
+      if (isOne && inviteesOf(entry.occurrence.event).length > 0) {
+        const text = `${t.needs.moveTo(describeTimes(formOf(span, {})))}. ${t.meeting.notifies}`;
+        if (!(await confirm({ title: entry.title, text, action: t.meeting.move }))) return;
+      }
       const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), choose }));
       asked = null;
       if (scope) void edits.of(entry, schedule?.askedAt ?? 0).move(span, scope);
@@ -216,7 +236,7 @@
     {/each}
   </div>
   {#if edits.open}
-    {#key edits.open}<EventPanel edit={edits.open} {close} bind:this={panel} />{/key}
+    {#key edits.open}<EventPanel edit={edits.open} {close} {removed} bind:this={panel} />{/key}
   {:else if isNew}
     <NewEvent {close} show={(day) => go(near(day))} />
   {/if}

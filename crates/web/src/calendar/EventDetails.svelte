@@ -11,6 +11,7 @@
   import { ruleOf } from '../policies/rrule';
   import { describeRule, zoneName } from '../policies/schedule';
   import { RESPONSES, attendeesOf, originOf, ownResponse, type Response } from './attendees';
+  import { readable } from './description';
   import type { Edit } from './edits.svelte';
   import { whereOf } from './entries';
   import { attachmentsOf, reminderPatch } from './extras';
@@ -89,7 +90,7 @@
       </section>
     </div>
   {/if}
-  {@render line('text', form.notes)}
+  {@render line('text', readable(form.notes))}
   {#each attachmentsOf(event) as { id, href, title } (id)}
     <div><Icon name="policy" /><p><a {href} target="_blank" rel="external noopener noreferrer">{title}</a></p></div>
   {/each}

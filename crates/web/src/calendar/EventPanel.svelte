@@ -1,5 +1,4 @@
-<!-- An open event: a card to read, or its editor. In the editor, each field saves by itself, and only what was changed is sent: what others change
-meanwhile shows in the others. -->
+<!-- An open event: a card to read, or its editor. Save sends only the changed fields, and the others follow other users' edits. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { inTurn, segment } from '../lib/api';
@@ -23,9 +22,9 @@ meanwhile shows in the others. -->
   import ScopeDialog from './ScopeDialog.svelte';
   import { bookAgain, changeShown, restore } from './writes';
 
-  let props: { edit: Edit; close: () => void } = $props();
-  // A field that is left as this closes still has to reach its own event.
-  const { edit, close } = untrack(() => ({ ...props }));
+  let props: { edit: Edit; close: () => void; removed: () => void } = $props();
+  // A save can finish after the panel has closed.
+  const { edit, close, removed } = untrack(() => ({ ...props }));
 
   const { uid, recurrence_id, event, master, approval } = $derived(edit.occurrence);
   const history = reading(() => `/v1/events/${segment(uid)}/history?limit=1`, (it: { edits: Written[] }) => it.edits.at(-1));
@@ -51,18 +50,22 @@ meanwhile shows in the others. -->
   let wantsEditor = $state(edit.isDirty);
   const isEditing = $derived(wantsEditor && edit.mayChange);
   export const startEditing = () => (wantsEditor = true);
+  async function finish(saving: Promise<void>) {
+    await saving;
+    wantsEditor &&= edit.isDirty;
+  }
 
   /** The editor has its own choice of occurrences. The card asks. */
   let isDeleting = $state(false);
   export function remove() {
-    if (recurrence_id === null || isEditing) void edit.remove(close);
+    if (recurrence_id === null || isEditing) void edit.remove(removed);
     else isDeleting = true;
   }
   function removeScope(scope: Scope | null) {
     isDeleting = false;
     if (!scope) return;
     edit.scope = scope;
-    void edit.remove(close);
+    void edit.remove(removed);
   }
 
   let panel: HTMLElement;
@@ -95,41 +98,37 @@ meanwhile shows in the others. -->
   {#if edit.theirs !== null}
     <div class="note warn stays" role="alert">
       <p>{t.event.theirs(history.value ? signer(history.value) : t.needs.somebody, edit.theirs)}</p>
-      <button type="button" class="small" onclick={() => edit.keepTheirs()}>{t.event.keepTheirs}</button>
-      <button type="button" class="small" onclick={() => edit.keepOwn()}>{t.event.useMine}</button>
+      <button type="button" class="small" onclick={() => finish(edit.keepTheirs())}>{t.event.keepTheirs}</button>
+      <button type="button" class="small" onclick={() => finish(edit.keepOwn())}>{t.event.useMine}</button>
     </div>
   {:else if edit.problem}
-    <p class="problem stays" role="alert">{edit.problem} {#if !edit.isWaiting}<button type="button" class="small" onclick={() => edit.discard()}>{t.event.discard}</button>{/if}</p>
+    <p class="problem stays" role="alert">{edit.problem}</p>
   {/if}
   {#if isEditing}
-    <form novalidate onsubmit={(event) => (event.preventDefault(), edit.save())}>
+    <form novalidate onsubmit={(event) => (event.preventDefault(), finish(edit.save()))}>
       {#if recurrence_id !== null}
-        <fieldset class="scope" disabled={edit.isWaiting}>
+        <fieldset class="scope" disabled={edit.submitted !== null}>
           <legend>{t.event.change}</legend>
           <label><input type="radio" name="scope" bind:group={edit.scope} value="one" /> {t.event.one}</label>
           {#if !hasVersions(edit.occurrence)}<label><input type="radio" name="scope" bind:group={edit.scope} value="following" /> {t.event.following}</label>{/if}
           <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
         </fieldset>
-        {#if edit.alone && edit.scope !== 'one'}
-          <p class="note" role="status">{t.event.wasAlone} <button type="button" class="small" onclick={() => edit.widen()}>{t.event.widen}</button></p>
-        {/if}
       {/if}
-      <Fields bind:form={edit.form} {uid} organizer={attendeesOf(master).find(({ isOrganizer }) => isOrganizer)} isOne={recurrence_id !== null && edit.scope === 'one'} changed={() => queueMicrotask(() => edit.theirs === null && edit.save())} />
-      <!-- Without one, Enter does nothing. -->
-      <button type="submit" hidden>{t.event.change}</button>
+      <Fields bind:form={edit.form} {uid} organizer={attendeesOf(master).find(({ isOrganizer }) => isOrganizer)} isOne={recurrence_id !== null && edit.scope === 'one'} />
+      {#if skipped.length > 0}
+        <details class="skipped">
+          <summary>{t.event.skipped} ({skipped.length})</summary>
+          {#each skipped as id (id)}
+            <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(id))}>{t.event.restore}</button>{/if}</p>
+          {/each}
+        </details>
+      {/if}
+      {#if history.value}<p class="quiet">{t.event.by(signer(history.value), atMoment(history.value.time))}.</p>{/if}
+      <footer class="buttons">
+        <button type="submit" class="primary">{t.event.add}</button>
+        <button type="button" onclick={() => (edit.discard(), (wantsEditor = false))}>{t.event.leave}</button>
+      </footer>
     </form>
-    {#if skipped.length > 0}
-      <details class="skipped">
-        <summary>{t.event.skipped} ({skipped.length})</summary>
-        {#each skipped as id (id)}
-          <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(id))}>{t.event.restore}</button>{/if}</p>
-        {/each}
-      </details>
-    {/if}
-    <p class="quiet">
-      {#if history.value}{t.event.by(signer(history.value), atMoment(history.value.time))}.{/if}
-      {t.event.savesItself}
-    </p>
   {:else}
     <EventDetails {edit} />
   {/if}

@@ -1,4 +1,4 @@
-<!-- What an event is made of. Each field calls `changed` once its reader is done with it. -->
+<!-- What an event is made of. -->
 <script lang="ts">
   import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
   import { login } from '../lib/session.svelte';
@@ -23,9 +23,8 @@
     isOne?: boolean;
     /** Whether to begin with the title. */
     isNew?: boolean;
-    changed?: () => void;
   }
-  let { form = $bindable(), uid, organizer, isOne = false, isNew = false, changed = () => {} }: Props = $props();
+  let { form = $bindable(), uid, organizer, isOne = false, isNew = false }: Props = $props();
   const id = $props.id();
 
   const weekdays = [...DAYS.slice(firstDayOfWeek), ...DAYS.slice(0, firstDayOfWeek)];
@@ -39,15 +38,12 @@
   }
   function pick(day: string, time: string) {
     update(withStart(form, day, time));
-    changed();
   }
   function chooseNth(nth: number) {
     form.repeat = { ...form.repeat, nth: nth || undefined, days: nth ? [weekdayOf(firstDay)] : [] };
-    changed();
   }
   function toggleDay(day: string) {
     form.repeat.days = DAYS.filter((it) => onDays.includes(it) !== (it === day));
-    changed();
   }
   /** After the click that opened it has had its say about the focus. */
   const focused = (title: HTMLElement) => {
@@ -63,22 +59,21 @@
 <fieldset class="fields">
   <legend class="hidden">{t.event.event}</legend>
   <textarea {@attach focused} class="title" rows="1" aria-label={t.event.title} placeholder={t.event.title} bind:value={form.title}
-    onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); } }}
-    onchange={changed}></textarea>
+    onkeydown={(event) => { if (event.key === 'Enter') { event.preventDefault(); event.currentTarget.form?.requestSubmit(); } }}></textarea>
 
-  <TimeFields {form} {isOne} {update} {changed} />
+  <TimeFields {form} {isOne} {update} />
 
   {#if !isOne}
     <div class="pair">
       <label for="{id}-repeat">{t.event.repeats}</label>
-      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={() => (form.repeat.nth ? chooseNth(0) : changed())}>
+      <select id="{id}-repeat" bind:value={form.repeat.frequency} onchange={() => form.repeat.nth && chooseNth(0)}>
         {#each ['never', 'daily', 'weekly', 'monthly', 'yearly'] as const as frequency (frequency)}<option value={frequency}>{t.event[frequency]}</option>{/each}
         {#if form.repeat.frequency === 'other'}<option value="other">{t.event.own}</option>{/if}
       </select>
     </div>
     {#if form.repeat.frequency !== 'never' && form.repeat.frequency !== 'other'}
       <div class="repeat">
-        <label>{t.event.every} <input type="number" min="1" max="99" bind:value={form.repeat.interval} onblur={changed} /> {t.event.units[form.repeat.frequency]}</label>
+        <label>{t.event.every} <input type="number" min="1" max="99" bind:value={form.repeat.interval} /> {t.event.units[form.repeat.frequency]}</label>
         {#if form.repeat.frequency === 'weekly'}
           <div class="weekdays" role="group" aria-label={t.event.on}>
             {#each weekdays as day (day)}
@@ -93,7 +88,7 @@
             {/each}
           </select>
         {/if}
-        <label>{t.event.until} <input type="date" min={form.startDay} bind:value={form.repeat.until} onblur={changed} /></label>
+        <label>{t.event.until} <input type="date" min={form.startDay} bind:value={form.repeat.until} /></label>
       </div>
     {/if}
   {/if}
@@ -101,33 +96,33 @@
   {#if isOne}
     <p class="quiet">{t.meeting.seriesOnly}</p>
   {:else}
-    <AttendeeField attendees={form.attendees} update={(attendees) => ((form.attendees = attendees), changed())} />
+    <AttendeeField attendees={form.attendees} update={(attendees) => (form.attendees = attendees)} />
     {#if form.attendees.some(isExternal)}<p class="quiet">{t.meeting.external}</p>{/if}
   {/if}
   {#if directory.rooms.length > 0}
-    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {changed} {pick} />
+    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {pick} />
   {/if}
   <button type="button" class="small" disabled={!span} onclick={() => (isFinding = true)}>{t.event.findTime}</button>
 
   {#if !isOne}
     <div class="pair">
       <label for="{id}-calendar">{t.event.calendar}</label>
-      <select id="{id}-calendar" bind:value={form.calendar} onchange={changed}>
+      <select id="{id}-calendar" bind:value={form.calendar}>
         {#each known as it (it.id)}<option value={it.id === DEFAULT_CALENDAR ? '' : it.id}>{it.title}</option>{/each}
       </select>
     </div>
   {/if}
-  <input aria-label={t.event.place} placeholder={t.event.place} bind:value={form.place} onchange={changed} autocomplete="off" />
-  {#if !isOne}<input inputmode="url" aria-label={t.meeting.link} placeholder={t.meeting.link} bind:value={form.link} onchange={changed} autocomplete="off" />{/if}
-  <textarea rows="3" aria-label={t.event.notes} placeholder={t.event.notes} bind:value={form.notes} onchange={changed}></textarea>
+  <input aria-label={t.event.place} placeholder={t.event.place} bind:value={form.place} autocomplete="off" />
+  {#if !isOne}<input inputmode="url" aria-label={t.meeting.link} placeholder={t.meeting.link} bind:value={form.link} autocomplete="off" />{/if}
+  <textarea rows="3" aria-label={t.event.notes} placeholder={t.event.notes} bind:value={form.notes}></textarea>
   {#if !isOne}
     <div class="pair">
       <label for="{id}-reminder">{t.meeting.reminder}</label>
-      <ReminderSelect id="{id}-reminder" minutes={form.reminder} choose={(minutes) => ((form.reminder = minutes), changed())} />
+      <ReminderSelect id="{id}-reminder" minutes={form.reminder} choose={(minutes) => (form.reminder = minutes)} />
     </div>
     <div class="pair">
       <label for="{id}-privacy">{t.event.others}</label>
-      <select id="{id}-privacy" bind:value={form.privacy} onchange={changed}>
+      <select id="{id}-privacy" bind:value={form.privacy}>
         <option value="public">{t.event.all}</option>
         <option value="private">{t.event.busy}</option>
         <option value="secret">{t.event.secret}</option>
@@ -138,7 +133,7 @@
       {#if form.attendees.length > 0}<p class="note">{t.meeting.privateGuests}</p>{/if}
     {/if}
   {/if}
-  <label class="check"><input type="checkbox" bind:checked={form.isTentative} onchange={changed} /> {t.event.tentative}</label>
+  <label class="check"><input type="checkbox" bind:checked={form.isTentative} /> {t.event.tentative}</label>
 </fieldset>
 {#if isFinding && span}
   <FindTime {span} {people} {uid} room={form.room} close={() => (isFinding = false)}

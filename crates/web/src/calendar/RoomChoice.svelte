@@ -17,10 +17,9 @@
     span: Span | null;
     /** Whether one of a series is open. */
     isOne: boolean;
-    changed: () => void;
     pick: (day: string, time: string) => void;
   }
-  let { room = $bindable(), uid, span, isOne, changed, pick }: Props = $props();
+  let { room = $bindable(), uid, span, isOne, pick }: Props = $props();
   const id = $props.id();
 
   const range = $derived(span && around(span));
@@ -36,7 +35,7 @@
 
 <div class="pair">
   <label for="{id}-room">{t.event.room}</label>
-  <select id="{id}-room" bind:value={room} onchange={changed}>
+  <select id="{id}-room" bind:value={room}>
     <option value="">{t.event.noRoom}</option>
     {#each choices as { it, truth } (it.id)}<option value={it.id}>{it.name}{truth && it.id !== room ? ` — ${truth.text}` : ''}</option>{/each}
   </select>

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { post } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
-  import { forGood } from '../lib/notices.svelte';
+  import { undoably } from '../lib/notices.svelte';
   import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
 
@@ -16,7 +16,7 @@
     const wanted = { ...room.now, name: room.now.name.trim() };
     room.now = { ...EMPTY };
     close();
-    const isAdded = await forGood(t.add.adding(wanted.name), () => post('/v1/resources', wanted), t.rooms.added(wanted.name));
+    const isAdded = await undoably(() => post('/v1/resources', wanted), t.rooms.added(wanted.name));
     if (!isAdded && room.now.name === '') room.now = wanted;
   }
 </script>

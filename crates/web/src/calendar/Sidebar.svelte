@@ -2,7 +2,7 @@
 <script lang="ts">
   import { ask, get, segment } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
-  import { forGood, undoably } from '../lib/notices.svelte';
+  import { undoably } from '../lib/notices.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
@@ -31,7 +31,7 @@
     name.now = '';
     const same = directory.calendars.find((it) => it.id.toLowerCase() === id || it.title.toLowerCase() === id);
     if (same) filter.set(same.id, true);
-    else if (!(await forGood(t.add.adding(title), () => write(id, { title }), t.add.added(title)))) name.now ||= title;
+    else if (!(await undoably(() => write(id, { title }), t.add.added(title)))) name.now ||= title;
   }
 </script>
 

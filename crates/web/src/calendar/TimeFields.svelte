@@ -10,9 +10,8 @@
     /** The zone belongs to the series. */
     isOne: boolean;
     update: (form: Form) => void;
-    changed: () => void;
   }
-  let { form, isOne, update, changed }: Props = $props();
+  let { form, isOne, update }: Props = $props();
   const id = $props.id();
 
   const COMMON_ZONES = ['America/New_York', 'America/Chicago', 'America/Denver', 'America/Los_Angeles'];
@@ -30,25 +29,23 @@
       [next.endDay, next.endTime] = [end.slice(0, 10), end.slice(11, 16)];
     }
     set(next);
-    changed();
   }
 </script>
 
-<!-- Browsers fire change events while a time is being typed, so it is saved when the field loses focus. -->
 <div class="pair">
   <label for="{id}-start">{t.event.begins}</label>
   <div class="when">
-    <input id="{id}-start" type="date" value={shown.startDay} onchange={({ currentTarget }) => setStart(currentTarget.value, shown.startTime)} onblur={changed} required />
+    <input id="{id}-start" type="date" value={shown.startDay} onchange={({ currentTarget }) => setStart(currentTarget.value, shown.startTime)} required />
     {#if !form.isWholeDays}
-      <input type="time" aria-label={t.event.beginsAt} value={shown.startTime} onchange={({ currentTarget }) => setStart(shown.startDay, currentTarget.value)} onblur={changed} required />
+      <input type="time" aria-label={t.event.beginsAt} value={shown.startTime} onchange={({ currentTarget }) => setStart(shown.startDay, currentTarget.value)} required />
     {/if}
   </div>
 </div>
 <div class="pair">
   <label for="{id}-end">{t.event.ends}</label>
   <div class="when">
-    <input id="{id}-end" type="date" bind:value={() => shown.endDay, (endDay) => set({ ...shown, endDay })} onblur={changed} required />
-    {#if !form.isWholeDays}<input type="time" aria-label={t.event.endsAt} bind:value={() => shown.endTime, (endTime) => set({ ...shown, endTime })} onblur={changed} required />{/if}
+    <input id="{id}-end" type="date" bind:value={() => shown.endDay, (endDay) => set({ ...shown, endDay })} required />
+    {#if !form.isWholeDays}<input type="time" aria-label={t.event.endsAt} bind:value={() => shown.endTime, (endTime) => set({ ...shown, endTime })} required />{/if}
   </div>
 </div>
 <div class="spread">
@@ -57,7 +54,7 @@
     {#if isOne}
       <span class="quiet">{zoneName(form.zone)}</span>
     {:else if isChoosingZone}
-      <select aria-label={t.terms.zone} value={form.zone} onchange={({ currentTarget }) => (set({ ...shown, zone: currentTarget.value }), changed())} {@attach (select) => select.focus()}>
+      <select aria-label={t.terms.zone} value={form.zone} onchange={({ currentTarget }) => set({ ...shown, zone: currentTarget.value })} {@attach (select) => select.focus()}>
         {#each COMMON_ZONES as zone (zone)}<option value={zone}>{zoneName(zone)}</option>{/each}
         {#each [...new Set([...Intl.supportedValuesOf('timeZone'), 'UTC', form.zone, readersZone])].filter((zone) => !COMMON_ZONES.includes(zone)).sort() as zone (zone)}
           <option value={zone}>{zone.replaceAll('_', ' ')}</option>

@@ -1,7 +1,6 @@
 <!-- Sees to it that changes reach the node, wherever their writer has gone since; and says which haven't. -->
 <script lang="ts">
   import { live } from '../lib/live.svelte';
-  import { notices } from '../lib/notices.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -31,13 +30,13 @@
   });
 
   const stuck = $derived([
-    ...edits.unsent.filter((it) => it !== edits.open && (it.problem ?? it.theirs) !== null).map((it) => ({ form: it.before, open: addressOf(it.occurrence) })),
+    ...edits.unsent.filter((it) => it !== edits.open && (it.hasDraft || (it.problem ?? it.theirs) !== null)).map((it) => ({ form: it.before, open: addressOf(it.occurrence) })),
     ...(isLate || live.state === 'lost' ? drafts.unsent : []).map(({ form }) => ({ form, open: [] })),
   ]);
 
   /** The tab's store ends with the tab. */
   function warn(event: Event) {
-    if (!login.isLeaving && (notices.isHolding || isTyped() || drafts.open?.title || edits.unsent.length + drafts.unsent.length > 0)) event.preventDefault();
+    if (!login.isLeaving && (isTyped() || drafts.open?.title || edits.unsent.length + drafts.unsent.length > 0)) event.preventDefault();
   }
 </script>
 

@@ -48,7 +48,7 @@ export function attendeesOf(event: CalendarEvent): Attendee[] {
 
 /** The user's response, if they are invited to another person's meeting. */
 export const ownResponse = (event: CalendarEvent): Response | undefined =>
-  attendeesOf(event).find(({ address, isOrganizer }) => address === directory.me?.address && !isOrganizer)?.response;
+  attendeesOf(event).find(({ address, isOrganizer }) => directory.isMe(address) && !isOrganizer)?.response;
 
 /** The attendees that a form can add and remove. */
 export const inviteesOf = (event: CalendarEvent): Invitee[] =>

@@ -1,7 +1,8 @@
-// Changes of events, from the first letter until the node has them. They belong to no component: whoever closes the panel, loads
-// the page anew or loses the line has them sent all the same.
+// Edits of events, from the first keystroke until the node has them. They outlive the editor, a reload and a lost connection.
+// Nothing is sent before Save.
 
 import { explain, inTurn, isPassing } from '../lib/api';
+import { confirm } from '../lib/confirm.svelte';
 import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
@@ -23,7 +24,7 @@ import { Contested, SeriesChanged, bookAgain, changeRoom, changeShown, newUid, r
 /** By then every view has read what was saved. */
 const REMEMBERED_MS = 60_000;
 
-type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'nextUid'>;
+type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'nextUid' | 'submitted'>;
 
 const formOfEntry = (it: SavedEntry) => formOf(it, it.occurrence.event, it.bookings[0]?.resource);
 
@@ -35,6 +36,8 @@ export class Edit {
   before: Form;
   form: Form;
   scope: Scope;
+  /** The form as of the last Save, until the node accepts or refuses it. */
+  submitted = $state.raw<Form | null>(null);
   /** Of a part of the series that goes its own way: the same for as long as that has to be sent again. */
   nextUid: string;
   bookings = $state.raw<Booking[]>([]);
@@ -47,8 +50,6 @@ export class Edit {
   isBusy = $state(false);
   /** When the node last took something of it (`performance.now()`). */
   savedAt = $state(0);
-  /** What was changed of this one alone since it was opened: many say only afterwards that they meant all. */
-  alone = $state.raw<{ before: Form; undos: Undo[] } | null>(null);
   #isRemoved = $state(false);
   /** Whether the last write awaits approval, so that calendars still show the approved version. */
   #isPending = false;
@@ -58,13 +59,16 @@ export class Edit {
   #heard: { entry: SavedEntry; askedAt: number } | null = null;
 
   id = $derived.by(() => idOf(this.occurrence));
-  isDirty = $derived.by(() => !isSame(this.form, this.before));
+  /** Whether the form has changed since the last Save. */
+  hasDraft = $derived.by(() => !isSame(this.form, this.submitted ?? this.before));
+  isDirty = $derived.by(() => this.hasDraft || this.submitted !== null);
   isDeleted = $derived.by(() => this.occurrence.event.status === 'cancelled');
   /** A guest responds. Deleting the event would cancel it for everyone. */
   #isGuest = $derived.by(() => ownResponse(this.occurrence.event) !== undefined);
   mayChange = $derived.by(() => login.mayEdit && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task');
 
-  constructor({ occurrence, before, form, scope, nextUid }: Stored) {
+  constructor({ occurrence, before, form, scope, nextUid, submitted }: Stored) {
+    if (submitted) [this.submitted, this.isWaiting, this.problem] = [submitted, true, t.event.waits];
     this.nextUid = nextUid;
     this.occurrence = $state.raw(occurrence);
     this.before = $state.raw(completed(before));
@@ -72,7 +76,7 @@ export class Edit {
     this.scope = $state(scope);
   }
 
-  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, nextUid: this.nextUid });
+  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, nextUid: this.nextUid, submitted: this.submitted });
 
   /** Takes in what the node said when it was asked at that moment: in all fields but those that are being changed. */
   hear(entry: SavedEntry, askedAt: number) {
@@ -83,7 +87,7 @@ export class Edit {
     this.bookings = entry.bookings;
     const { form, before } = rebased($state.snapshot(this.form), this.before, formOfEntry(entry));
     if (!isSame(form, this.form)) this.form = form;
-    if (!isSame(before, this.before)) this.alone = null;
+    this.submitted &&= rebased(this.submitted, this.before, before).form;
     this.before = before;
     if (!this.isDirty) this.occurrence = entry.occurrence;
   }
@@ -93,43 +97,51 @@ export class Edit {
 
   /** Gives up what isn't saved. */
   discard() {
-    this.form = structuredClone(this.before);
+    this.form = structuredClone(this.submitted ?? this.before);
+    if (this.submitted) return;
     this.problem = this.#contested = null;
     this.isWaiting = false;
     if (this.#heard) this.hear(this.#heard.entry, this.#heard.askedAt);
   }
 
   /** Gives up the fields that somebody else has changed too, and saves the others. */
-  keepTheirs() {
+  async keepTheirs() {
     if (!this.#heard) return this.discard();
     const now = formOfEntry(this.#heard.entry);
     this.form = rebased(now, this.before, $state.snapshot(this.form)).form;
     this.before = now;
     this.occurrence = this.#heard.entry.occurrence;
-    void this.save();
+    await this.save();
   }
 
   /** Saves over what was shown of somebody else's, and over nothing newer. */
   keepOwn = () => this.save(this.#contested?.now);
 
-  /** Sends what was changed by now, for as many of the series as are meant now. */
-  save(over?: Seen): Promise<void> {
+  /** Submits the form for the chosen occurrences. */
+  async save(over?: Seen) {
+    this.#contested = null;
+    this.problem = this.isDirty ? wrongWith(this.form, this.#meant(this.scope) === 'one') : null;
+    if (this.problem || !this.isDirty) return;
+    this.submitted = $state.snapshot(this.form);
+    await this.send(over);
+  }
+
+  /** Sends the submitted form, without anything that was typed since. */
+  send(over?: Seen): Promise<void> {
     const { scope } = this;
     return inTurn(async () => {
-      const wrong = this.isDirty ? wrongWith(this.form, this.#meant(scope) === 'one') : null;
-      this.#contested = null;
-      if (wrong || !this.isDirty) return void ([this.problem, this.isWaiting] = [wrong, false]);
+      const { submitted } = this;
+      if (!submitted) return;
       this.isBusy = true;
       try {
-        await this.#write($state.snapshot(this.form), scope, over);
+        if (!isSame(submitted, this.before)) await this.#write(submitted, scope, over);
         [this.problem, this.isWaiting] = [null, false];
       } catch (error) {
         this.isWaiting = isPassing(error);
         if (error instanceof Contested) this.#contested = error;
         this.problem = error instanceof Contested ? null : this.isWaiting ? t.event.waits : explain(error);
-        // It is sent again as it was meant.
-        if (this.isWaiting || this.#contested) this.scope = scope;
       }
+      if (!this.isWaiting && isSame(this.submitted, submitted)) this.submitted = null;
       if (!this.isWaiting) this.nextUid = newUid();
       this.isBusy = false;
     });
@@ -152,11 +164,10 @@ export class Edit {
         this.occurrence = first;
         undos.push(undo);
         over = undefined;
-        if (isSaved) [this.before, this.alone] = [fields, null];
+        if (isSaved) this.before = fields;
       }
       if (!isSame(fields, this.before)) {
         undos.unshift(await this.#change(patchOf, over));
-        this.alone = this.#meant(scope) === 'one' ? { before: this.alone?.before ?? before, undos: [undos[0]!, ...(this.alone?.undos ?? [])] } : null;
         this.before = fields;
       }
       if (wanted.room !== before.room) {
@@ -170,7 +181,7 @@ export class Edit {
         text = t.event.pending(before.title);
         const approved = { ...before, room: this.before.room };
         this.form = rebased($state.snapshot(this.form), this.before, approved).form;
-        [this.before, this.alone] = [approved, null];
+        this.before = approved;
       }
       if (undos.length > 0) {
         this.savedAt = performance.now();
@@ -203,20 +214,6 @@ export class Edit {
     return done;
   }
 
-  /** Lets what was changed of this one alone hold for as many as are meant now. */
-  async widen() {
-    const { before, undos } = this.alone!;
-    this.alone = null;
-    await inTurn(async () => {
-      this.isBusy = true;
-      for (const undo of undos) if (!(await undo())) throw new Error(t.frame.notUndone);
-      this.occurrence = await sameNow(this.occurrence);
-      this.before = before;
-    }).catch(notices.fail);
-    this.isBusy = false;
-    await this.save();
-  }
-
   /** The first and all that follow are all. */
   #meant(scope: Scope): Scope {
     const { recurrence_id, master } = this.occurrence;
@@ -225,7 +222,8 @@ export class Edit {
 
   /** What was dragged. Where it can't go, it snaps back. */
   async move(span: Span, scope: Scope) {
-    if (this.isDirty && this.#meant(scope) !== this.#meant(this.scope)) return notices.fail(`${t.frame.unsent} ${this.before.title}`);
+    // A drag must not send a draft along.
+    if (this.hasDraft || (this.submitted && this.#meant(scope) !== this.#meant(this.scope))) return notices.fail(`${t.frame.unsent} ${this.before.title}`);
     this.scope = scope;
     this.form = withSpan(this.form, span);
     await this.save();
@@ -236,9 +234,10 @@ export class Edit {
   }
 
   /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
-  remove(close: () => void): Promise<void> {
+  async remove(close: () => void): Promise<void> {
     const organizer = attendeesOf(this.occurrence.event).find(({ isOrganizer }) => isOrganizer);
-    if (organizer && organizer.address !== directory.me?.address && !confirm(t.meeting.cancelForAll(this.before.title, organizer.name))) return Promise.resolve();
+    const text = organizer && !directory.isMe(organizer.address) ? t.meeting.cancelForAll(this.before.title, organizer.name) : this.before.attendees.length > 0 && t.meeting.notifies;
+    if (text && !(await confirm({ title: this.before.title, text, action: t.event.delete, isDanger: true }))) return;
     this.#isRemoved = true;
     close();
     return inTurn(async () => {
@@ -250,6 +249,7 @@ export class Edit {
         const undo = scope === 'all' ? (await remove(uid, needsApproval)).undo : await this.#change(scope === 'one' ? leaveOut : endBefore);
         notices.tell((needsApproval ? t.event.cancellationPending : t.event.deleted)(this.before.title), scope === 'all' ? undo : async () => (await undo()) && bookAgain(uid));
         this.savedAt = performance.now();
+        this.submitted = null;
         this.discard();
       } catch (error) {
         this.#isRemoved = false;
@@ -260,16 +260,16 @@ export class Edit {
   }
 
   /** How it differs from a calendar that was asked for at that moment. */
-  expected(askedAt: number): Expected[] {
-    if (!this.isDirty && !this.isBusy && this.savedAt <= askedAt) return [];
-    const entry = entryOf(this.form, this.id) ?? entryOf(this.before, this.id)!;
+  expected(askedAt: number, showsDraft = true): Expected[] {
+    if (!(showsDraft ? this.isDirty : this.submitted) && !this.isBusy && this.savedAt <= askedAt) return [];
+    const entry = entryOf(showsDraft ? this.form : (this.submitted ?? this.before), this.id) ?? entryOf(this.before, this.id)!;
     const whole = { ...entry, occurrence: this.occurrence, bookings: this.bookings };
     return [{ replaces: [this.id, ...this.#formerIds], entry: this.#isRemoved ? null : whole }];
   }
 }
 
 class Edits {
-  #all = $state.raw((recall<Stored[]>('edits') ?? []).map((it) => Object.assign(new Edit(it), { isWaiting: true, problem: t.event.waits }) as Edit));
+  #all = $state.raw((recall<Stored[]>('edits') ?? []).map((it) => new Edit(it)));
   /** The one beside the calendar. */
   open = $state.raw<Edit | null>(null);
   unsent = $derived(this.#all.filter((it) => it.isDirty));
@@ -282,7 +282,7 @@ class Edits {
   of(entry: SavedEntry, askedAt: number): Edit {
     let edit = this.#all.find((it) => it.id === entry.id);
     if (!edit) {
-      edit = new Edit({ occurrence: entry.occurrence, before: formOfEntry(entry), form: formOfEntry(entry), scope: 'one', nextUid: newUid() });
+      edit = new Edit({ occurrence: entry.occurrence, before: formOfEntry(entry), form: formOfEntry(entry), scope: 'one', nextUid: newUid(), submitted: null });
       const isNeeded = (it: Edit) => it === this.open || it.expected(Math.max(0, performance.now() - REMEMBERED_MS)).length > 0;
       this.#all = [...this.#all.filter(isNeeded), edit];
     }
@@ -291,24 +291,22 @@ class Edits {
     return edit;
   }
 
-  /** Opens this one, or none. What was open before is saved. */
+  /** Opens this one, or none. Unsaved changes in the previous one stay as a draft. */
   show(id: string | null, entry?: SavedEntry, askedAt = 0) {
     // The address follows only when the save has finished.
     if (this.open?.isLeaving(id)) return;
     const next = entry ? this.of(entry, askedAt) : (this.#all.find((it) => it.id === id) ?? null);
     if (next === this.open) return;
-    if (this.open?.isDirty) void this.open.save();
     if (next && !next.isDirty) next.scope = next.occurrence.recurrence_id === null ? 'all' : 'one';
-    if (next) next.alone = null;
     this.open = next;
   }
 
   /** Sends again what didn't reach the node. */
   async send() {
-    for (const edit of this.#all) if (edit.isWaiting) await edit.save();
+    for (const edit of this.#all) if (edit.isWaiting) await edit.send();
   }
 
-  expected = (askedAt: number) => this.#all.flatMap((it) => it.expected(askedAt));
+  expected = (askedAt: number) => this.#all.flatMap((it) => it.expected(askedAt, it === this.open));
 }
 
 export const edits = new Edits();

@@ -37,6 +37,9 @@ class Directory {
 
   approved = $derived.by(() => this.#approved.value ?? []);
   me = $derived.by(() => this.#me.value);
+  isMe = (address: string) => address === this.me?.address || (this.me?.addresses?.includes(address) ?? false);
+  /** Whether this office can change the network's settings. */
+  isAdmin = $derived.by(() => this.offices.some(({ self, roles }) => self && roles.includes('admin')));
   rooms = $derived.by(() => this.#rooms.value ?? []);
   offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 

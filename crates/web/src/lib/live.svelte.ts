@@ -3,6 +3,7 @@
 
 import { untrack } from 'svelte';
 import { whenWritten } from './api';
+import { followStream, type StreamEvent } from './stream';
 
 export interface Change {
   /** Entries that came, also such as touch no event. */
@@ -20,28 +21,16 @@ type Listener = (change: Change) => void;
 /** How long a burst is collected: too short to be noticed. */
 const BURST_MS = 80;
 
-const RETRY_MS = 2000;
-
 class Live {
   state = $state<'off' | 'connecting' | 'live' | 'lost'>('off');
 
-  #source: EventSource | null = null;
-  #retry: ReturnType<typeof setTimeout> | undefined;
+  #following: AbortController | undefined;
   #listeners = new Set<Listener>();
   #burst: Change = nothing();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor() {
     whenWritten(() => this.#tell({ ...nothing(), isOwn: true }));
-    // A stream through a network that is gone may stay silent for minutes.
-    addEventListener('offline', () => {
-      if (this.state === 'off') return;
-      this.#source?.close();
-      this.#lost();
-    });
-    addEventListener('online', () => {
-      if (this.state === 'lost') this.#open();
-    });
   }
 
   /** `isAgain`: after a time without a session, in which views learnt nothing. */
@@ -49,42 +38,21 @@ class Live {
     this.stop();
     this.state = 'connecting';
     if (isAgain) this.#tell({ ...nothing(), whole: true });
-    this.#open();
+    this.#following = new AbortController();
+    followStream((event) => this.#receive(event), this.#following.signal);
   }
 
   stop() {
-    clearTimeout(this.#retry);
-    this.#source?.close();
-    this.#source = null;
+    this.#following?.abort();
     this.state = 'off';
   }
 
-  #open() {
-    clearTimeout(this.#retry);
-    this.#source?.close();
-    const source = new EventSource('/v1/stream?entries_only=true');
-    this.#source = source;
-    source.onopen = () => {
-      // The stream goes on where it was, unless it is a new one.
-      // Conflicts are also read again after the first connection, because one may have opened just before it.
-      this.#tell({ ...nothing(), whole: this.state === 'lost' });
-      this.state = 'live';
-    };
-    source.onerror = () => this.#lost();
-    source.addEventListener('entry', (message) => {
-      const entry = JSON.parse((message as MessageEvent<string>).data) as { uids: string[] };
-      this.#tell({ ...nothing(), entries: 1, uids: new Set(entry.uids) });
-    });
-  }
-
-  #lost() {
-    this.state = 'lost';
-    // Whoever is logged out meanwhile learns it by asking.
-    this.#tell({ ...nothing(), whole: true });
-    // A browser gives up for good when it is refused: the session may have ended, or the node be starting.
-    if (this.#source?.readyState !== EventSource.CLOSED) return;
-    clearTimeout(this.#retry);
-    this.#retry = setTimeout(() => this.#open(), RETRY_MS);
+  #receive(event: StreamEvent) {
+    if (event.kind === 'entry') return this.#tell({ ...nothing(), entries: 1, uids: new Set(event.uids) });
+    // Reading after a loss also reveals an expired session. Duties are read again after the first connection, because
+    // one may have opened just before it.
+    this.#tell({ ...nothing(), whole: event.kind === 'lost' || event.hasGap || this.state === 'lost' });
+    this.state = event.kind === 'lost' ? 'lost' : 'live';
   }
 
   #tell(change: Change) {

@@ -12,5 +12,5 @@ const setting = (key: string) => ({
 /** Who dictates would set them off by mistake (WCAG 2.1.4). */
 export const shortcuts = setting('fasti-shortcuts');
 
-/** Held actions are sent, and Undo buttons disappear, after ten seconds. Some users need longer (WCAG 2.2.1). */
-export const sendsByItself = setting('fasti-sends');
+/** Undo buttons disappear after ten seconds. Some users need longer (WCAG 2.2.1). */
+export const hidesUndo = setting('fasti-sends');

@@ -12,6 +12,7 @@
 
   const id = $props.id();
   let name = $state('');
+  let email = $state('');
   let role = $state<(typeof ROLES)[number]>('editor');
   let added = $state<AddedUser | null>(null);
   let problem = $state<string | null>(null);
@@ -20,8 +21,8 @@
     event.preventDefault();
     problem = null;
     try {
-      const user = await post<AddedUser>('/v1/users', { name: name.trim(), role });
-      [added, name] = [user, ''];
+      const user = await post<AddedUser>('/v1/users', { name: name.trim(), role, ...(email && { addresses: [email] }) });
+      [added, name, email] = [user, '', ''];
       notices.tell(t.systems.added(user.name), async () => (await ask('DELETE', `/v1/users/${segment(user.name)}`), (added = null), true));
     } catch (error) {
       problem = explain(error);
@@ -33,6 +34,8 @@
 <form class="inline" onsubmit={add}>
   <label for="{id}-name">{t.login.name}</label>
   <input id="{id}-name" bind:value={name} required autocomplete="off" />
+  <label for="{id}-email">{t.menu.mail}</label>
+  <input id="{id}-email" type="email" bind:value={email} placeholder={t.meeting.optional} autocomplete="off" />
   <label for="{id}-role">{t.start.may}</label>
   <select id="{id}-role" aria-describedby="{id}-hint" bind:value={role}>{#each ROLES as choice (choice)}<option value={choice}>{t.start.roles[choice]}</option>{/each}</select>
   <button class="primary">{t.users.add}</button>

@@ -1,13 +1,14 @@
 <!-- Calendar apps: where they find the calendar, and the passwords of one's own. -->
 <script lang="ts">
   import { ask, explain, get, post, segment } from '../lib/api';
-  import { forGood, notices, undoably } from '../lib/notices.svelte';
+  import { notices, undoably } from '../lib/notices.svelte';
   import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import ToCopy from '../lib/ToCopy.svelte';
   import DeviceSetup from './DeviceSetup.svelte';
+  import { confirmRemoval } from './removal';
 
   type Password = { id: string; label: string; added: number };
 
@@ -64,7 +65,8 @@
   }
 
   async function remove({ id, label }: Password) {
-    const isGone = await forGood(t.systems.removing(label), () => ask('DELETE', `/v1/passwords/${segment(id)}`).then(look), t.apps.takenBack(label));
+    const isGone = await confirmRemoval(label, `/v1/passwords/${segment(id)}`, t.frame.isFinal, t.apps.takenBack(label));
+    if (isGone) await look();
     if (isGone && made?.label === label) made = null;
   }
 </script>

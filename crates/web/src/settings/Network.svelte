@@ -1,7 +1,6 @@
 <!-- The offices: who is there, and who has everything. -->
 <script lang="ts">
-  import { ask, segment } from '../lib/api';
-  import { forGood } from '../lib/notices.svelte';
+  import { segment } from '../lib/api';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
@@ -11,6 +10,7 @@
   import type { Member, Status } from '../lib/types';
   import EditOffice from './EditOffice.svelte';
   import Invite from './Invite.svelte';
+  import { confirmRemoval } from './removal';
 
   /** Links come and go without any change. */
   const EVERY_MS = 2000;
@@ -18,9 +18,7 @@
   let isInviting = $state(false);
   let editing = $state.raw<Member | null>(null);
 
-  function remove({ name, office }: Member) {
-    if (confirm(t.network.sure(name))) void forGood(t.systems.removing(name), () => ask('DELETE', `/v1/members/${segment(office)}`), t.systems.removed(name));
-  }
+  const remove = ({ name, office }: Member) => confirmRemoval(name, `/v1/members/${segment(office)}`, t.network.sure(name));
 
   const stateOf = (member: Member) => (member.self ? 'self' : member.connected ? 'linked' : 'away');
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);

@@ -5,11 +5,15 @@
   import { t } from '../lib/texts';
   import Apps from './Apps.svelte';
   import Health from './Health.svelte';
+  import Holds from './Holds.svelte';
   import Import from './Import.svelte';
+  import Mail from './Mail.svelte';
   import Network from './Network.svelte';
   import Password from './Password.svelte';
+  import Rules from './Rules.svelte';
   import Start from './Start.svelte';
   import Systems from './Systems.svelte';
+  import Tokens from './Tokens.svelte';
   import Users from './Users.svelte';
 
   const sections = $derived([
@@ -19,6 +23,10 @@
     { view: 'import', Section: Import, isAllowed: login.mayEdit },
     { view: 'network', Section: Network, isAllowed: true },
     { view: 'systems', Section: Systems, isAllowed: true },
+    { view: 'mail', Section: Mail, isAllowed: login.isOperator },
+    { view: 'tokens', Section: Tokens, isAllowed: login.isOperator },
+    { view: 'rules', Section: Rules, isAllowed: login.isOperator },
+    { view: 'holds', Section: Holds, isAllowed: login.isOperator },
     { view: 'health', Section: Health, isAllowed: login.isOperator },
     { view: 'start', Section: Start, isAllowed: login.isOperator },
   ] as const);

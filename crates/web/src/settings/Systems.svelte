@@ -1,7 +1,7 @@
 <!-- External systems: how each fares, what it waits for, and how it gets that. -->
 <script lang="ts">
   import { ask, post, segment } from '../lib/api';
-  import { forGood, notices, undoably } from '../lib/notices.svelte';
+  import { notices, undoably } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
@@ -12,6 +12,7 @@
   import Attempts from './Attempts.svelte';
   import Owed from './Owed.svelte';
   import Replay from './Replay.svelte';
+  import { confirmRemoval } from './removal';
 
   /** Attempts are no changes of the calendar. */
   const EVERY_MS = 1500;
@@ -54,7 +55,7 @@
       if (problem) throw new Error(`${system.name}: ${problem}`);
     }, t.systems.answered(system.name));
 
-  const remove = (system: Subscription) => forGood(t.systems.removing(system.name), () => ask('DELETE', to(system)), t.systems.removed(system.name));
+  const remove = (system: Subscription) => confirmRemoval(system.name, to(system));
 
   const waiting = ({ pending, dead }: { pending: number; dead: number }) =>
     [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || t.systems.settled;

@@ -1,14 +1,16 @@
-<!-- This office's users: add them, change their roles, reset their passwords and remove them. -->
+<!-- This office's users: add them, edit them, reset their passwords and remove them. -->
 <script lang="ts">
   import type { AddedUser, User, UserList } from '../lib/answers';
-  import { ask, post, segment } from '../lib/api';
-  import Dialog from '../lib/Dialog.svelte';
-  import { forGood, notices, undoably } from '../lib/notices.svelte';
+  import { post, segment } from '../lib/api';
+  import { confirm } from '../lib/confirm.svelte';
+  import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import AddUser, { ROLES } from './AddUser.svelte';
+  import AddUser from './AddUser.svelte';
   import Credentials from './Credentials.svelte';
+  import EditUser from './EditUser.svelte';
+  import { confirmRemoval } from './removal';
 
   const ROWS_MAX = 100;
   const users = reading(() => '/v1/users', (list: UserList) => list.users, () => false);
@@ -17,21 +19,12 @@
 
   const pathOf = (name: string) => `/v1/users/${segment(name)}`;
 
-  async function setRole({ name, role: before }: User, select: HTMLSelectElement) {
-    const role = select.value as User['role'];
-    const isDone = await undoably(() => ask('PATCH', pathOf(name), { role }), t.users.roleChanged(name, t.start.roles[role]), () => ask('PATCH', pathOf(name), { role: before }));
-    if (!isDone) select.value = before;
-  }
-
-  /** The name of the user whose reset is being confirmed. */
-  let resetting = $state<string | null>(null);
+  let editing = $state.raw<User | null>(null);
   let reset = $state<AddedUser | null>(null);
   async function resetPassword(name: string) {
-    resetting = null;
+    if (!(await confirm({ title: t.users.reset, text: t.users.confirmReset(name), action: t.users.reset, isDanger: true }))) return;
     await post<AddedUser>(`${pathOf(name)}/password`).then((user) => (reset = user), notices.fail);
   }
-
-  const remove = ({ name }: User) => forGood(t.systems.removing(name), () => ask('DELETE', pathOf(name)), t.systems.removed(name));
 </script>
 
 <h1>{t.menu.users}</h1>
@@ -40,31 +33,22 @@
 {#if users.value?.length === 0}
   <p class="empty">{t.users.none}</p>
 {:else if users.value}
+  {#if !users.value.some((user) => user.responsible && !user.disabled)}<p class="note">{t.users.noneResponsible}</p>{/if}
   <input type="search" aria-label={t.users.find} placeholder={t.users.find} bind:value={words} />
   <ul class="users" aria-label={t.menu.users}>
     {#each found.slice(0, ROWS_MAX) as user (user.name)}
       <!-- Administrators must not lock themselves out. -->
       {@const isSelf = user.name === login.now?.name}
+      {@const facts = [t.start.roles[user.role], isSelf && t.users.you, user.signed_on !== null && 'SSO', user.disabled && t.users.disabled, user.responsible && t.users.responsible, user.addresses?.[0]]}
       <li>
-        <strong>{user.name} <span class="quiet">{[isSelf && t.users.you, user.signed_on !== null && 'SSO'].filter(Boolean).join(' · ')}</span></strong>
-        <select aria-label="{t.start.may}: {user.name}" value={user.role} disabled={isSelf} onchange={({ currentTarget }) => setRole(user, currentTarget)}>
-          {#each ROLES as role (role)}<option value={role}>{t.start.roles[role]}</option>{/each}
-        </select>
-        <button type="button" class="small" disabled={isSelf || user.signed_on !== null} aria-label="{t.users.reset}: {user.name}" onclick={() => (resetting = user.name)}>{t.users.reset}</button>
-        <button type="button" class="small danger" disabled={isSelf} aria-label="{t.systems.remove}: {user.name}" onclick={() => remove(user)}>{t.systems.remove}</button>
+        <strong>{user.name} <span class="quiet">{facts.filter(Boolean).join(' · ')}</span></strong>
+        <button type="button" class="small" aria-label="{t.event.edit}: {user.name}" onclick={() => (editing = user)}>{t.event.edit}</button>
+        <button type="button" class="small" disabled={isSelf || user.signed_on !== null} aria-label="{t.users.reset}: {user.name}" onclick={() => resetPassword(user.name)}>{t.users.reset}</button>
+        <button type="button" class="small danger" disabled={isSelf} aria-label="{t.systems.remove}: {user.name}" onclick={() => confirmRemoval(user.name, pathOf(user.name))}>{t.systems.remove}</button>
         {#if reset?.name === user.name}<Credentials user={reset} />{/if}
       </li>
     {/each}
   </ul>
   {#if found.length > ROWS_MAX}<p class="quiet">{t.users.more(found.length - ROWS_MAX)}</p>{:else if found.length === 0}<p class="empty">{t.search.none}</p>{/if}
 {/if}
-{#if resetting !== null}
-  {@const name = resetting}
-  <Dialog title={t.users.reset} close={() => (resetting = null)}>
-    <p>{t.users.confirmReset(name)}</p>
-    <div class="buttons">
-      <button type="button" class="destructive" onclick={() => resetPassword(name)}>{t.users.reset}</button>
-      <button type="button" onclick={() => (resetting = null)}>{t.policies.cancel}</button>
-    </div>
-  </Dialog>
-{/if}
+{#if editing}<EditUser user={editing} isSelf={editing.name === login.now?.name} close={() => (editing = null)} />{/if}

@@ -6,6 +6,7 @@
   import { addressOf, type Entry } from '../calendar/entries';
   import { filter } from '../calendar/filter.svelte';
   import { readSchedule } from '../calendar/schedule.svelte';
+  import { directory } from '../lib/directory.svelte';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -31,9 +32,9 @@
   let happenedIsCut = $state(false);
   let hasAsked = false;
   $effect(() => {
-    if (hasAsked || (login.isUser && waiting.mine.agenda.askedAt === 0)) return;
+    if (hasAsked || (login.isUser && (waiting.mine.agenda.askedAt === 0 || !directory.me))) return;
     hasAsked = true;
-    since(login.now?.office ?? '', login.now?.name ?? null, (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid))
+    since(login.now?.office ?? '', directory.me?.author ?? login.now?.name ?? null, (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid))
       .then((it) => {
         happened = it.all;
         happenedIsCut = it.isCut;
@@ -52,13 +53,15 @@
 </script>
 
 {#snippet card(need: Need, mayDecide: boolean)}
-  <article class="need" aria-label={need.title}>
+  {@const isLinked = need.id === route.parts[1]}
+  <article class="need" class:urgent={need.isUrgent} class:linked={isLinked} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
     <p>{need.text} {#if need.href}<a href={need.href}>{t.frame.show}</a>{/if}</p>
+    {#if need.quote}<blockquote>{need.quote}</blockquote>{/if}
     {#if mayDecide}
       <div class="buttons">
         {#each need.choices as choice, place (place)}
           {#if choice.href}<a class="button" class:primary={place === 0} href={choice.href}>{choice.label}</a>
-          {:else}<button type="button" class:primary={place === 0} onclick={() => (heading.focus(), waiting.decide(need, choice))}>{choice.label}</button>{/if}
+          {:else}<button type="button" class:primary={place === 0} onclick={() => waiting.decide(need, choice, () => heading.focus())}>{choice.label}</button>{/if}
         {/each}
       </div>
     {/if}
@@ -72,7 +75,7 @@
     {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
     {#each waiting.needs as need (need.id)}{@render card(need, true)}{/each}
     {#if waiting.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
-    {#if waiting.isKnown && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
+    {#if waiting.isKnown && !waiting.problem && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
     {#if login.isOperator && waiting.others.length > 0}
       <details>
         <summary>{t.today.waitForOthers(waiting.others.length)}</summary>

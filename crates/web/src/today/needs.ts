@@ -1,21 +1,22 @@
 // What only this person can decide, in sentences, each with what can be done about it.
 
+import type { UserDuty } from '../lib/answers';
 import { ask, post, segment } from '../lib/api';
+import { undoably } from '../lib/notices.svelte';
 import { eventHref, href } from '../lib/route.svelte';
+import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
-import { atDay, atHour, localAt } from '../lib/time';
-import type { Conflict, Policy, Status } from '../lib/types';
+import { atDate, atDay, atHour, localAt } from '../lib/time';
+import type { Conflict } from '../lib/types';
 import { said, signer } from '../views/said';
 
 export interface Choice {
   label: string;
-  /** Done in place; or a way to where it is done. */
+  /** A decision, which is sent after a confirmation. */
   act?: () => Promise<unknown>;
   href?: string;
-  /** An action that reports its own result and can be undone. */
+  /** An action that reports its own result and needs no confirmation. */
   run?: () => Promise<unknown>;
-  /** Whether there is nothing about it to take back. */
-  isHarmless?: boolean;
 }
 
 export interface Need {
@@ -23,6 +24,8 @@ export interface Need {
   text: string;
   title: string;
   choices: Choice[];
+  quote?: string | null;
+  isUrgent?: boolean;
   /** Where the event is. */
   href?: string | undefined;
 }
@@ -109,23 +112,29 @@ export function needOf(conflict: Conflict): Need {
   }
 }
 
-/** Policies that wait for this person's signature, and that they haven't seen as a conflict. */
-export const toSign = (policies: Policy[]): Need[] =>
-  policies
-    .filter((it) => it.state === 'proposed' && it.may?.includes('approve'))
-    .map((it) => {
-      const by = it.proposed[0]?.by[0];
-      const text = t.needs.approve(by ? signer(by) : it.policy, it.title);
-      return { id: it.uid, text, title: it.title, choices: [{ label: t.needs.read, href: href('policies', it.policy) }] };
-    });
-
-/** This office's systems that don't answer, for operators. */
-export const failing = ({ systems, office }: Status): Need[] =>
-  systems
-    .filter((it) => it.office === office && it.state === 'failing')
-    .map(({ name, pending }) => {
-      // Whatever waits is tried at once then.
-      const deliver = () => ask('PATCH', `/v1/subscriptions/${segment(name)}`, { paused: false });
-      const choices = [{ label: t.needs.deliver, act: deliver, isHarmless: true }, { label: t.needs.details, href: href('systems') }];
-      return { id: `system ${name}`, text: t.needs.system(name, pending), title: name, choices };
-    });
+/** Words one of the node's duties in the user's language. */
+export function needOfDuty(duty: UserDuty): Need {
+  if (duty.conflict) return needOf(duty.conflict);
+  const { id, title, subject } = duty;
+  const by = duty.by ?? t.needs.somebody;
+  const open = (label: string): Choice => ({ label, href: duty.link.slice(1) });
+  switch (duty.kind) {
+    case 'sign_off': {
+      const isUrgent = (duty.days_left ?? 0) < 0;
+      const amendment = duty.request === 'original' ? '' : ` ${t.needs.ofAmendment(atDate(duty.request ?? ''))}`;
+      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atDate(duty.due ?? '')) + amendment, choices: [open(t.needs.signOff)] };
+    }
+    case 'revise': {
+      const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
+      return { id, title, text: t.needs.rejected(by, title), quote: duty.reason, choices: [open(t.needs.revise), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
+    }
+    case 'repair': {
+      // Resuming retries pending deliveries at once. It does not help with other failures.
+      const run = () => undoably(() => ask('PATCH', `/v1/subscriptions/${segment(subject)}`, { paused: false }), t.systems.tried(title));
+      const retry = duty.retrying ? [{ label: t.needs.deliver, run }] : [];
+      return { id, title, text: duty.retrying ? t.needs.system(title, duty.retrying) : t.needs.broken(title), choices: [...retry, open(t.needs.details)] };
+    }
+    default:
+      return { id, title, text: t.needs.approve(by, title), choices: [open(t.needs.read)] };
+  }
+}

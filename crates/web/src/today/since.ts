@@ -42,7 +42,9 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
   const path = `/v1/events/${segment(uid)}`;
   const [event, { edits }] = await Promise.all([get<CalendarEvent>(`${path}?version=effective`), get<{ edits: Edit[] }>(`${path}/history?limit=20`)]);
   const theirs = edits.filter((it) => entries.has(it.entry));
-  const last = theirs.at(-1);
+  // A decision can come with an edit, as when a rejection restores the approved text.
+  const latest = theirs.filter(({ time }) => time === theirs.at(-1)?.time);
+  const last = latest.find(({ decision }) => decision) ?? latest.at(-1);
   if (!last) return null;
   const fields = new Set(theirs.flatMap((it) => it.fields));
   if (isPolicy(event) || edits.some((edit) => edit.decision)) {

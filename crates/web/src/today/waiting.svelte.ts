@@ -3,18 +3,22 @@
 
 import { untrack } from 'svelte';
 import { SvelteSet } from 'svelte/reactivity';
+import type { DutyList } from '../lib/answers';
+import { confirm } from '../lib/confirm.svelte';
 import { directory } from '../lib/directory.svelte';
-import { forGood, notices } from '../lib/notices.svelte';
+import { notices, undoably } from '../lib/notices.svelte';
 import { reading, type Read } from '../lib/read.svelte';
 import { href, route } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
-import type { Conflict, Policy } from '../lib/types';
+import type { Conflict } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
 import { readMine } from './mine.svelte';
-import { failing, needOf, toSign, type Choice, type Need } from './needs';
+import { needOfDuty, type Choice, type Need } from './needs';
 
 const NOTIFY = 'fasti-notify';
+/** Integrations fail and days pass without a change in the log. */
+const REFRESH_MS = 30_000;
 
 interface ConflictPage {
   conflicts: Conflict[];
@@ -22,23 +26,19 @@ interface ConflictPage {
 }
 
 export class Waiting {
-  #conflicts: Read<ConflictPage>;
-  #policies: Read<Policy[]>;
-  /** Ids of what is decided here, while that can still be taken back. */
+  #duties: Read<DutyList>;
+  /** The IDs of the decisions that are being sent. */
   #decided = new SvelteSet<string>();
   #others: Read<ConflictPage>;
   mine = readMine((reminder) => untrack(() => this.#remind(reminder)));
 
   /** To be made in a component, for as long as that is there. */
   constructor() {
-    const isIn = () => login.isKnown;
-    const conflicts = (page: ConflictPage) => page;
-    this.#conflicts = reading(() => isIn() && '/v1/conflicts?to_decide=true', conflicts, () => true);
-    this.#others = reading(() => login.isOperator && '/v1/conflicts?to_decide=false', conflicts, () => true);
-    this.#policies = reading(() => isIn() && '/v1/policies?proposed=true', (it: { policies: Policy[] }) => it.policies);
+    this.#duties = reading(() => login.isKnown && '/v1/duties', (list: DutyList) => list, () => true, REFRESH_MS);
+    this.#others = reading(() => login.isOperator && route.view === 'today' && '/v1/conflicts', (page: ConflictPage) => page, () => true);
     let known: Set<string> | null = null;
     $effect(() => {
-      if ([this.#conflicts, this.#policies, directory.status, ...(login.isUser ? [this.mine.agenda] : [])].some((it) => it.askedAt === 0) || (login.isUser && !directory.me)) return;
+      if ([this.#duties, ...(login.isUser ? [this.mine.agenda] : [])].some((it) => it.askedAt === 0) || (login.isUser && !directory.me)) return;
       const fresh = this.#all.filter((it) => known?.has(it.id) === false);
       known = new Set(this.#all.map((it) => it.id));
       untrack(() => {
@@ -48,47 +48,30 @@ export class Waiting {
     });
   }
 
-  isKnown = $derived.by(() => this.#conflicts.value !== undefined && this.#policies.value !== undefined && (!login.isUser || this.mine.agenda.value !== undefined));
+  isKnown = $derived.by(() => this.#duties.value !== undefined && (!login.isUser || this.mine.agenda.value !== undefined));
 
-  isCut = $derived.by(() => this.mine.isCut || [this.#conflicts, this.#others].some((read) => read.value?.next !== undefined));
+  isCut = $derived.by(() => this.mine.isCut || [this.#duties, this.#others].some((read) => read.value?.next !== undefined));
 
-  problem = $derived.by(() => this.#conflicts.problem ?? this.#policies.problem ?? this.mine.agenda.problem);
+  problem = $derived.by(() => this.#duties.problem ?? this.mine.agenda.problem);
 
-  /** Whether this user is the one to resolve a conflict that is the office's. */
-  #isOwn = ({ kind, choices, values, uid }: Conflict): boolean => {
-    // Any editor can discard a pending change, but it waits for approvers.
-    if (kind === 'approval') return choices.some(({ keep, may }) => keep === 'approve' && may);
-    if (!login.isUser) return true;
-    if (kind === 'dispute') return login.isOperator || login.now?.role === 'approver';
-    // The booking that kept the room comes first, and its owner has nothing to do.
-    const local = (kind === 'booking' ? values.slice(-1) : values).filter(({ office }) => office === login.now?.office);
-    if (local.some(({ person }) => person === login.now?.name)) return true;
-    if (kind === 'moved' && this.mine.isOwner(uid)) return true;
-    // Conflicts between programs go to administrators.
-    return login.isOperator && local.every(({ person }) => !person || person.startsWith('system:'));
-  };
-
-  #all: Need[] = $derived.by(() => [
-    ...this.mine.invitations,
-    ...(this.#conflicts.value?.conflicts ?? []).filter(this.#isOwn).map(needOf),
-    ...toSign(this.#policies.value ?? []),
-    ...(login.isOperator && directory.status.value ? failing(directory.status.value) : []),
-  ]);
+  #all: Need[] = $derived.by(() => [...(this.#duties.value?.duties ?? []).map(needOfDuty), ...this.mine.invitations]);
   needs = $derived(uniqueBy(this.#all, 'id').filter((it) => !this.#decided.has(it.id)));
 
   /** For administrators, who can step in for a colleague. */
-  others = $derived.by(() => uniqueBy([
-    ...(this.#conflicts.value?.conflicts ?? []).filter((conflict) => !this.#isOwn(conflict) && !this.#decided.has(conflict.id)).map((conflict) => ({ id: conflict.id, conflict, mayDecide: conflict.kind !== 'approval' })),
-    ...(this.#others.value?.conflicts ?? []).map((conflict) => ({ id: conflict.id, conflict, mayDecide: false })),
-  ], 'id'));
+  others = $derived.by(() =>
+    uniqueBy(this.#others.value?.conflicts ?? [], 'id')
+      .filter(({ id }) => this.#duties.value?.duties.every((duty) => duty.id !== id) && !this.#decided.has(id))
+      .map((conflict) => ({ conflict, mayDecide: conflict.kind !== 'approval' && conflict.choices.some(({ may }) => may) })),
+  );
 
-  /** A question that is decided can't be asked again, so the answer is held for a moment. */
-  async decide({ id, title }: Need, { label, act, run, isHarmless }: Choice) {
-    if (run) return run();
-    if (isHarmless) return act!().then(() => notices.tell(t.systems.tried(title)), notices.fail);
+  /** Calls `leave` before the item's card disappears. */
+  async decide({ id, title }: Need, { label, act, run }: Choice, leave: () => void) {
+    if (act && !(await confirm({ title, text: t.today.deciding(label), action: t.frame.confirm }))) return;
+    leave();
+    if (!act) return run?.();
     this.#decided.add(id);
-    await forGood(t.today.deciding(label), act!, t.today.decided);
-    await this.#conflicts.fresh();
+    await undoably(act, t.today.decided);
+    await Promise.all([this.#duties.fresh(), this.#others.fresh()]);
     this.#decided.delete(id);
   }
 

@@ -1,0 +1,49 @@
+<!-- Edits a user's role, email addresses and responsibility for sign-offs. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { EditedUser, User } from '../lib/answers';
+  import { ask, explain, segment } from '../lib/api';
+  import Dialog from '../lib/Dialog.svelte';
+  import { notices } from '../lib/notices.svelte';
+  import { isSame } from '../lib/patch';
+  import { t } from '../lib/texts';
+  import { ROLES } from './AddUser.svelte';
+
+  let props: { user: User; isSelf: boolean; close: () => void } = $props();
+  const { user, isSelf, close } = untrack(() => ({ ...props }));
+  const id = $props.id();
+  const form = $state({ role: user.role, addresses: user.addresses.join(', '), responsible: user.responsible, disabled: user.disabled });
+  let problem = $state<string | null>(null);
+
+  async function save(event: SubmitEvent) {
+    event.preventDefault();
+    const wanted = { ...form, addresses: form.addresses.split(/[\s,;]+/).filter(Boolean), responsible: form.responsible && form.role !== 'reader' };
+    const changes = Object.entries(wanted).filter(([field, value]) => !isSame(value, user[field as keyof User]));
+    if (changes.length === 0) return close();
+    try {
+      const { body } = await ask<EditedUser>('PATCH', `/v1/users/${segment(user.id)}`, Object.fromEntries(changes));
+      notices.tell([t.event.saved(user.name), ...(body.warnings ?? [])].join(' '));
+      close();
+    } catch (error) {
+      problem = explain(error);
+    }
+  }
+</script>
+
+<Dialog title={user.name} {close}>
+  <form class="setup" onsubmit={save}>
+    <label for="{id}-role">{t.start.may}</label>
+    <select id="{id}-role" aria-describedby="{id}-rights" bind:value={form.role} disabled={isSelf}>{#each ROLES as role (role)}<option value={role}>{t.start.roles[role]}</option>{/each}</select>
+    <p class="quiet" id="{id}-rights">{t.users.roles[form.role]}</p>
+    <label for="{id}-addresses">{t.users.addresses}</label>
+    <input id="{id}-addresses" inputmode="email" aria-describedby="{id}-first" bind:value={form.addresses} autocomplete="off" autocapitalize="none" />
+    <p class="quiet" id="{id}-first">{t.users.addressesHint}</p>
+    {#if form.role !== 'reader'}<label><input type="checkbox" bind:checked={form.responsible} /> {t.users.responsible}</label>{/if}
+    {#if !isSelf}<label><input type="checkbox" bind:checked={form.disabled} /> {t.users.disabled}</label>{/if}
+    {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+    <div class="buttons">
+      <button class="primary">{t.event.add}</button>
+      <button type="button" onclick={close}>{t.event.leave}</button>
+    </div>
+  </form>
+</Dialog>

@@ -1,0 +1,64 @@
+<!-- Named API tokens for other systems. -->
+<script lang="ts">
+  import type { AddedToken, TokenList, TokenScope } from '../lib/answers';
+  import { explain, post, segment } from '../lib/api';
+  import { reading } from '../lib/read.svelte';
+  import { t } from '../lib/texts';
+  import { atMoment } from '../lib/time';
+  import ToCopy from '../lib/ToCopy.svelte';
+  import { confirmRemoval } from './removal';
+
+  const SCOPES = ['read', 'metrics', 'integration', 'publisher'] as const;
+  const DAY_S = 86_400;
+  const id = $props.id();
+  const tokens = reading(() => '/v1/tokens', (list: TokenList) => list.tokens, () => false);
+  let name = $state('');
+  let scope = $state<TokenScope>('read');
+  let days = $state<number | null>(null);
+  let added = $state<AddedToken | null>(null);
+  let problem = $state<string | null>(null);
+
+  async function add(event: SubmitEvent) {
+    event.preventDefault();
+    problem = null;
+    try {
+      added = await post<AddedToken>('/v1/tokens', { name: name.trim(), scope, ttl_s: days && days * DAY_S });
+      name = '';
+    } catch (error) {
+      problem = explain(error);
+    }
+  }
+
+  async function remove(token: string) {
+    if ((await confirmRemoval(token, `/v1/tokens/${segment(token)}`, t.tokens.removal)) && added?.name === token) added = null;
+  }
+</script>
+
+<h1>{t.menu.tokens}</h1>
+<section class="card" aria-label={t.tokens.add}>
+  <p>{t.tokens.about}</p>
+  <form class="setup" onsubmit={add}>
+    <label for="{id}-name">{t.rooms.name}</label>
+    <input id="{id}-name" bind:value={name} required maxlength="48" autocomplete="off" placeholder="hr-system" />
+    <label for="{id}-scope">{t.tokens.scope}</label>
+    <select id="{id}-scope" aria-describedby="{id}-hint" bind:value={scope}>{#each SCOPES as choice (choice)}<option value={choice}>{t.tokens[choice]}</option>{/each}</select>
+    <p class="quiet" id="{id}-hint">{t.tokens[`${scope}Hint`]}</p>
+    <label for="{id}-days">{t.tokens.days}</label>
+    <input id="{id}-days" type="number" min="1" max="3653" bind:value={days} />
+    <button class="primary">{t.tokens.add}</button>
+  </form>
+  {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+  <div role="status">{#if added}<ToCopy name={added.name} text={added.token} /><p>{t.tokens.once}</p>{/if}</div>
+</section>
+{#if tokens.problem}<p class="problem" role="alert">{tokens.problem}</p>{/if}
+{#if tokens.value?.length}
+  <ul class="users" aria-label={t.menu.tokens}>
+    {#each tokens.value as token (token.name)}
+      {@const expiry = token.expired ? t.tokens.expired : token.expires && t.tokens.expires(atMoment(token.expires))}
+      <li>
+        <strong>{token.name} <span class="quiet">{[t.tokens[token.scope], expiry].filter(Boolean).join(' · ')}</span></strong>
+        <button type="button" class="small danger" aria-label="{t.systems.remove}: {token.name}" onclick={() => remove(token.name)}>{t.systems.remove}</button>
+      </li>
+    {/each}
+  </ul>
+{/if}
