@@ -141,6 +141,36 @@ fn tasks_of_organizers_and_attendees() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn users_learn_their_duties() {
+    tell("chromium", "duties", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_seeded_session_matches_a_fresh_load() {
+    tell("chromium", "seeded", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_in_longer_seeded_sessions() {
+    run_with_nodes(tests("seeded").env("FASTI_PAGE_SEEDS", "2,3,4").env("FASTI_PAGE_ROUNDS", "3"), &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_explicit_saves_and_many_tabs() {
+    tell("chromium", "saving", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_mail_tokens_holds_and_rules() {
+    tell("chromium", "administration", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_in_the_calendar() {
     tell("chromium", "calendar", &["Core"]);
 }

@@ -207,9 +207,12 @@ test('delayed actions can wait for users who need more time', async ({ browser }
   await page.keyboard.press('?');
   await page.getByLabel('after ten seconds').uncheck();
   await page.keyboard.press('Escape');
-  await page.getByRole('button', { name: 'Remove' }).click();
+  await core.button('Pause').click();
+  await core.notice('CRM is paused').waitFor();
+  await core.button('Remove').click();
   await page.clock.fastForward(60_000);
-  await core.undo('Removing CRM');
+  await core.choose('Cancel');
+  await core.undo('CRM is paused');
   expect((await core.get('/v1/subscriptions')).subscriptions).toHaveLength(1);
 
   await core.calendar('Day', DAY);

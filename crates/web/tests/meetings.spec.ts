@@ -182,5 +182,6 @@ test('an event is scheduled in another time zone', async () => {
   await ann.button('Edit').click();
   await ann.button('Time zone: Eastern Time').click();
   await ann.panel.getByLabel('Time zone').selectOption('America/Los_Angeles');
+  await ann.save();
   await expect.poll(async () => (await stored('briefing')).event).toMatchObject({ start: at(6, '11:00'), duration: 'PT1H', timeZone: 'America/Los_Angeles' });
 });

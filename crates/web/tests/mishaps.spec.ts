@@ -28,6 +28,7 @@ test('the page opens without its node, and what is done meanwhile is sent later,
   line.is('down');
   await core.edit(core.event('Audit'));
   await panel.getByLabel('Description').pressSequentially('Bring the books');
+  await core.save();
   await panel.getByRole('button', { name: 'Close' }).click();
   const quick = page.getByLabel('Add an event');
   await quick.fill('Debrief tomorrow 12:00');
@@ -67,10 +68,10 @@ test('what arrived while its answer was lost is there once, and can be taken bac
   await expect(panel.getByRole('alert')).toContainText('Not saved yet');
   line.is('up');
   await core.undo('“Once more” was updated.');
-  await expect(panel.getByLabel('Title')).toHaveValue('Once');
+  await expect(panel.getByRole('heading')).toHaveText('Once');
 });
 
-test('on a slow line, field after field is saved, and the panel goes along with its event', async () => {
+test('on a slow line, save follows save, and the panel goes along with its event', async () => {
   const { page, panel } = core;
   await core.post('/v1/events', event('Quick', 3, '10:00', { uid: 'quick' }));
   await core.calendar('Day', dayFromToday(3));
@@ -79,14 +80,15 @@ test('on a slow line, field after field is saved, and the panel goes along with 
   await core.enter('Title', 'Quicker');
   await core.enter('Location', 'Yard');
   await core.enter('Start date', dayFromToday(33));
+  await core.edit();
   await panel.getByLabel('Description').pressSequentially('Typed all the while', { delay: 60 });
   await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
+  await core.save();
   await page.keyboard.press('Escape');
   await saved('quick').toMatchObject({ title: 'Quicker', start: at(33, '10:00'), locations: { 1: { name: 'Yard' } }, description: 'Typed all the while' });
   // An address from before leads to where it is now.
   await core.go(`calendar/day/${dayFromToday(3)}/quick`);
   await expect(page).toHaveURL(new RegExp(dayFromToday(33)));
-  // It opens as a card, or in the editor if the response to the last save is still on its way.
   await expect(panel).toHaveAccessibleName(/Quicker/);
 });
 
@@ -101,6 +103,7 @@ test('undo takes back nothing that others did, and a date that was left out come
   await core.patch('round', { recurrenceOverrides: theirs });
   await page.keyboard.press('Control+z');
   await expect.poll(async () => (await core.get('/v1/events/round')).recurrenceOverrides).toEqual(theirs);
+  await core.edit();
   await panel.getByText('Skipped dates').click();
   await panel.getByRole('button', { name: 'Restore' }).click();
   await expect(core.event('Round')).toHaveCount(4);
@@ -135,6 +138,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await core.calendar('List', dayFromToday(50));
   await core.edit(core.event('Yoga').nth(1));
   await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
+  await core.save();
   await expect.poll(rooms).toEqual(['Gym', 'Gym', 'Gym', 'Lawn']);
   await expect(core.event('Yoga')).toHaveText([/Gym/, /Lawn/, /Gym/, /Gym/]);
   await core.page.keyboard.press('Control+z');
@@ -149,7 +153,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await expect.poll(rooms).toHaveLength(4);
 });
 
-test('who changes one of a series and then says "all" is asked, and gets all', async () => {
+test('the choice of occurrences applies to fields that were changed before it', async () => {
   await core.post('/v1/events', event('Swim', 170, '09:00', { uid: 'swim', ...daily(3) }));
   // An address that names a day and a series opens that day's.
   await core.go(`calendar/list/${dayFromToday(171)}/swim`);
@@ -157,10 +161,10 @@ test('who changes one of a series and then says "all" is asked, and gets all', a
   await expect(core.panel.getByLabel('Start date', { exact: true })).toHaveValue(dayFromToday(171));
   await core.calendar('List', dayFromToday(170));
   await core.edit(core.event('Swim').nth(1));
-  await core.enter('Start time', '10:00');
+  await core.panel.getByLabel('Start time').fill('10:00');
   await core.panel.getByLabel('Title').pressSequentially('!');
   await core.panel.getByLabel('All events').check();
-  await core.panel.getByRole('button', { name: 'Apply to the others too' }).click();
+  await core.save();
   await expect(core.event('Swim')).toHaveText(Array(3).fill(/^10:00.*!/));
 });
 
@@ -240,12 +244,10 @@ test('a series keeps its exceptions when it is moved, and its weekday in another
 test('a calendar is added, given a colour and hidden; the colour is taken back', async () => {
   const { page } = core;
   await core.calendar('Day', dayFromToday(5));
-  await core.expireNotices();
   await page.getByText('New calendar').click();
   await page.getByRole('textbox', { name: 'New calendar' }).fill('Park Staff');
   await page.keyboard.press('Enter');
-  // Left alone, it is done by itself.
-  await expect(page.getByRole('checkbox', { name: 'Park Staff' })).toBeVisible({ timeout: 30_000 });
+  await expect(page.getByRole('checkbox', { name: 'Park Staff' })).toBeVisible();
   await page.reload();
   await page.getByRole('checkbox', { name: 'Park Staff' }).waitFor();
   await core.add('Mowing 9.30 #PARK');

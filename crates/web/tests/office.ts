@@ -45,7 +45,7 @@ function serveFrom(dist: string, route: Route) {
   return route.fulfill({ body, contentType: pathname.endsWith('.css') ? 'text/css' : 'text/javascript' });
 }
 
-/** Turns off the ten-second limit on Undo and Send now, as a user can, so that a slow machine cannot miss them. */
+/** Turns off the ten-second limit on Undo, as a user can, so that a slow machine cannot miss it. */
 export const keepNotices = (context: BrowserContext) =>
   context.addInitScript(() => {
     if (location.protocol === 'http:') localStorage.setItem('fasti-sends', 'false');
@@ -169,8 +169,8 @@ export class Office {
   }
 
   /** Opens an event's editor, unless it is open already. */
-  async edit(entry: Locator) {
-    await entry.click();
+  async edit(entry?: Locator) {
+    await entry?.click();
     const [button, title] = [this.panel.getByRole('button', { name: 'Edit', exact: true }), this.panel.getByLabel('Title', { exact: true })];
     await button.or(title).waitFor();
     if (await button.isVisible()) await button.click();
@@ -187,10 +187,20 @@ export class Office {
     await expect(this.shown.locator('.draft')).toHaveCount(0);
   }
 
-  /** Changes a field of the open event. */
+  /** Changes a field of the open event, and saves it. */
   async enter(label: string, value: string) {
+    await this.edit();
     await this.panel.getByLabel(label, { exact: true }).fill(value);
     await this.panel.getByLabel(label, { exact: true }).press('Enter');
+  }
+
+  async save() {
+    await this.panel.getByRole('button', { name: 'Save', exact: true }).click();
+  }
+
+  /** Clicks a button of the open dialog. */
+  async choose(name: string) {
+    await this.page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
   }
 
   async undo(notice: string) {

@@ -264,10 +264,12 @@ test('dragging or deleting an approved series is a pending change that can be un
   await core.panel.getByLabel('All events').check();
   await core.enter('Title', 'Fire drill');
   await expect(core.panel).toContainText('A change is pending approval.');
+  await core.edit();
   await expect(core.panel.getByLabel('Title')).toHaveValue('Drill');
   await expect(core.panel.getByLabel('Description')).toHaveValue('Meet outside.');
   await core.panel.getByLabel('Description').fill('Meet inside.');
-  await core.panel.getByLabel('Description').blur();
+  await core.save();
+  await core.edit();
   await workingCopy(uid).toMatchObject({ title: 'Fire drill', description: 'Meet inside.' });
 
   await button(core, 'Delete').click();
@@ -286,9 +288,10 @@ test('editing a proposed event never stores its label, note or tentative status'
   await core.enter('Title', 'Public hearing');
   await expect(core.event('[Proposed] Public hearing')).toBeVisible();
   await core.dismiss('“Public hearing” was updated.');
+  await core.edit();
   await core.panel.getByLabel('Description').press('Control+End');
   await core.page.keyboard.type(' Bring ID.');
-  await core.panel.getByLabel('Description').blur();
+  await core.save();
   await workingCopy('hearing').toMatchObject({ title: 'Public hearing', description: 'Room 4. Bring ID.' });
   await core.undo('“Public hearing” was updated.');
   await core.page.keyboard.press('Control+z');
@@ -307,6 +310,7 @@ test('an offline edit of an approved event is sent later, and keeps another pend
   await core.edit(core.event('Audit'));
   await panel.getByLabel('Description').press('Control+End');
   await page.keyboard.type(' Bring the books.');
+  await core.save();
   await panel.getByRole('button', { name: 'Close' }).click();
   await page.reload();
   await expect(page.getByText('Not saved yet:').getByRole('link')).toHaveText(['Audit']);

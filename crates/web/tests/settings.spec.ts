@@ -22,7 +22,9 @@ test('a user’s role is changed, their password is reset, and they are removed'
   await ann.go('users');
   await expect(ann.page.getByText('Only administrators can do this.')).toBeVisible();
   await core.go('users');
-  await page.getByLabel('Role: Ann Lee').selectOption('Approver');
+  await core.button('Edit: Ann Lee').click();
+  await page.getByRole('dialog').getByLabel('Role').selectOption('Approver');
+  await core.choose('Save');
   await expect.poll(() => core.get('/v1/users')).toMatchObject({ users: [{ name: 'Ann Lee', role: 'approver' }] });
 
   await core.button('Reset password: Ann Lee').click();
@@ -36,7 +38,7 @@ test('a user’s role is changed, their password is reset, and they are removed'
   await expect(expired).toBeHidden();
 
   await core.button('Remove: Ann Lee').click();
-  await core.doItNow();
+  await core.choose('Remove');
   await expect(page.getByText('No users yet.')).toBeVisible();
   await expect(expired).toBeVisible();
   await ann.close();
@@ -78,7 +80,7 @@ test('a user changes their password, and replaces the one that their phone uses'
   await pat.button('Create password').click();
   const replacement = await page.getByRole('status').locator('code').nth(1).innerText();
   await page.getByRole('row', { name: 'Password from your administrator' }).getByRole('button', { name: 'Revoke' }).click();
-  await pat.doItNow();
+  await pat.choose('Remove');
   await expect(page.getByRole('rowheader')).toHaveText(['My phone']);
   expect([await asPhone(generated), await asPhone(replacement)]).toEqual([401, 207]);
 

@@ -66,7 +66,7 @@ async function isIn(page: Page, name: string) {
   const settings = async () => (await (await fetch(`${origin}/v1/me`, { headers })).json()) as unknown;
   await expect.poll(settings).toMatchObject({ sync_only_mine: true });
   await page.getByRole('button', { name: 'Revoke' }).click();
-  await page.getByRole('button', { name: 'Send now' }).click();
+  await page.getByRole('button', { name: 'Remove', exact: true }).click();
   await expect(page.getByRole('row', { name: 'My phone' })).toBeHidden();
   expect((await asPhone()).status).toBe(401);
 }

@@ -96,5 +96,7 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
     for (const kind of ['input', 'change']) title.dispatchEvent(new Event(kind, { bubbles: true }));
   })));
   await expect(core.event('Event').first()).toContainText('!');
+  await core.save();
+  await expect(core.notice('was updated')).toBeVisible();
   await core.close();
 });

@@ -24,7 +24,7 @@
   let { edit }: { edit: Edit } = $props();
   const id = $props.id();
 
-  const form = $derived(edit.before);
+  const form = $derived(edit.submitted ?? edit.before);
   const { uid, event, master, recurrence_id } = $derived(edit.occurrence);
   const attendees = $derived(attendeesOf(event));
   const response = $derived(ownResponse(event));

@@ -47,12 +47,14 @@
   }
 
   /** A change that could not be saved reopens in the editor. */
-  let wantsEditor = $state(edit.isDirty);
+  let wantsEditor = $state(edit.hasDraft);
   const isEditing = $derived(wantsEditor && edit.mayChange);
   export const startEditing = () => (wantsEditor = true);
+  /** The editor closes at once, and comes back if the change is refused. */
   async function finish(saving: Promise<void>) {
+    wantsEditor = edit.hasDraft;
     await saving;
-    wantsEditor &&= edit.isDirty;
+    wantsEditor ||= edit.hasDraft;
   }
 
   /** The editor has its own choice of occurrences. The card asks. */
@@ -77,7 +79,7 @@
 
 <aside class="panel" class:reading={!isEditing} {@attach beside(`[data-entry="${CSS.escape(untrack(() => edit.id))}"]`, !isEditing)} aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
   <header>
-    <h2>{isEditing ? t.event.editing : edit.before.title}</h2>
+    <h2>{isEditing ? t.event.editing : (edit.submitted ?? edit.before).title}</h2>
     {#if edit.mayChange && !isEditing}<button type="button" class="plain action" onclick={startEditing}>{t.event.edit}</button>{/if}
     {#if edit.mayChange}<button type="button" class="plain danger" onclick={remove}>{t.event.delete}</button>{/if}
     <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>

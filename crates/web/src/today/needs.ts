@@ -6,7 +6,7 @@ import { undoably } from '../lib/notices.svelte';
 import { eventHref, href } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
-import { atDate, atDay, atHour, localAt } from '../lib/time';
+import { atDay, atHour, atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
 import { said, signer } from '../views/said';
 
@@ -121,8 +121,8 @@ export function needOfDuty(duty: UserDuty): Need {
   switch (duty.kind) {
     case 'sign_off': {
       const isUrgent = (duty.days_left ?? 0) < 0;
-      const amendment = duty.request === 'original' ? '' : ` ${t.needs.ofAmendment(atDate(duty.request ?? ''))}`;
-      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atDate(duty.due ?? '')) + amendment, choices: [open(t.needs.signOff)] };
+      const amendment = duty.request === 'original' ? '' : ` ${t.needs.ofAmendment(atWall(duty.request ?? '', true))}`;
+      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atWall(duty.due ?? '', true)) + amendment, choices: [open(t.needs.signOff)] };
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);

@@ -1,0 +1,46 @@
+// Today tells each user what they owe.
+
+import { expect, test } from '@playwright/test';
+import { look } from './look';
+import { Office, dayFromToday, nodes } from './office';
+
+let core: Office;
+
+test.beforeEach(async ({ browser }) => {
+  core = await Office.open(browser, nodes()[0]!);
+  await core.logIn();
+});
+test.afterEach(() => core.close());
+
+test('the responsible user sees an overdue sign-off, and an author sees a rejection', async () => {
+  const payload = { policy_id: 'MEALS', title: 'Meals', start_date: dayFromToday(-60), 'fasti:implement_by': dayFromToday(-9) };
+  await core.post('/v1/publish', { type: 'policy_start', payload });
+  const dana = await core.user('Dana');
+  await dana.go('today');
+  await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
+
+  await core.go('users');
+  await expect(core.page.getByText('No user is responsible')).toBeVisible();
+  await core.button('Edit: Dana').click();
+  await core.page.getByLabel('Responsible for sign-offs').check();
+  await core.choose('Save');
+  await core.dismiss('“Dana” was updated.');
+
+  const data = { type: 'policy_update', payload: { policy_id: 'MEALS', description: 'Up to $75.', 'fasti:review': 'proposal' } };
+  await dana.page.evaluate((body) => fetch('/v1/publish', { method: 'POST', body, headers: { 'content-type': 'application/json', 'x-requested-with': 'fasti' } }), JSON.stringify(data));
+  await core.go('today');
+  await expect(core.page.getByRole('article').filter({ hasText: 'pending your approval' })).toHaveCount(1);
+  await core.post('/v1/policies/MEALS/reject', { reason: 'The budget allows $60.' });
+  const duties = dana.page.getByRole('article', { name: 'Meals' });
+  await expect(duties).toHaveText([/^Overdue: your office’s sign-off/, /rejected your proposal.*The budget allows \$60/]);
+  await dana.page.reload();
+  await expect(dana.page.getByRole('region', { name: 'Since your last visit' })).toContainText('rejected');
+  await look(dana.page, 'duties', true);
+
+  await duties.getByRole('button', { name: 'Dismiss' }).click();
+  await expect(duties).toHaveCount(1);
+  await expect(duties.getByRole('link')).toHaveAttribute('href', '#/policies/MEALS');
+  await core.post('/v1/policies/MEALS/sign-off', {});
+  await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
+  await dana.close();
+});
