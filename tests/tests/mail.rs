@@ -1,6 +1,7 @@
 //! People who have nothing but a mailbox: events come as invitations, and what they answer is in the calendar.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod duties;
 mod oauth;
 
 use std::time::Duration;

@@ -276,6 +276,15 @@ fn callers(tour: &mut Tour) {
         data_encoding::BASE64.encode(format!("ann:{}", current.as_str().unwrap()).as_bytes());
     let as_ann =
         [("authorization", &*format!("Basic {basic}")), ("content-type", "application/json")];
+    let payload = json!({ "policy_id": "FEES", "start_date": "2090-01-01", "fasti:review": "proposal" });
+    let proposal = json!({ "type": "policy_start", "payload": payload }).to_string();
+    ask(&tour.node, "POST /v1/publish", &as_ann, &proposal);
+    tour.ask("POST /v1/policies/FEES/reject", json!({ "reason": "Too high" }));
+    let duties = tour.ask("GET /v1/duties?user=ann", Value::Null).json();
+    let duty = format!("/v1/duties/{}", duties["duties"][0]["id"].as_str().unwrap());
+    let dismissed = ask(&tour.node, &format!("DELETE {duty}"), &as_ann, "");
+    assert_eq!(dismissed.status, 204, "{}", dismissed.text);
+    tour.seen.extend(check("DELETE", &duty, &dismissed));
     let change = json!({ "current": current, "new": "seven green teapots" }).to_string();
     let changed = ask(&tour.node, "PUT /v1/me/password", &as_ann, &change);
     assert_eq!(changed.status, 204, "{}", changed.text);

@@ -10,6 +10,7 @@ mod cloud_events;
 mod dav;
 mod description;
 mod documents;
+mod duties;
 mod guard;
 mod import;
 mod long_lists;

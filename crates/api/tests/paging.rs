@@ -33,6 +33,7 @@ const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/search", "/v1/search?words=standup&", "events"),
     ("/v1/changes", "/v1/changes?", "changes"),
     ("/v1/calendars", "/v1/calendars?", "calendars"),
+    ("/v1/duties", "/v1/duties?", "duties"),
     ("/v1/conflicts", "/v1/conflicts?", "conflicts"),
     ("/v1/policies", "/v1/policies?", "policies"),
     ("/v1/policies", "/v1/policies?from=2036-03-01&to=2036-05-01&", "policies"),
@@ -278,7 +279,8 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
     let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
     for &(route, path, field) in LISTS {
         let role = &description["paths"][route]["get"]["security"][1]["password"][0];
-        let user = if role == "reader" { &reader } else { &operator };
+        // Readers have no duties.
+        let user = if role == "reader" && field != "duties" { &reader } else { &operator };
         assert_pages_cover(&node, user, &path.replace("DAY", &day), field);
     }
     for path in [

@@ -197,7 +197,7 @@ test('borders have enough contrast on every background', async ({ browser }) => 
   await core.close();
 });
 
-test('delayed actions can wait for users who need more time', async ({ browser }) => {
+test('Undo and confirmations can wait for users who need more time', async ({ browser }) => {
   const core = await open(browser);
   const { page } = core;
   await page.clock.install();
