@@ -154,7 +154,10 @@ fn a_seeded_session_matches_a_fresh_load() {
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_in_longer_seeded_sessions() {
-    run_with_nodes(tests("seeded").env("FASTI_PAGE_SEEDS", "2,3,4").env("FASTI_PAGE_ROUNDS", "3"), &["Core"]);
+    run_with_nodes(
+        tests("seeded").env("FASTI_PAGE_SEEDS", "2,3,4").env("FASTI_PAGE_ROUNDS", "3"),
+        &["Core"],
+    );
 }
 
 #[test]

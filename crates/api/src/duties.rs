@@ -3,17 +3,20 @@
 mod item;
 mod policies;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fasti_core::CommandError;
 use fasti_core::command::{
-    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, Members, POLICIES_AT_ONCE,
-    Person, PersonRole, PolicyRange, ReadScope, Subscriptions,
+    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, MemberView, Members,
+    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
-use fasti_core::{CommandError, OfficeId};
 use tokio::sync::Mutex;
 
 pub use self::item::{Duty, DutyKind};
-use self::policies::PolicyDuties;
+use self::policies::{PolicyDuties, is_local};
 use crate::{Client, Handle};
 
 /// The sections of a list, in order. A cursor is a section and a position in it.
@@ -27,6 +30,10 @@ const CONFLICTS: char = '5';
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assignee {
     pub(crate) viewer: Viewer,
+    /// The user's current and former author names.
+    pub(crate) authors: Vec<String>,
+    /// The author names of all users who can act on duties.
+    pub(crate) staff: Arc<BTreeSet<String>>,
     pub(crate) signs_off: bool,
     /// The IDs of dismissed rejections.
     pub(crate) dismissed: Vec<String>,
@@ -35,7 +42,13 @@ pub struct Assignee {
 impl Assignee {
     /// The whole office, including conflicts in private events.
     pub fn office() -> Self {
-        Self { viewer: Viewer::Office, signs_off: true, dismissed: Vec::new() }
+        Self {
+            viewer: Viewer::Office,
+            authors: Vec::new(),
+            staff: Arc::default(),
+            signs_off: true,
+            dismissed: Vec::new(),
+        }
     }
 
     /// The whole office, without the details of private events.
@@ -43,20 +56,12 @@ impl Assignee {
         Self { viewer: Viewer::Public(PersonRole::Operator), ..Self::office() }
     }
 
-    fn user(&self) -> Option<&Person> {
-        match &self.viewer {
-            Viewer::Person(person) => Some(person),
-            _ => None,
-        }
-    }
-
-    /// Whether the assignee answers for edits by these local authors. Operators answer for programs, whose names have a colon.
+    /// Whether the assignee answers for edits by these local authors. Operators answer for programs and departed users.
     fn answers_for(&self, authors: &[Option<String>]) -> bool {
         let names = || authors.iter().flatten();
-        self.user().is_none_or(|user| {
-            names().any(|name| *name == user.name)
-                || user.role == PersonRole::Operator && names().all(|name| name.contains(':'))
-        })
+        let Viewer::Person(user) = &self.viewer else { return true };
+        names().any(|name| self.authors.contains(name))
+            || user.role == PersonRole::Operator && !names().any(|name| self.staff.contains(name))
     }
 }
 
@@ -114,7 +119,7 @@ impl Duties {
             let query = ConflictsQuery { to_decide: Some(true), after };
             let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
             for conflict in conflicts.items {
-                if is_assigned(&client, assignee, own.office, &conflict).await? {
+                if is_assigned(&client, assignee, &own, &conflict).await? {
                     let id = conflict.id.clone();
                     page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
                 }
@@ -145,26 +150,37 @@ async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), 
 async fn is_assigned(
     client: &Client,
     assignee: &Assignee,
-    office: OfficeId,
+    own: &MemberView,
     conflict: &ConflictView,
 ) -> Result<bool, CommandError> {
     let skipped = match conflict.kind {
         // Any editor can discard a pending change, but it waits for an approver.
         ConflictKind::Approval => {
-            return Ok(conflict.choices.iter().any(|choice| choice.may && choice.keep == "approve"));
+            return Ok(conflict
+                .choices
+                .iter()
+                .any(|choice| choice.may && choice.keep == "approve"));
         }
         ConflictKind::Dispute => return Ok(assignee.viewer.role() >= PersonRole::Approver),
         // The owner of the booking that kept the room has nothing to do.
         ConflictKind::Booking => conflict.values.len().saturating_sub(1),
         _ => 0,
     };
-    let local = conflict.values.iter().skip(skipped).filter(|value| value.office == office);
+    let local = conflict
+        .values
+        .iter()
+        .skip(skipped)
+        .filter(|value| is_local(own, value.office, &value.name));
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
     if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
-        let creation = history.await?.items.into_iter().find(|edit| edit.by.office == office);
+        let creation = history
+            .await?
+            .items
+            .into_iter()
+            .find(|edit| is_local(own, edit.by.office, &edit.by.name));
         authors.extend(creation.map(|edit| edit.by.person));
     }
     Ok(assignee.answers_for(&authors))
@@ -198,6 +214,9 @@ impl Collector<'_> {
     fn finish(mut self) -> Page<Duty> {
         self.items.sort_by(|a, b| a.0.cmp(&b.0));
         let next = (!self.has_room()).then(|| self.items[self.limit - 1].0.clone());
-        Page { items: self.items.into_iter().take(self.limit).map(|(_, duty)| duty).collect(), next }
+        Page {
+            items: self.items.into_iter().take(self.limit).map(|(_, duty)| duty).collect(),
+            next,
+        }
     }
 }

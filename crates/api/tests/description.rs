@@ -276,7 +276,8 @@ fn callers(tour: &mut Tour) {
         data_encoding::BASE64.encode(format!("ann:{}", current.as_str().unwrap()).as_bytes());
     let as_ann =
         [("authorization", &*format!("Basic {basic}")), ("content-type", "application/json")];
-    let payload = json!({ "policy_id": "FEES", "start_date": "2090-01-01", "fasti:review": "proposal" });
+    let payload =
+        json!({ "policy_id": "FEES", "start_date": "2090-01-01", "fasti:review": "proposal" });
     let proposal = json!({ "type": "policy_start", "payload": payload }).to_string();
     ask(&tour.node, "POST /v1/publish", &as_ann, &proposal);
     tour.ask("POST /v1/policies/FEES/reject", json!({ "reason": "Too high" }));

@@ -21,11 +21,15 @@ impl<'a> User<'a> {
     fn add(&self, name: &str, role: &str) -> Self {
         let user = self.ok("POST /v1/users", json!({ "name": name, "role": role }));
         let login = format!("{name}:{}", user["password"].as_str().unwrap());
-        Self { node: self.node, authorization: format!("Basic {}", BASE64.encode(login.as_bytes())) }
+        Self {
+            node: self.node,
+            authorization: format!("Basic {}", BASE64.encode(login.as_bytes())),
+        }
     }
 
     fn send(&self, request: &str, body: Value) -> Got {
-        let headers = [("authorization", &*self.authorization), ("content-type", "application/json")];
+        let headers =
+            [("authorization", &*self.authorization), ("content-type", "application/json")];
         let body = if body.is_null() { String::new() } else { body.to_string() };
         send(self.node, request, &headers, &body)
     }
@@ -70,7 +74,10 @@ fn sign_offs_go_to_the_responsible_users_or_else_to_approvers() {
     let due = |day: &str| json!({ "start_date": "2020-01-01", "fasti:implement_by": day });
     office.publish("A", due("2090-01-01"));
     office.publish("B", due("2020-02-01"));
-    office.publish("B", json!({ "fasti:from": "2090-01-01", "fasti:implement_by": "2090-02-01", "fee": 2 }));
+    office.publish(
+        "B",
+        json!({ "fasti:from": "2090-01-01", "fasti:implement_by": "2090-02-01", "fee": 2 }),
+    );
     let mut elsewhere = due("2020-02-01");
     elsewhere["fasti:offices"] = json!(["Boston"]);
     office.publish("C", elsewhere);
@@ -137,7 +144,8 @@ fn a_displaced_booking_goes_to_its_owner_and_then_to_operators() {
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
     let start = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(48);
     let start = start.strftime("%Y-%m-%dT09:00:00").to_string();
-    let event = json!({ "title": "Review", "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
+    let event =
+        json!({ "title": "Review", "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
     for user in &users[..2] {
         user.ok("POST /v1/bookings", json!({ "resource": "Hall", "event": event }));
     }

@@ -262,7 +262,12 @@ impl Mail {
     }
 
     /// Sends a notice to an address, or else to the recipients in `notices`.
-    pub(crate) async fn notify(&self, address: Option<&str>, subject: &str, text: String) -> Result<(), DeliveryError> {
+    pub(crate) async fn notify(
+        &self,
+        address: Option<&str>,
+        subject: &str,
+        text: String,
+    ) -> Result<(), DeliveryError> {
         let to = match address {
             Some(address) => vec![address.parse::<Mailbox>().map_err(DeliveryError::request)?],
             None => self.notices.clone(),

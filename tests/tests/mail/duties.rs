@@ -15,16 +15,19 @@ fn users_are_mailed_their_own_duties_once_across_a_restart() {
         world.core().api().send("POST", "/v1/publish", &publication).unwrap();
     };
     let to_maria = |world: &World, text: &str| {
-        let all = || world.mail.messages("maria").iter().map(|mail| text_in(mail)).collect::<String>();
+        let all =
+            || world.mail.messages("maria").iter().map(|mail| text_in(mail)).collect::<String>();
         wait_for(text, || Ok(all().contains(text))).unwrap();
         all()
     };
     let (api, dir) = (world.core().api(), world.core().dir());
-    for (name, role, address) in [("maria", "editor", MARIA), ("tom", "operator", "tom@denver.example.org")] {
+    for (name, role, address) in
+        [("maria", "editor", MARIA), ("tom", "operator", "tom@denver.example.org")]
+    {
         let user = json!({ "name": name, "role": role, "addresses": [address] });
         api.send("POST", "/v1/users", &user).unwrap();
     }
-    fasti().prints(dir, &["user", "edit", "maria", "--responsible", "true"]);
+    fasti().prints(dir, &["user", "responsible", "maria"]);
     let webhook = json!({ "name": "Payroll", "kind": "webhook", "callback_url": closed_origin() });
     api.send("POST", "/v1/subscriptions", &webhook).unwrap();
     publish(&world, "MEALS", "2020-02-01");
@@ -43,6 +46,8 @@ fn users_are_mailed_their_own_duties_once_across_a_restart() {
     world.core().api().send("POST", "/v1/policies/A/propose", &json!({})).unwrap();
     let maria = to_maria(&world, "is due on 2090-02-01");
     let tom = notices_with(&world, "requests your approval");
-    let counts = |mail: &str| ["policies/MEALS", "Payroll", "approval"].map(|text| mail.matches(text).count());
+    let counts = |mail: &str| {
+        ["policies/MEALS", "Payroll", "approval"].map(|text| mail.matches(text).count())
+    };
     assert_eq!([counts(&maria), counts(&tom)], [[1, 0, 0], [0, 1, 1]], "{maria}{tom}");
 }

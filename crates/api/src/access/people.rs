@@ -6,6 +6,7 @@
 //!
 //! Methods identify a user by their author name, as in [`Person::name`], unless they say otherwise.
 
+mod assignees;
 mod registry;
 
 use std::collections::BTreeSet;
@@ -23,6 +24,7 @@ use subtle::ConstantTimeEq as _;
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
+pub use self::assignees::{MailRecipient, mail_recipients};
 use self::registry::{EACH_MAX, Office, Registry, digest};
 use crate::access::chosen::ChosenPassword;
 use crate::access::identity::{Identity, PROXY_SUBJECT};
@@ -50,33 +52,6 @@ const SIGNED_ON_EXACTNESS_MS: i64 = 3_600_000;
 /// The longest time for which a stream overlooks a jump of the clock.
 const RECHECK: Duration = Duration::from_secs(60);
 
-/// An enabled user who has a mail address.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct MailRecipient {
-    /// The user's author name, as in [`Person::name`].
-    pub name: String,
-    /// The user's role.
-    pub role: PersonRole,
-    /// The user's primary address.
-    pub address: String,
-}
-
-/// Reads the users whom the node can send mail. Blocks on the disk.
-///
-/// # Errors
-/// If the stored users cannot be read.
-pub fn mail_recipients(handle: &Handle) -> io::Result<Vec<MailRecipient>> {
-    let enabled = load(handle)?.current.into_iter().filter(|(_, user)| user.disabled.is_none());
-    let recipient = |(name, user): (String, User)| {
-        let address = address::of_account(&user.account, "")
-            .into_iter()
-            .find(|own| !address::is_of_network(own))?;
-        Some(MailRecipient { name, role: user.role, address })
-    };
-    Ok(enabled.filter_map(recipient).collect())
-}
-
 /// An operator's change to a user. Absent fields stay as they are.
 #[derive(Default, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -94,6 +69,8 @@ pub(crate) struct UserEdit {
     pub(crate) reuse_addresses: bool,
     /// Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials.
     pub(crate) disabled: Option<bool>,
+    /// Whether the user is responsible for the office's sign-offs. Requires at least the role editor.
+    pub(crate) responsible: Option<bool>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -131,6 +108,12 @@ pub(crate) struct User {
     /// Whether their calendar apps get only their own events and the office's policies.
     #[serde(default)]
     syncs_only_mine: bool,
+    /// Whether the office's sign-offs are their duty.
+    #[serde(default)]
+    pub(crate) responsible: bool,
+    /// The IDs of the rejections that they have dismissed.
+    #[serde(default)]
+    dismissed_duties: Vec<String>,
 }
 
 impl User {
@@ -825,6 +808,8 @@ fn apply(
         users.set_addresses(&mut user, addresses, edit.reuse_addresses, &office.name)?;
     }
     user.role = edit.role.unwrap_or(user.role);
+    user.responsible =
+        edit.responsible.unwrap_or(user.responsible) && user.role >= PersonRole::Editor;
     match edit.disabled {
         Some(true) => {
             user.disabled.get_or_insert_with(now);

@@ -106,7 +106,12 @@ impl Duty {
         }
     }
 
-    pub(super) fn sign_off(policy: &str, title: &str, view: &DutyView, today: &str) -> Option<Self> {
+    pub(super) fn sign_off(
+        policy: &str,
+        title: &str,
+        view: &DutyView,
+        today: &str,
+    ) -> Option<Self> {
         let DutyView { request, due, .. } = view;
         let (last_day, today) = (due.parse::<Date>().ok()?, today.parse::<Date>().ok()?);
         let days_left = last_day.duration_since(today).as_hours() / 24;

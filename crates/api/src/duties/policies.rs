@@ -58,6 +58,11 @@ impl PolicyDuties {
     }
 }
 
+/// Whether this office signed an entry. The name also matches its earlier keys.
+pub(super) fn is_local(own: &MemberView, key: OfficeId, name: &str) -> bool {
+    key == own.office || name == own.name
+}
+
 fn range(after: String) -> PolicyRange {
     PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() }
 }
@@ -77,7 +82,9 @@ async fn sign_offs(client: &Client, office: OfficeId) -> Result<Vec<Duty>, Comma
                     let (policy, today) = (&report.policy.policy, &compliance.day);
                     let has_begun = view.request == "original" || view.request <= *today;
                     let duty = Duty::sign_off(policy, &compliance.title, view, today);
-                    duties.extend(duty.filter(|duty| has_begun || duty.days_left <= Some(AHEAD_DAYS)));
+                    duties.extend(
+                        duty.filter(|duty| has_begun || duty.days_left <= Some(AHEAD_DAYS)),
+                    );
                 }
             }
         }
@@ -102,9 +109,8 @@ async fn revisions(client: &Client, own: &MemberView) -> Result<Vec<Revision>, C
                 plan.history_page(disk, None, usize::MAX)
             });
             let history = history.await?.items;
-            // The name also matches edits that were signed with an earlier key.
             let authors: Vec<_> = (rejected_work(&history).into_iter())
-                .filter(|edit| edit.by.office == own.office || edit.by.name == own.name)
+                .filter(|edit| is_local(own, edit.by.office, &edit.by.name))
                 .map(|edit| edit.by.person.clone())
                 .collect();
             if !authors.is_empty() {

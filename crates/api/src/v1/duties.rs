@@ -47,7 +47,7 @@ pub(crate) async fn list(
     let assignee = match (query.user, app.has_node_token()) {
         (None, true) => Assignee::office(),
         (None, false) => caller(&app)?,
-        (Some(name), true) => app.people.assignee(&name)?,
+        (Some(name), true) => app.people.assignee(app.people.current(&name)?.account.author())?,
         (Some(_), false) => {
             let detail = "only the node's token can list another user's duties; omit \"user\"";
             return Err(Problem::new(StatusCode::FORBIDDEN, "forbidden", detail));

@@ -17,7 +17,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::Created;
 use crate::state::AppState;
 
@@ -37,6 +37,8 @@ pub(crate) struct UserSummary {
     /// Whether the user shares an address with another user, because an earlier release confused their names.
     ambiguous: bool,
     disabled: bool,
+    /// Whether the user is responsible for the office's sign-offs.
+    responsible: bool,
     /// The time of removal (Unix milliseconds). Null for a current user.
     removed: Option<i64>,
     role: PersonRole,
@@ -58,6 +60,7 @@ impl UserSummary {
             ambiguous: address::shared_by(&user.account, office).is_some(),
             addresses: user.account.addresses,
             disabled: user.disabled.is_some(),
+            responsible: user.responsible,
             removed: user.removed,
             role: user.role,
             added: user.added,
@@ -172,7 +175,20 @@ pub(crate) async fn edit(
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
     let before = app.people.current(&name)?;
     let name = &before.name;
+    if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < PersonRole::Editor {
+        return Err(invalid(
+            "responsible",
+            "a reader cannot sign off; give the user the role editor",
+        ));
+    }
     let actions = [
+        edit.responsible.map(|is_on| {
+            format!(
+                "made {} {}responsible for sign-offs",
+                before.label(),
+                if is_on { "" } else { "not " }
+            )
+        }),
         edit.role.map(|role| format!("gave user {name:?} the role {}", json!(role))),
         edit.name.as_ref().map(|new| format!("renamed {} to {new:?}", before.label())),
         edit.addresses.as_ref().map(|all| format!("gave {} the addresses {all:?}", before.label())),

@@ -65,7 +65,7 @@ pub fn command() -> Command {
     let bold = Style::new().bold();
     let mut calls = String::new();
     for (name, of_it) in HEADINGS {
-        let _ = writeln!(calls, "\n{heading}{name}:{heading:#}");
+        let _ = writeln!(calls, "{heading}{name}:{heading:#}");
         for call in of_it {
             let Some(subcommand) = command.find_subcommand(call) else { continue };
             let mut about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
@@ -76,7 +76,7 @@ pub fn command() -> Command {
         }
     }
     command.help_template(format!(
-        "{{about}}\n{{usage-heading}} {{usage}}\n{calls}\n{heading}Options:{heading:#}\n{{options}}\n\
+        "{{about}}\n{{usage-heading}} {{usage}}\n\n{calls}{heading}Options:{heading:#}\n{{options}}\n\
          Get started: {bold}fasti demo{bold:#}, or {bold}fasti init --office NAME && fasti run{bold:#}"
     ))
 }

@@ -23,6 +23,16 @@ pub enum AccountCall {
         #[arg(long)]
         reuse_addresses: bool,
     },
+    /// Make a user responsible for this office's sign-offs
+    ///
+    /// Responsible users get them as duties, with reminders. If there are none, all approvers and operators do.
+    Responsible {
+        /// The user's name or ID
+        name: String,
+        /// End the responsibility instead
+        #[arg(long)]
+        remove: bool,
+    },
     /// Change the name with which a user signs in; events, passwords and addresses stay
     Rename {
         /// The user's name or ID

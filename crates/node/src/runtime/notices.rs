@@ -102,10 +102,13 @@ impl Notifier {
                 Some((_, items)) => items,
                 None => {
                     let own = self.items(&assignee).await?;
-                    let lacks = |item: &Item| public.as_ref().is_none_or(|all| !all.contains_key(&item.key));
+                    let lacks = |item: &Item| {
+                        public.as_ref().is_none_or(|all| !all.contains_key(&item.key))
+                    };
                     if own.iter().any(lacks) {
                         let items = self.items(&Assignee::public()).await?.into_iter();
-                        public = Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
+                        public =
+                            Some(items.map(|item| (item.key.clone(), Arc::new(item))).collect());
                     }
                     own.into_iter().map(|item| redact(item, public.as_ref())).collect()
                 }
@@ -170,7 +173,8 @@ impl Sent {
         self.recovering.retain(|key, _| self.repairs.contains(key) && !open.contains(key));
         self.repairs.retain(|key| {
             open.contains(key)
-                || self.recovering.entry(key.clone()).or_insert_with(Instant::now).elapsed() < RECOVERY
+                || self.recovering.entry(key.clone()).or_insert_with(Instant::now).elapsed()
+                    < RECOVERY
         });
         self.ids.retain(|key| open.contains(key) || self.repairs.contains(key));
     }

@@ -84,6 +84,11 @@ fn account(client: &Client, call: AccountCall) -> Output {
             }
             Ok((clean(&texts(&user["calendar_addresses"]).join("\n")) + "\n", user))
         }
+        AccountCall::Responsible { name, remove } => {
+            let result =
+                format!("is {}responsible for sign-offs", if remove { "not " } else { "" });
+            edit(client, &name, &json!({ "responsible": !remove }), &result)
+        }
         AccountCall::Rename { name, new_name } => edit(
             client,
             &name,
@@ -144,7 +149,8 @@ fn edit(client: &Client, name: &str, body: &Value, result: &str) -> Output {
 fn list(client: &Client, query: &str, if_empty: &str) -> Output {
     let answer = client.get(&format!("/v1/users{query}"))?;
     let row = |user: &Value| {
-        let flag = ["disabled", "ambiguous"].into_iter().find(|flag| user[*flag] == true);
+        let flag =
+            ["disabled", "ambiguous", "responsible"].into_iter().find(|flag| user[*flag] == true);
         let state = if user["removed"].is_null() { flag.unwrap_or("active") } else { "removed" };
         let [name, role, added, signed_on, id] =
             ["name", "role", "added", "signed_on", "id"].map(|field| text(&user[field]));

@@ -81,7 +81,8 @@ fn sides(conflict: &ConflictView) -> String {
         let _ = writeln!(text, "  - {who}: {shown} ({})", value.what);
     }
     if conflict.kind == ConflictKind::Booking {
-        let free = choices.iter().filter_map(|choice| choice.keep.as_str()?.parse::<Timestamp>().ok());
+        let free =
+            choices.iter().filter_map(|choice| choice.keep.as_str()?.parse::<Timestamp>().ok());
         let free = free.filter(|start| *start > Timestamp::now()).take(CHOICES_MAX);
         let free: Vec<String> = free.map(local_time).collect();
         if !free.is_empty() {

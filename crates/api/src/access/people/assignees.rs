@@ -1,0 +1,97 @@
+//! Users as the assignees of duties and the recipients of notices.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+
+use fasti_core::address;
+use fasti_core::command::{Person, PersonRole};
+use fasti_core::query::Viewer;
+
+use super::{People, PeopleError, Registry, User, load};
+use crate::Handle;
+use crate::duties::Assignee;
+
+/// A user who can have duties and has a mail address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MailRecipient {
+    /// The user's permanent ID.
+    pub id: String,
+    /// Selects the user's duties.
+    pub assignee: Assignee,
+    /// The user's primary address.
+    pub address: String,
+}
+
+/// Reads the users whom the node can send notices. Blocks on the disk.
+///
+/// # Errors
+/// If the stored users cannot be read.
+pub fn mail_recipients(handle: &Handle) -> io::Result<Vec<MailRecipient>> {
+    let users = load(handle)?;
+    let staff = Staff::of(&users);
+    let recipient = |user: &User| {
+        let mut addresses = address::of_account(&user.account, "").into_iter();
+        let address = addresses.find(|own| !address::is_of_network(own))?;
+        Some(MailRecipient {
+            id: user.account.id().to_string(),
+            assignee: staff.assignee(user),
+            address,
+        })
+    };
+    Ok(users.current.values().filter(|user| can_act(user)).filter_map(recipient).collect())
+}
+
+impl People {
+    pub(crate) fn assignee(&self, name: &str) -> Result<Assignee, PeopleError> {
+        let users = self.users();
+        Ok(Staff::of(&users).assignee(users.current.get(name).ok_or(PeopleError::Unknown)?))
+    }
+
+    /// Hides one of a user's `open` duties, and forgets those that have ended.
+    pub(crate) fn dismiss_duty(
+        &self,
+        name: &str,
+        id: String,
+        open: &[String],
+    ) -> Result<(), PeopleError> {
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let user = changed.current.get_mut(name).ok_or(PeopleError::Unknown)?;
+        user.dismissed_duties.retain(|other| *other != id && open.contains(other));
+        user.dismissed_duties.push(id);
+        self.keep(&mut users, changed)
+    }
+}
+
+/// The users who can act on duties.
+struct Staff {
+    authors: Arc<BTreeSet<String>>,
+    has_responsible: bool,
+}
+
+impl Staff {
+    fn of(users: &Registry) -> Self {
+        let active = || users.current.values().filter(|user| can_act(user));
+        Self {
+            authors: Arc::new(active().flat_map(|user| user.account.authors.clone()).collect()),
+            has_responsible: active().any(|user| user.responsible),
+        }
+    }
+
+    fn assignee(&self, user: &User) -> Assignee {
+        let role = if can_act(user) { user.role } else { PersonRole::Reader };
+        Assignee {
+            viewer: Viewer::Person(Person { name: user.account.author().to_owned(), role }),
+            authors: user.account.authors.clone(),
+            staff: Arc::clone(&self.authors),
+            signs_off: user.responsible || !self.has_responsible && role >= PersonRole::Approver,
+            dismissed: user.dismissed_duties.clone(),
+        }
+    }
+}
+
+fn can_act(user: &User) -> bool {
+    user.disabled.is_none() && user.role >= PersonRole::Editor
+}
