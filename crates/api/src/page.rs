@@ -41,11 +41,12 @@ const INDEX: File = file!("index.html", "text/html; charset=utf-8");
 /// The service worker, by which browsers open the page without a connection.
 const WORKER: File = file!("assets/worker.js", "text/javascript; charset=utf-8");
 
-/// Scripts that the page loads on demand: translations, and views other than the calendar.
-const LAZY: [File; 5] = [
+/// Scripts that the page loads on demand: translations, the Markdown parser, and views other than the calendar.
+const LAZY: [File; 6] = [
     file!("assets/de.js", "text/javascript; charset=utf-8"),
     file!("assets/es.js", "text/javascript; charset=utf-8"),
     file!("assets/fr.js", "text/javascript; charset=utf-8"),
+    file!("assets/markdown.js", "text/javascript; charset=utf-8"),
     file!("assets/policies.js", "text/javascript; charset=utf-8"),
     file!("assets/settings.js", "text/javascript; charset=utf-8"),
 ];
@@ -185,10 +186,11 @@ mod tests {
 
     #[test]
     fn lazy_scripts_load_only_into_their_own_version() {
-        let main = String::from_utf8(with_versions(ASSETS[1])).unwrap();
+        let scripts = [ASSETS[1]].into_iter().chain(LAZY).flat_map(with_versions);
+        let text = String::from_utf8(scripts.collect()).unwrap();
         let current = format!("v={}", *VERSION);
         for File { name, .. } in LAZY {
-            assert!(main.contains(&format!("{}?{current}", name.replace("assets", "."))), "{name}");
+            assert!(text.contains(&format!("{}?{current}", name.replace("assets", "."))), "{name}");
             assert!(sent(name, Some(&current), &HeaderMap::new()).is_ok());
             assert!(sent(name, Some("v=older"), &HeaderMap::new()).is_err());
         }

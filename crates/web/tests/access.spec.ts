@@ -124,7 +124,7 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   await page.getByRole('button', { name: 'Reject…' }).click();
   await check('reject');
   await page.keyboard.press('Escape');
-  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await page.getByRole('button', { name: 'Correct' }).click();
   await expect(page.getByLabel('Name of deadline 1')).toHaveValue('Applications due');
   await check('policy-form');
   await page.getByRole('button', { name: 'Cancel' }).click();

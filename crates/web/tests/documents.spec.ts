@@ -23,51 +23,58 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   const [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
   const [kim, dan] = [await core.user('Kim', 'approver'), await denver.user('Dan')];
   const { page } = dan;
-  const [first, second] = [randomBytes(750_000), randomBytes(750_000)];
+  const [first, second] = [randomBytes(3_000_000), randomBytes(3_000_000)];
   await dan.go('policies');
   await dan.button('New policy').click();
   await page.getByLabel('Number').fill('POOL');
   await page.getByLabel('Title').fill('Pool rules');
   await page.getByLabel('Effective date').fill(dayFromToday(0));
-  await attach(dan, 'scan.pdf', 'application/pdf', Buffer.alloc(750_001));
-  await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*750.kB.*paste a link/);
+  await attach(dan, 'scan.pdf', 'application/pdf', Buffer.alloc(25 * 2 ** 20 + 1));
+  await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*26.2.MB/);
   await attach(dan, 'rules.pdf', 'application/pdf', first);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
-  await attach(dan, 'more.txt', 'text/plain', Buffer.from('x'));
-  await expect(page.getByRole('alert')).toContainText('more.txt is too large');
+  await attach(dan, 'more.txt', 'text/plain', Buffer.alloc(0));
+  await expect(page.getByRole('alert')).toContainText('more.txt is empty');
   await look(page, 'policy-upload', true);
   await dan.button('Publish').click();
-  await dan.doItNow();
+  await dan.choose('Publish');
   await dan.button('Request approval').click();
-  await dan.doItNow();
 
+  const arrived = (count: number) => expect.poll(async () => (await core.get('/v1/status')).documents.stored, { timeout: 60_000 }).toBe(count);
+  await arrived(1);
   await kim.page.getByRole('link', { name: /^Today/ }).click();
   await kim.page.getByRole('article', { name: 'Pool rules' }).getByRole('link', { name: 'Review' }).click();
-  await expectDownload(kim.button('rules.pdf (750 kB)'), 'rules.pdf', first);
+  await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', first);
   await kim.button('Approve').click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   await expect(page.getByText('Approved', { exact: true })).toBeVisible();
 
-  await dan.button('Propose a change').click();
+  await dan.button('Correct').click();
   await dan.button('Remove: rules.pdf').click();
   await attach(dan, 'rules.pdf', 'application/pdf', second);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
   await dan.button('Save and request approval').click();
-  await dan.doItNow();
   const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
+  await expect(changes.locator('ins')).toHaveText('rules.pdf (3 MB), with new content');
+  await arrived(2);
   await expectDownload(changes.locator('del').getByRole('button'), 'rules.pdf', first);
   await expectDownload(changes.locator('ins').getByRole('button'), 'rules.pdf', second);
   await look(kim.page, 'policy-document', true);
   await kim.button('I’ve reviewed the update').click();
   await kim.button('Approve').click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   await expect(changes).toBeHidden();
-  await expectDownload(kim.button('rules.pdf (750 kB)'), 'rules.pdf', second);
+  await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', second);
 
-  // Another client can change the content and keep the name and size.
-  const [id] = Object.keys((await core.get('/v1/events/policy-POOL')).links);
-  await core.patch('policy-POOL', { links: { [id!]: { href: `data:application/pdf;base64,${first.toString('base64')}` } } });
-  await expect(changes.locator('ins')).toHaveText('rules.pdf (750 kB), with new content');
+  await kim.page.getByRole('link', { name: 'Version 1' }).click();
+  await expect(kim.page.locator('article .note')).toContainText('Version 1');
+  await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', first);
+
+  // Release 0.2 attached documents inline.
+  const inline = randomBytes(100_000);
+  await core.patch('policy-POOL', { links: { old: { title: 'old.pdf', href: `data:application/pdf;base64,${inline.toString('base64')}` } } });
+  await kim.go('policies/POOL');
+  await expectDownload(changes.locator('ins').getByRole('button'), 'old.pdf', inline);
 
   await kim.go('today');
   const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policies\?approved/), kim.page.reload()]);
@@ -82,14 +89,13 @@ test('an HTML document is saved as a file, and never shown as a page', async ({ 
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'FORM', start_date: dayFromToday(0) } });
   await core.logIn();
   await core.go('policies/FORM');
-  await core.button('Propose a change').click();
+  await core.button('Correct').click();
   await attach(core, 'form.html', 'text/html', html);
   await expect(core.button('Remove: form.html')).toBeVisible();
   await core.button('Save and request approval').click();
-  await core.doItNow();
   const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').first().click()]);
   expect(readFileSync(await download.path())).toEqual(html);
-  expect(await core.get('/v1/events/policy-FORM?version=effective'), 'the document awaits approval').not.toHaveProperty('links');
+  expect(await core.get('/v1/events/policy-FORM?version=effective'), 'the document awaits approval').not.toHaveProperty(['fasti:policy', 'documents']);
 
   // Its address also downloads when it is opened in a tab.
   const again = page.waitForEvent('download');

@@ -15,7 +15,7 @@ test('approvers decline proposals and drop changes, and newer features are not o
 
   await core.go('policies/FIRST');
   await page.getByRole('button', { name: 'Decline' }).click();
-  await core.doItNow();
+  await core.choose('Decline');
   await expect(page.getByText('Withdrawn', { exact: true })).toBeVisible();
   expect((await core.get('/v1/events/policy-FIRST?version=effective')).status).toBe('cancelled');
 
@@ -30,8 +30,9 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await expect(page.getByText('activate feature level 2')).toBeVisible();
   await expect(page.getByLabel('Recurring meeting')).toHaveCount(0);
   await page.getByLabel('Text').fill('Still editable.');
+  await page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Name:') });
+  await core.button('Remove: form.txt').waitFor();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  await core.doItNow();
-  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText('Still editable.');
+  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText(/Still editable.*form.txt/s);
   await core.close();
 });

@@ -264,12 +264,11 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   const { page } = core;
   await publish('DOGS', { description: 'On a leash.' });
   await core.go('policies/DOGS');
-  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await page.getByRole('button', { name: 'Correct' }).click();
   await page.getByLabel('Text').fill('On a short leash.');
   await core.patch('policy-DOGS', { title: 'Dogs in parks' });
   await page.reload();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  await core.doItNow();
   await saved('policy-DOGS').toMatchObject({ title: 'Dogs in parks', description: 'On a short leash.' });
 
   await core.go('policies');
@@ -297,10 +296,10 @@ test('an approver previews everything that a signature covers, can cancel, and s
   for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
   const sign = page.getByRole('button', { name: 'Approve', exact: true });
   await sign.click();
-  await core.undo('Approving “FEES”');
+  await core.button('Cancel').click();
   await sign.click();
   await core.patch('policy-FEES', { description: 'Fees triple.' });
-  await core.doItNow();
+  await core.choose('Approve');
   await expect(page.getByRole('log')).toContainText('Review it again');
   expect((await core.get('/v1/policies/FEES')).approved).toEqual([]);
   await expect(sign).toBeHidden();

@@ -88,7 +88,9 @@ test('5,000 policies and 40 offices are searched, paged and printed', async () =
   const offices = Array.from({ length: 40 }, (_, index) => ({ office: `key${index}`, name: `Office ${10 + index}`, auditor: false }));
   const all = [...offices.keys()];
   await page.route('**/v1/report/overview*', (route) => {
-    const first = Number(new URL(route.request().url()).searchParams.get('after'));
+    const query = new URL(route.request().url()).searchParams;
+    if (query.has('words')) return route.fulfill({ json: { offices: [], policies: [], next: null } });
+    const first = Number(query.get('after'));
     const policies = Array.from({ length: 500 }, (_, index) => {
       const number = first + index;
       const late = number % 80 === 0 ? [number % 7] : [];

@@ -7,10 +7,11 @@ import { Office, dayFromToday } from './office';
 
 const env = { ...process.env, TZ: 'America/Denver' };
 let kept: string;
+let pages: { url: string }[];
 const nodeIn = (name: string) => ({ dir: `${kept}/${name}`, ...JSON.parse(readFileSync(`${kept}/${name}/node.json`, 'utf8')) });
 
 test.beforeAll(() => {
-  ({ kept } = JSON.parse(execFileSync(process.env.FASTI_PROGRAM!, ['demo', '--keep', '--json'], { env, encoding: 'utf8' })));
+  ({ kept, pages } = JSON.parse(execFileSync(process.env.FASTI_PROGRAM!, ['demo', '--keep', '--json'], { env, encoding: 'utf8' })));
 });
 
 test.afterAll(() => {
@@ -21,8 +22,12 @@ test.afterAll(() => {
 test('the demo’s week', async ({ browser }) => {
   const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
-  await core.logIn();
-  for (const name of ['Budget review', 'Equipment Grants']) await core.page.getByRole('article', { name }).waitFor();
+  await core.page.goto(pages[0]!.url);
+  await expect(core.page.getByRole('rowheader')).toContainText([/Background Checks/, /Park Hours.*Change pending/s]);
+  await expect(core.page.getByRole('cell', { name: /Overdue/ })).toHaveCount(1);
+  await expect(core.page.getByRole('columnheader')).toHaveCount(6);
+  await core.go('today');
+  for (const name of ['Budget review', 'Park Hours']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
   if (folder) await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 560 } });
   await core.go('policies');
@@ -31,8 +36,8 @@ test('the demo’s week', async ({ browser }) => {
   await expect(core.page.getByRole('rowheader')).toHaveCount(7);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
   await core.go('policies/PARK');
-  await core.page.getByRole('list', { name: 'Timeline' }).locator('summary').last().click();
-  await expect(core.page.getByText('Parks open at 5 AM and close at 11 PM.').first()).toBeVisible();
+  await expect(core.page.locator('.of-text').locator('del, ins')).toHaveText(['9', '11']);
+  await expect(core.button('Approve')).toBeEnabled();
   await core.calendar('Week', dayFromToday(1));
   await core.event('is unavailable').waitFor();
   await core.page.getByRole('checkbox', { name: 'Denver' }).waitFor();

@@ -30,7 +30,7 @@ const publish = (policy_id: string, fields = {}, office = core) =>
 const policyAt = (office: Office, id: string) => expect.poll(async () => (await office.api.get(`/v1/policies/${id}`)).json());
 const workingCopy = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
 const button = (office: Office, name: string) => office.page.getByRole('button', { name, exact: true });
-const changesAt = (office: Office) => office.page.getByRole('region', { name: 'Changes since approval' });
+const changesAt = (office: Office) => office.page.getByRole('region', { name: /Changes since approval|Change pending/ });
 /** Events, flags and links in the calendar. */
 const shownAt = (office: Office, title: RegExp) => office.shown.locator('a, [data-entry]').filter({ hasText: title });
 const detail = (office: Office, name: string) => office.page.locator('.parts div', { has: office.page.getByText(name, { exact: true }) }).locator('dd');
@@ -73,9 +73,8 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await button(denver, 'Remove deadline 2').click();
   await page.getByLabel('Denver', { exact: true }).check();
   await button(denver, 'Publish').click();
-  await denver.doItNow();
+  await denver.choose('Publish');
   await button(denver, 'Request approval').click();
-  await denver.doItNow();
   await policyAt(core, 'CAMPS').toMatchObject({
     state: 'proposed',
     content: { 'fasti:policy': { offices: [{ name: 'Denver' }], meetings: [{ ...MEETING, room: { name: 'Gym' } }], deadlines: { 'Forms due': '2031-03-05' }, implementBy: '2031-03-15' } },
@@ -89,7 +88,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
   await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
   await button(kim, 'Approve').click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   await expect(meeting).toHaveAccessibleName(/^Camps, Mon, Mar 3, 9:00/);
   await core.calendar('Week', MONDAY);
   await expect(shownAt(core, /Camps/)).toHaveCount(0);
@@ -103,26 +102,50 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await denver.event('Forms due: Camps').click();
   await expect(page).toHaveURL(/policies\/CAMPS$/);
 
-  await button(denver, 'Propose a change').click();
+  await button(denver, 'Correct').click();
   await page.getByLabel('Start time').fill('11:30');
   await page.getByLabel('Length (minutes)').fill('90');
   await page.getByLabel('All offices').check();
   await button(denver, 'Remove deadline 1').click();
   await button(denver, 'Save and request approval').click();
-  await denver.doItNow();
   await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031']);
   await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none']);
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();
   await button(kim, 'Approve').click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   for (const office of [core, denver]) {
     // Until the approval arrives, the removed deadline matches too.
     await expect(office.event('Camps')).toHaveCount(1);
     await expect(office.event('Camps')).toHaveAccessibleName(/11:30.AM – 1:00.PM/);
   }
   await kim.close();
+});
+
+test('a draft is previewed as Markdown without HTML, submitted and approved', async () => {
+  const { page } = denver;
+  await denver.go('start');
+  await page.getByRole('link', { name: 'New policy' }).click();
+  await page.getByLabel('Number').fill('FIRST');
+  await page.getByLabel('Title').fill('First');
+  await page.getByLabel('Effective date').fill('2040-01-03');
+  await page.getByLabel('Recurring meeting').check();
+  await page.getByLabel('Effective date').fill('2040-01-02');
+  const verbatim = ['<b>raw</b> & <!-- a comment -->', '[run](javascript:void(0))', '![image](/assets/icon.svg)', '[note]: /hidden'];
+  await page.getByLabel('Text').fill(['# Scope', '2. **Staff** only\n5. Guests', ...verbatim].join('\n\n'));
+  await button(denver, 'Preview').click();
+  await expect(page.getByRole('heading', { name: 'Scope' })).toBeVisible();
+  await button(denver, 'Save draft').click();
+  const text = page.locator('article .prose');
+  await expect(text.locator('h2, li, p')).toHaveText(['Scope', 'Staff only', 'Guests', ...verbatim]);
+  await expect(text.locator('li').last()).toHaveAttribute('value', '5');
+  await expect(text.locator('a, b, img')).toHaveCount(0);
+  await expect(detail(denver, 'Recurring meeting')).toContainText('Tuesdays');
+  await button(denver, 'Request approval').click();
+  await policyAt(core, 'FIRST').toMatchObject({ state: 'proposed', terms: { standing: 'draft' } });
+  await core.approve('FIRST');
+  await expect(page.getByRole('link', { name: 'Version 1' })).toBeVisible();
 });
 
 test('a policy shows one text, even if its payload has an older one', async () => {
@@ -133,10 +156,9 @@ test('a policy shows one text, even if its payload has an older one', async () =
   await core.go('policies/MEALS');
   await expect(core.page.getByRole('article')).toContainText('$50');
   await expect(core.page.getByRole('article')).not.toContainText('$25');
-  await button(core, 'Propose a change').click();
+  await button(core, 'Correct').click();
   await core.page.getByLabel('Text', { exact: true }).fill('Meals up to $75');
   await core.page.locator('.policy-form .primary').click();
-  await core.doItNow();
   await expect(changesAt(core).locator('del, ins')).toHaveText(['50', '75']);
   await workingCopy('policy-MEALS').toMatchObject({ 'fasti:policy': { payload: { description: 'Meals up to $75' } } });
   await core.approve('MEALS');
@@ -158,13 +180,12 @@ test('rules are described in words, and the form keeps one that it cannot edit',
   }
   const save = async () => {
     await button(core, 'Save and request approval').click();
-    await core.doItNow();
   };
-  await button(core, 'Propose a change').click();
+  await button(core, 'Correct').click();
   await core.page.getByLabel('Start time').fill('10:00');
   await save();
   await workingCopy('policy-RULES').toMatchObject({ 'fasti:policy': { meetings: [{ time: '10:00', rule: 'FREQ=MONTHLY;BYMONTHDAY=15;COUNT=3', except: ['2031-04-15'] }] } });
-  await button(core, 'Propose a change').click();
+  await button(core, 'Correct').click();
   await core.page.getByLabel('Repeat', { exact: true }).selectOption('Monthly');
   await core.page.getByLabel('Week of the month').selectOption('second');
   await core.page.getByLabel('Day of the week').selectOption('Tuesday');
@@ -179,11 +200,11 @@ test('rules are described in words, and the form keeps one that it cannot edit',
     const reader = await Office.open(browser, core.node, { locale: locale! });
     await reader.page.goto((await core.post('/v1/session/link', {})).path as string);
     await reader.page.locator('.top nav').waitFor();
-    await reader.go('policies/RULES');
+    await reader.go('policies/RULES/proposed');
     await expect(reader.page.locator('.parts')).toContainText(words!);
     await reader.close();
   }
-  await button(core, 'Propose a change').click();
+  await button(core, 'Correct').click();
   await core.page.getByLabel('Recurring meeting').uncheck();
   await save();
   await workingCopy('policy-RULES').not.toHaveProperty(['fasti:policy', 'meetings']);
@@ -332,7 +353,6 @@ test('approvers reject a proposal and a pending change with a reason', async () 
     await expect(kim.page.getByLabel('Reason')).toHaveJSProperty('validationMessage', 'Enter a reason.');
     await kim.page.getByLabel('Reason').fill(reason);
     await button(kim, 'Reject').click();
-    await kim.doItNow();
   };
   await publish('PARKS', { start_date: '2031-09-01', end_date: '2031-09-30', 'fasti:meeting': MEETING }, denver);
   await denver.post('/v1/policies/PARKS/propose', {});
@@ -348,10 +368,9 @@ test('approvers reject a proposal and a pending change with a reason', async () 
 
   await core.approve('PARKS');
   await expect(dan.page.getByText('Approved', { exact: true })).toBeVisible();
-  await button(dan, 'Propose a change').click();
+  await button(dan, 'Correct').click();
   await dan.page.getByLabel('Title').fill('Gardens');
   await button(dan, 'Save and request approval').click();
-  await dan.doItNow();
   await expect(changesAt(kim)).toContainText('Pending change by Denver (Dan)');
   await expect(kim.page.getByText('Denver (Dan) requested approval').first()).toBeVisible();
   await button(kim, 'I’ve reviewed the update').click();
@@ -370,7 +389,7 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await core.go('policies/POOL');
   await button(core, 'Withdraw request').click();
   await core.approve('POOL');
-  await core.doItNow();
+  await core.choose('Withdraw request');
   await expect(core.page.getByRole('log')).toContainText('Review it again');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved' });
 
@@ -379,12 +398,12 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await expect(changesAt(core)).toContainText('Pools');
   await expect(core.page.getByRole('button', { name: /^Withdraw/ })).toHaveText(['Withdraw request', 'Withdraw policy']);
   await button(core, 'Withdraw request').click();
-  await core.doItNow();
+  await core.choose('Withdraw request');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
   await denver.calendar('Week', '2031-11-03');
   await expect(denver.event('POOL')).toBeVisible();
   await button(core, 'Withdraw policy').click();
-  await core.doItNow();
+  await core.choose('Withdraw policy');
   await expect(shownAt(denver, /pool/i)).toHaveCount(0);
 });
 
@@ -397,7 +416,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await expect(card).toContainText(/0 of 3\s*Overdue Boston, Core, Denver.*Due May 1, 2024/);
   await card.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
-  await denver.doItNow();
+  await denver.choose('Sign off');
   await expect(card).toContainText(/1 of 3.*Signed off late Denver.*✓ Denver signed off/);
   await expect(button(denver, 'Sign off')).toBeHidden();
 
@@ -424,7 +443,6 @@ test('the page, the form and the table follow amendments and stays', async () =>
   const termsOn = async (day: string) => (await core.get(`/v1/policies/WAGE/terms?on=${day}`)).payload;
   const save = async () => {
     await button(denver, 'Save and request approval').click();
-    await denver.doItNow();
     await policyAt(core, 'WAGE').toMatchObject({ changed: true });
   };
   const approve = async () => {
@@ -440,10 +458,10 @@ test('the page, the form and the table follow amendments and stays', async () =>
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
   await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Weekly: 1128/]);
   await button(denver, 'Sign off').click();
-  await denver.doItNow();
+  await denver.choose('Sign off');
 
   // A correction awaits approval, changes only the current period, and keeps the sign-off.
-  await button(denver, 'Propose a change').click();
+  await button(denver, 'Correct').click();
   await expect(page.getByLabel('Text', { exact: true })).toHaveValue('New rul.');
   await page.getByLabel('Text', { exact: true }).fill('New rule.');
   await save();
@@ -453,7 +471,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   expect([await termsOn('2024-06-30'), await termsOn('2024-07-01')]).toMatchObject([{ description: 'Old rule.' }, { description: 'New rule.' }]);
 
   const { today } = await core.get('/v1/policy-settings');
-  await button(denver, 'Propose a change').click();
+  await button(denver, 'Correct').click();
   await page.getByLabel('Start time').fill('10:00');
   await expect(page.getByLabel('Changes apply from')).toHaveValue(today);
   await save();
@@ -468,7 +486,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   const cells = core.page.getByRole('row', { name: /Overtime In effect/ }).getByRole('cell');
   await expect(cells).toHaveText([/^Missed.*Suspended/, /^Overdue/, /^Signed off late/]);
   await button(denver, 'Retract sign-off').click();
-  await denver.doItNow();
+  await denver.choose('Retract sign-off');
   await expect(cells.last()).toHaveText(/^Overdue/);
   await core.go('report/now/WAGE');
   await expect(core.page.getByRole('article')).toContainText('Retracted by Denver');

@@ -468,10 +468,9 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByLabel('End date').fill(dayFromToday(3));
   await page.getByLabel('Text').fill('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Publish' }).click();
-  await denver.doItNow();
+  await denver.choose('Publish');
   await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
-  await page.getByRole('button', { name: 'Request approval' }).click();
-  await denver.doItNow();
+  await page.getByRole('button', { name: 'Request approval', exact: true }).click();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
   await expect(page.getByText('Waiting for an approver at Core')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Approve', exact: true })).toBeHidden();
@@ -485,27 +484,27 @@ test('a policy is published with its text, read by its approver, signed, changed
   await need.getByRole('link', { name: 'Review' }).click();
   await expect(kim.page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
   await expect(page.getByText('2 of 2 offices')).toBeVisible();
 
-  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await page.getByRole('button', { name: 'Correct' }).click();
   await page.getByLabel('Text').fill('Two thirds of the equipment is paid.');
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  await denver.doItNow();
   const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
   await expect(changes.locator('del')).toContainText(['Half']);
   await expect(changes.locator('ins')).toContainText(['Two']);
   await kim.page.getByRole('button', { name: 'I’ve reviewed the update' }).click();
   await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
-  await kim.doItNow();
+  await kim.choose('Approve');
   await expect(changes).toBeHidden();
 
   // A change that isn't wanted goes, and the policy stays.
   await expect.poll(() => denver.get('/v1/policies/YSP-2027')).toMatchObject({ state: 'approved', changed: false });
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
   await expect(changes).toContainText('Nothing');
-  await expect(page.locator('.document .text')).toHaveText('Nothing is paid.');
+  await expect(page.locator('.changes')).toContainText('Nothing');
+  await expect(page.locator('.document .text')).toHaveText('Two thirds of the equipment is paid.');
   await page.getByRole('button', { name: 'Discard change' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText('Approved', { exact: true })).toBeVisible();

@@ -5,7 +5,7 @@ import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay } from '../lib/time';
 import type { Agenda, ApprovalStatus, CalendarEvent, Policy } from '../lib/types';
-import { datesOf } from '../policies/text';
+import { datesOf } from '../policies/dates';
 import { contentOf, isPolicy, labelOf } from './effective';
 
 export interface Flag {
@@ -28,7 +28,7 @@ function spanOf(uid: string, event: CalendarEvent, approval?: ApprovalStatus): P
   // A superseded policy stays in effect until its successor starts.
   const isApproved = state === 'approved' || state === 'superseded';
   const name = event.title ?? uid;
-  const title = isApproved ? labelOf({ event, approval }) + name : `${name} (${t.policies.states[state === 'withdrawn' ? 'draft' : state]})`;
+  const title = isApproved ? labelOf({ event, approval }) + name : state === 'proposed' ? `${name} (${t.policies.states.proposed})` : name;
   return [{ ...datesOf(event), isApproved, title, href: href('policies', event['fasti:policy']?.id ?? uid) }];
 }
 

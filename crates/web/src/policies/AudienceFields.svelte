@@ -6,7 +6,7 @@
   import { uniqueBy } from '../lib/unique';
   import { currentKey, type Office } from './audience';
 
-  let { offices = $bindable() }: { offices: Office[] | null } = $props();
+  let { offices = $bindable(), legend = t.terms.audience }: { offices: Office[] | null; legend?: string } = $props();
   const id = $props.id();
 
   /** Former members stay in the list, so that they can be unchecked and checked again. */
@@ -21,7 +21,7 @@
 </script>
 
 <fieldset>
-  <legend>{t.terms.audience}</legend>
+  <legend>{legend}</legend>
   <div class="choices">
     <label><input type="radio" name={id} checked={offices === null} onchange={() => (offices = null)} /> {t.terms.allOffices}</label>
     <label><input type="radio" name={id} checked={offices !== null} onchange={() => (offices = [...initial])} /> {t.terms.someOffices}</label>

@@ -4,14 +4,6 @@
   import { download, hasContent, type Attachment } from './documents';
 
   let { file, text }: { file: Attachment; text: string } = $props();
-
-  function save() {
-    try {
-      download(file);
-    } catch (error) {
-      notices.fail(error);
-    }
-  }
 </script>
 
-{#if hasContent(file)}<button type="button" class="download" onclick={save}>{text}</button>{:else}{text}{/if}
+{#if hasContent(file)}<button type="button" class="download" onclick={() => download(file).catch(notices.fail)}>{text}</button>{:else}{text}{/if}

@@ -19,7 +19,7 @@
   /** Unchecking the box by accident loses nothing. */
   let removed: MeetingForm | null = null;
   function toggle() {
-    [meeting, removed] = [meeting ? null : (removed ?? newMeeting()), meeting];
+    [meeting, removed] = [meeting ? null : (removed ?? newMeeting(first)), meeting];
   }
 </script>
 
@@ -75,6 +75,6 @@
         </div>
       {/if}
     </div>
-    <p class="note" role="status">{isTime(meeting.time) ? describeMeeting(storedMeeting(meeting), first) : t.event.wrong.times}</p>
+    <p class="note" role="status">{isTime(meeting.time) ? describeMeeting(storedMeeting(meeting, first), first) : t.event.wrong.times}</p>
   {/if}
 </fieldset>

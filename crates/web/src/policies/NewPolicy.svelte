@@ -1,59 +1,83 @@
-<!-- Publishing a policy. Every office and its systems hear of that at once. -->
+<!-- Writes a new policy, and saves it as a draft, submits it or publishes it. -->
 <script lang="ts">
-  import { Problem, ask, explain, get, post, segment } from '../lib/api';
+  import { untrack } from 'svelte';
+  import type { PolicySettings } from '../lib/answers';
+  import { Problem, ask, explain, get, segment } from '../lib/api';
+  import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
-  import { forGood, notices } from '../lib/notices.svelte';
-  import { isSame } from '../lib/patch';
-  import { href, route } from '../lib/route.svelte';
+  import { directory } from '../lib/directory.svelte';
+  import { notices } from '../lib/notices.svelte';
+  import { reading } from '../lib/read.svelte';
+  import { route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
-  import { completed, formOf, payloadOf } from './form';
+  import type { Policy } from '../lib/types';
+  import { adoptedOf, contentOn } from './amendments';
+  import { completed, formOf, payloadOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
+  import { isStale, pathOf, send } from './requests';
 
-  let { close }: { close: () => void } = $props();
-  const empty = () => ({ number: '', form: formOf({}) });
-  const draft = typed('policy', empty());
+  let { close, predecessor }: { close: () => void; predecessor?: Policy } = $props();
+
+  /** A successor starts from its predecessor's last terms, without their dates. */
+  function initial(): Form {
+    if (!predecessor) return formOf({});
+    const last = formOf(contentOn((adoptedOf(predecessor) ?? predecessor).content, '9999-12-31'));
+    return { ...last, first: '', last: '', due: '', deadlines: [], replaces: predecessor.policy };
+  }
+  const empty = { number: '', form: initial() };
+  const draft = typed(untrack(() => (predecessor ? `policy/${(adoptedOf(predecessor) ?? predecessor).version}` : 'policy')), empty);
   draft.now.form = completed(draft.now.form);
+  const settings = reading(() => '/v1/policy-settings', (answer: PolicySettings) => answer);
   let problem = $state<string | null>(null);
+  let isBusy = $state(false);
 
-  /** To publish under the number of another policy would change that one. */
-  const wrongWith = (number: string) =>
-    get(`/v1/policies/${segment(number)}`).then(
-      () => t.policies.numberTaken(number),
-      (error: unknown) => (error instanceof Problem && error.status === 404 ? null : explain(error)),
-    );
-
-  async function publish(event: SubmitEvent) {
-    event.preventDefault();
-    const wanted = $state.snapshot(draft.now);
-    const [number, { title }] = [wanted.number.trim(), wanted.form];
-    problem = await wrongWith(number);
-    if (problem !== null) return;
+  async function create(number: string, form: Form, action: string) {
+    const isTaken = await get(pathOf({ uid: number })).then(() => true, (error: unknown) => (error instanceof Problem && error.status === 404 ? false : Promise.reject(error)));
+    if (isTaken) throw new Error(t.policies.numberTaken(number));
+    if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.policies.publishButton }))) return;
+    // A submitted policy is a draft too, so that it reaches no calendar or system before its approval.
+    const payload = { ...payloadOf(number, form), 'fasti:review': action === 'publish' ? undefined : 'draft' };
+    const { uid } = await send('/v1/publish', { type: 'policy_start', payload }, { 'if-none-match': '*' });
+    // The policy exists now, so submitting the form again would not help.
+    try {
+      if (Object.keys(form.documents).length > 0) await ask('PATCH', `/v1/events/${segment(uid)}`, { links: form.documents });
+      if (action === 'submit') await send(`${pathOf({ uid })}/propose`);
+      notices.tell(action === 'publish' ? t.policies.published(number) : (action === 'submit' ? t.policies.proposed : t.authoring.saved)(form.title));
+    } catch (error) {
+      notices.fail(t.authoring.incomplete(explain(error)));
+    }
+    draft.now = structuredClone(empty);
     close();
-    const payload = payloadOf(number, wanted.form);
-    const write = async () => {
-      const wrong = await wrongWith(number);
-      if (wrong !== null) throw new Error(wrong);
-      const { uid } = await post<{ uid: string }>('/v1/publish', { type: 'policy_start', payload });
-      const links = wanted.form.documents;
-      if (Object.keys(links).length === 0) return;
-      // The policy exists now, so submitting the form again would not help.
-      await ask('PATCH', `/v1/events/${segment(uid)}`, { links }).catch((error: unknown) => notices.fail(t.documents.failed(explain(error))));
-    };
-    if (!(await forGood(t.policies.publishing(title), write, t.policies.published(number)))) return;
-    if (!isSame(draft.now, wanted)) return;
-    draft.now = empty();
-    if (location.hash === href('policies')) route.go('policies', number);
+    route.go('policies', number);
+  }
+
+  async function submit(event: SubmitEvent) {
+    event.preventDefault();
+    if (isBusy) return;
+    const number = draft.now.number.trim();
+    [isBusy, problem] = [true, null];
+    await create(number, $state.snapshot(draft.now.form), (event.submitter as HTMLButtonElement).value).catch((error: unknown) => {
+      problem = isStale(error) ? t.policies.numberTaken(number) : explain(error);
+    });
+    isBusy = false;
   }
 </script>
 
-<Dialog title={t.policies.publish} {close}>
-  <form class="policy-form" onsubmit={publish}>
+<Dialog title={t.policies.publish} isWide {close}>
+  <form class="policy-form" aria-busy={isBusy} onsubmit={submit}>
+    {#if draft.now.form.replaces}<p class="note">{t.authoring.replacing(draft.now.form.replaces)}</p>{/if}
     <label for="number">{t.policies.number}</label>
     <!-- svelte-ignore a11y_autofocus -->
-    <input id="number" bind:value={draft.now.number} required autofocus autocomplete="off" placeholder="YSP-{new Date().getFullYear() + 1}" />
+    <input id="number" bind:value={draft.now.number} required pattern=".*\S.*" autofocus autocomplete="off" placeholder="YSP-{new Date().getFullYear() + 1}" />
     <PolicyFields bind:form={draft.now.form} />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
-    <div class="buttons"><button class="primary">{t.policies.publishButton}</button></div>
+    <div class="buttons">
+      {#if directory.hasLevel3}
+        <button value="draft">{t.authoring.saveDraft}</button>
+        <button value="submit" class="primary">{t.policies.send}</button>
+      {/if}
+      {#if settings.value?.require_approval === false && !draft.now.form.replaces}<button value="publish" class:primary={!directory.hasLevel3}>{t.policies.publishButton}</button>{/if}
+    </div>
   </form>
 </Dialog>

@@ -8,11 +8,12 @@
   import type { Row } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { STAGES, describeProgress, stagesOf } from './progress';
+  import { STAGES, describeProgress, stagesOf, worstOf } from './progress';
 
   let { rows, offices, asOf }: { rows: Row[]; offices: OverviewOffice[]; asOf: string } = $props();
 
   const LABELED_OFFICES_MAX = 6;
+  const NAMES_MAX = 4;
   const isDense = $derived(offices.length > LABELED_OFFICES_MAX);
 </script>
 
@@ -28,10 +29,12 @@
         </thead>
         <tbody>
           {#each page as row, index (index)}
+            {@const worst = worstOf(row, offices)}
             <tr>
               <th scope="row">
                 <a href={asOf ? href('report', asOf, row.policy) : href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), row.implement_by && t.signOff.due(atWall(row.implement_by, true))].filter(Boolean).join(' · ')}</span>
+                <span class="worst" data-stage={worst.stage}>{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</span>
               </th>
               {#each offices as { office, name } (office)}
                 {@const [stage] = stagesOf(row.progress[office])}

@@ -1,13 +1,6 @@
 <!-- All policies as of a day, filtered: as a table by office, or as a timeline. -->
-<script module lang="ts">
-  import type { Filter } from './progress';
-
-  /** Kept while the user opens a policy and comes back. */
-  const chosen = $state({ words: '', filter: 'all' as Filter, office: '' });
-</script>
-
 <script lang="ts">
-  import { route } from '../lib/route.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atWall, isDay, localNow } from '../lib/time';
   import OfficeTable from './OfficeTable.svelte';
@@ -21,14 +14,37 @@
   const asOf = $derived(isDay(route.parts[1]) ? route.parts[1] : '');
   const day = $derived(asOf || localNow().slice(0, 10));
   const overview = readOverview(() => asOf);
-  const setAsOf = (value: string) => route.replace(isTimeline ? 'timeline' : value ? 'compliance' : 'policies', ...(value ? [value] : []));
+  /** The filters are in the address, as VIEW/DAY/FILTER/OFFICE/WORDS. */
+  const chosen = $derived.by(() => {
+    const [, , filter, office = 'all', words = ''] = route.parts;
+    return { asOf, filter: FILTERS.find((known) => known === filter) ?? 'all', office: office === 'all' ? '' : office, words };
+  });
+  function choose(change: Partial<typeof chosen>) {
+    const { asOf, filter, office, words } = { ...chosen, ...change };
+    route.replace(isTimeline ? 'timeline' : 'compliance', asOf || 'now', filter, office || 'all', ...(words ? [words] : []));
+  }
+
+  /** Titles match at once. The node searches the texts when the user pauses. */
+  const PAUSE_MS = 400;
+  let searched = $state('');
+  const search = readOverview(() => asOf, () => searched);
+  $effect(() => {
+    const words = chosen.words.trim();
+    const timer = setTimeout(() => (searched = words), PAUSE_MS);
+    return () => clearTimeout(timer);
+  });
+  const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && search.isComplete)));
+  const problem = $derived(overview.problem ?? (searched ? search.problem : null));
+  const isFound = $derived.by(() => {
+    const [words, inText] = [chosen.words.toLowerCase().split(/\s+/), new Set([...search.rows, ...search.drafts].map(({ policy }) => policy))];
+    return ({ policy, title }: { policy: string; title: string }) => inText.has(policy) || words.every((word) => `${policy} ${title}`.toLowerCase().includes(word));
+  });
+  const draftsIn = (filter: string) => overview.drafts.filter((draft) => !asOf && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
+  const drafts = $derived(draftsIn(chosen.filter));
 
   const columns = $derived(overview.offices.filter(({ office }) => chosen.office === '' || office === chosen.office));
   const sorted = $derived(byUrgency(overview.rows, chosen.office));
-  const found = $derived.by(() => {
-    const words = chosen.words.toLowerCase().split(/\s+/);
-    return sorted.filter(({ policy, title }) => words.every((word) => `${policy} ${title}`.toLowerCase().includes(word)));
-  });
+  const found = $derived(sorted.filter(isFound));
   const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
   const caption = $derived([t.overview.count(rows.length, atWall(day, true)), chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
@@ -42,33 +58,43 @@
 
 <div class="tiles screen" role="group" aria-label={t.systems.state}>
   {#each groups as { filter, rows } (filter)}
-    <button type="button" class:alarm={filter === 'overdue' && rows.length > 0} aria-pressed={filter === chosen.filter} onclick={() => (chosen.filter = filter)}>
-      <strong>{overview.isComplete || overview.rows.length > 0 ? rows.length.toLocaleString() : '–'}</strong> {t.overview.filters[filter]}
+    <button type="button" class:alarm={filter === 'overdue' && rows.length > 0} aria-pressed={filter === chosen.filter} onclick={() => choose({ filter })}>
+      <strong>{overview.isComplete || overview.rows.length > 0 ? (rows.length + (filter === 'pending' ? draftsIn(filter).length : 0)).toLocaleString() : '–'}</strong> {t.overview.filters[filter]}
     </button>
   {/each}
 </div>
 <div class="filters screen">
-  <input type="search" aria-label={t.policies.find} placeholder={t.policies.find} bind:value={chosen.words} />
-  <select aria-label={t.network.office} bind:value={chosen.office}>
+  <input type="search" aria-label={t.policies.find} placeholder={t.policies.find} maxlength="60" bind:value={() => chosen.words, (words) => choose({ words })} />
+  <select aria-label={t.network.office} value={chosen.office} onchange={({ currentTarget }) => choose({ office: currentTarget.value })}>
     <option value="">{t.terms.allOffices}</option>
     {#each overview.offices as { office, name } (office)}<option value={office}>{name}</option>{/each}
   </select>
   <span>
     <label for={id}>{t.report.asOf}</label>
-    <input {id} type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && setAsOf(value)} />
+    <input {id} type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && choose({ asOf: value })} />
   </span>
   <span class="end">
-    {#if !overview.isLive}<button type="button" onclick={overview.refresh}>{t.overview.refresh}</button>{/if}
-    <button type="button" disabled={!overview.isComplete} onclick={() => print()}>{t.report.print}</button>
-    <button type="button" disabled={!overview.isComplete} onclick={download}>{t.overview.export}</button>
+    {#if !overview.isLive}<button type="button" onclick={() => (overview.refresh(), search.refresh())}>{t.overview.refresh}</button>{/if}
+    <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
+    <button type="button" disabled={!isComplete} onclick={download}>{t.overview.export}</button>
   </span>
 </div>
-{#if overview.problem}<p class="problem" role="alert">{overview.problem}</p>{/if}
-<p class="quiet" role="status">{overview.isComplete ? caption : overview.problem ? '' : t.overview.loading(overview.rows.length)}</p>
+{#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+{#if drafts.length > 0}
+  <section class="card policy-drafts screen" aria-labelledby="{id}-drafts">
+    <h2 id="{id}-drafts">{t.authoring.drafts}</h2>
+    <ul>
+      {#each drafts as { policy, title, state }, index (index)}
+        <li><a href={href('policies', policy)}>{title}</a> <span class="quiet">{policy}</span> {#if state !== 'draft'}<span class="badge warning">{t.policies.states[state]}</span>{/if}</li>
+      {/each}
+    </ul>
+  </section>
+{/if}
+<p class="quiet" role="status">{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
 {#if rows.length > 0}
   {#key `${chosen.words} ${chosen.filter} ${chosen.office} ${day}`}
     {#if isTimeline}<Timeline {rows} {day} />{:else}<OfficeTable {rows} offices={columns} {asOf} />{/if}
   {/key}
-{:else if overview.isComplete}
+{:else if isComplete && drafts.length === 0}
   <p class="empty">{overview.rows.length > 0 ? t.search.none : asOf ? t.report.none : t.policies.none}</p>
 {/if}

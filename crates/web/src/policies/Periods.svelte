@@ -9,8 +9,8 @@
   import StandingBadge from './StandingBadge.svelte';
   import { amendmentParts, originalParts } from './text';
 
-  /** `content` is the adopted version. */
-  let { periods, content, day }: { periods: Period[]; content: CalendarEvent; day: string } = $props();
+  /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of including their texts. */
+  let { periods, content, day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; linkTo?: (day: string) => string } = $props();
   const id = $props.id();
 
   function partsOf({ amendments }: Period, index: number) {
@@ -19,18 +19,20 @@
   }
 </script>
 
-{#if periods.some(({ amendments, standing }) => amendments.length > 0 || (periods.length > 1 && standing !== 'in_force' && standing !== 'ended'))}
+{#if periods.some(({ amendments, standing }) => amendments.length > 0 || (periods.length > 1 && standing !== 'in_force' && standing !== 'ended' && standing !== 'draft'))}
   <h2 {id}>{t.policies.timeline}</h2>
-  <ol class="periods" aria-labelledby={id}>
+  <ol class="periods" aria-labelledby={id} {@attach (list) => list.scrollTo(list.querySelector<HTMLElement>('[aria-current]')?.offsetLeft ?? 0, 0)}>
     {#each periods as period, index (period.from)}
       {@const { from, until, standing, superseded_by } = period}
       {@const isNow = from <= day && day <= (until ?? day)}
-      <li aria-current={isNow ? 'date' : undefined}>
-        <strong>{until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}</strong>
+      {@const days = until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}
+      <li data-standing={standing} aria-current={isNow ? 'date' : undefined}>
+        <strong>{#if linkTo}<a href={linkTo(from)}>{days}</a>{:else}{days}{/if}</strong>
         {#if isNow || standing !== 'in_force'}<StandingBadge {standing} />{/if}
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
-          {#if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
+          {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : t.reading.textAmended}</p>
+          {:else if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
         {/each}
       </li>
     {/each}

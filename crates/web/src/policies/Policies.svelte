@@ -10,16 +10,26 @@
 
   const TABS = { policies: t.overview.byOffice, timeline: t.policies.timeline, report: t.report.title };
   const tab = $derived(route.view === 'compliance' ? 'policies' : route.view);
+  const isList = $derived(route.view === 'compliance' || route.view === 'timeline' || route.parts.join() === 'policies');
   let isAdding = $state(false);
+  /** The last list, with its filters. */
+  let list = $state.raw(['policies']);
+  $effect(() => {
+    if (!isList) return;
+    if (route.parts[1] !== 'new') return void (list = route.parts);
+    isAdding = login.mayEdit;
+    route.replace('policies');
+  });
+  const tabHref = (view: string) => (view === 'report' || list.length === 1 ? href(view) : href(view === 'policies' ? 'compliance' : view, ...list.slice(1)));
 </script>
 
 {#if route.view === 'policies' && route.parts[1]}
-  {#key route.parts[1]}<PolicyPage id={route.parts[1]} />{/key}
+  {#key route.parts[1]}<PolicyPage id={route.parts[1]} back={href(...list)} />{/key}
 {:else}
   <header class="bar">
     <h1>{t.policies.title}</h1>
     <nav class="tabs screen" aria-label={t.policies.title}>
-      {#each Object.entries(TABS) as [view, name] (view)}<a href={href(view)} aria-current={view === tab ? 'page' : undefined}>{name}</a>{/each}
+      {#each Object.entries(TABS) as [view, name] (view)}<a href={tabHref(view)} aria-current={view === tab ? 'page' : undefined}>{name}</a>{/each}
     </nav>
     {#if login.mayEdit}<button type="button" class="primary screen end" onclick={() => (isAdding = true)}>{t.policies.publish}</button>{/if}
   </header>

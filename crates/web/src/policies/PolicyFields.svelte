@@ -7,10 +7,12 @@
   import DocumentFields from './DocumentFields.svelte';
   import type { Form } from './form';
   import MeetingFields from './MeetingFields.svelte';
+  import Prose from './Prose.svelte';
 
   /** An ordinary event can be approved too, but has no audience, meeting or deadlines. */
-  let { form = $bindable(), hasTerms = true }: { form: Form; hasTerms?: boolean } = $props();
+  let { form = $bindable(), hasTerms = true, isAdopted = false }: { form: Form; hasTerms?: boolean; isAdopted?: boolean } = $props();
   const id = $props.id();
+  let isPreview = $state(false);
 </script>
 
 <label for="{id}-title">{t.policies.name}</label>
@@ -22,13 +24,20 @@
   </div>
 {/if}
 <label for="{id}-text">{t.policies.text}</label>
-<textarea id="{id}-text" rows="7" bind:value={form.text}></textarea>
-<DocumentFields bind:documents={form.documents} />
+<textarea id="{id}-text" class="source" rows="12" aria-describedby="{id}-markdown" hidden={isPreview} bind:value={form.text}></textarea>
+{#if isPreview}<div class="card"><Prose text={form.text} level={3} /></div>{/if}
+<div class="choices">
+  <button type="button" class="small" aria-pressed={isPreview} onclick={() => (isPreview = !isPreview)}>{t.authoring.preview}</button>
+  <span id="{id}-markdown" class="quiet">{t.authoring.markdown}</span>
+</div>
+<DocumentFields bind:documents={form.documents} bind:files={form.files} byHash={hasTerms && directory.hasLevel3} />
 {#if hasTerms && directory.hasLevel2}
   <AudienceFields bind:offices={form.offices} />
   <MeetingFields bind:meeting={form.meeting} first={form.first} />
   <DeadlineFields bind:deadlines={form.deadlines} />
-  <label>{t.terms.due} <input type="date" bind:value={form.due} /></label>
+  <label>{t.terms.due} <input type="date" aria-describedby="{id}-due" bind:value={form.due} /></label>
+  <p id="{id}-due" class="quiet">{isAdopted ? t.authoring.dueAgain : t.authoring.dueFirst}</p>
+  {#if directory.hasLevel3 && !isAdopted}<label>{t.authoring.replaces} <input placeholder={t.policies.number} autocomplete="off" bind:value={form.replaces} /></label>{/if}
 {:else if hasTerms && directory.status.value}
   <p class="quiet">{t.terms.needsUpgrade}</p>
 {/if}

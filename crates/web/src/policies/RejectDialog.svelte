@@ -16,7 +16,7 @@
 
 <Dialog title={isChange ? t.rejection.ofChange : t.rejection.ofProposal} {close}>
   <form class="policy-form" onsubmit={(event) => (event.preventDefault(), reject())}>
-    <p>{isChange ? t.rejection.keepsApproved : t.rejection.cancels}</p>
+    <p>{isChange ? t.rejection.keepsApproved : t.authoring.returns}</p>
     <label for={id}>{t.rejection.reason}</label>
     <!-- svelte-ignore a11y_autofocus -->
     <textarea {id} rows="3" aria-describedby="{id}-hint" bind:value={reason} required autofocus {@attach (input) => input.setCustomValidity(reason.trim() === '' ? t.rejection.required : '')}></textarea>

@@ -2,22 +2,24 @@
 <script lang="ts">
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
-  import type { Policy } from '../lib/types';
+  import type { CalendarEvent, Policy } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
   import Differences from './Differences.svelte';
-  import { differences } from './text';
+  import { differences } from './differences';
 
-  let { policy, isCanceled }: { policy: Pick<Policy, 'rejected' | 'approved' | 'adopted' | 'state'>; isCanceled: boolean } = $props();
-  const approved = $derived(adoptedOf(policy));
+  /** `revise` opens a rejected change in the editor. */
+  let { policy, isCanceled, revise }: { policy: Pick<Policy, 'rejected' | 'approved' | 'adopted' | 'state' | 'content'>; isCanceled: boolean; revise?: ((content: CalendarEvent) => void) | undefined } = $props();
+  const approved = $derived(adoptedOf(policy) ?? policy);
 </script>
 
 {#each policy.rejected ?? [] as { by, reason, content } (by.entry)}
-  {@const changes = approved ? differences(approved.content, content) : []}
+  {@const changes = differences(approved.content, content)}
   <div class="rejection">
     <p><strong>{(changes.length > 0 ? t.rejection.changeRejectedBy : t.rejection.rejectedBy)(signer(by), atMoment(by.time))}</strong></p>
     <blockquote>{reason}</blockquote>
     {#if changes.length > 0}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences {changes} /></details>{/if}
+    {#if revise && changes.length > 0}<button type="button" class="small screen" onclick={() => revise(content)}>{t.authoring.revise}</button>{/if}
     {#if policy.state === 'rejected' && isCanceled}<p class="quiet">{t.rejection.isCanceled}</p>{/if}
   </div>
 {/each}

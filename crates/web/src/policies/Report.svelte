@@ -13,6 +13,7 @@
   import Duties from './Duties.svelte';
   import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
+  import Prose from './Prose.svelte';
   import Rejections from './Rejections.svelte';
   import StandingBadge from './StandingBadge.svelte';
   import { daysOf, detailsOf, textOf } from './text';
@@ -84,11 +85,11 @@
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
       {#if it.compliance && (!isAdopted(it) || amendmentsOf(content(it)).length > 0)}
         <dl class="facts">
-          {#each it.compliance.fields as { name, label, text } (name)}<div><dt>{label}</dt><dd><Linked {text} /></dd></div>{/each}
+          {#each it.compliance.fields as { name, label, text } (name)}<div><dt>{label}</dt><dd>{#if name === 'description'}<Prose {text} level={3} />{:else}<Linked {text} />{/if}</dd></div>{/each}
         </dl>
       {:else}
         <p>{daysOf(content(it))}</p>
-        <p class="text"><Linked text={textOf(content(it))} /></p>
+        <Prose text={textOf(content(it))} level={3} />
         <dl class="facts">
           {#each detailsOf(content(it)) as { key, name, value } (key)}<div><dt>{name}</dt><dd><Linked text={value} /></dd></div>{/each}
         </dl>
@@ -121,7 +122,7 @@
         {/if}
       </dl>
       <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} />
-      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} />{/each}
+      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} policy={it.policy} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
       {#if !policy && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}

@@ -2,27 +2,29 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
-  import { post, segment, withQuery } from '../lib/api';
+  import { post, segment } from '../lib/api';
+  import { confirm } from '../lib/confirm.svelte';
   import { directory } from '../lib/directory.svelte';
-  import { forGood } from '../lib/notices.svelte';
-  import { reading } from '../lib/read.svelte';
+  import type { Read } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atMoment, atWall, isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
-  import type { Report } from '../lib/types';
+  import type { PolicyReport } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
+  import { amendmentChanges } from './differences';
+  import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
+  import { attempt } from './requests';
 
-  let { policy }: { policy: Policy } = $props();
+  let { policy, report }: { policy: Policy; report: Read<PolicyReport | undefined> } = $props();
   const id = $props.id();
 
   const has = (office: OfficeDuties, ...states: DutyState[]) => office.duties.some(({ state }) => states.includes(state));
   const latestOf = (office?: OfficeDuties) => office?.sign_offs.filter(({ retracted }) => !retracted).at(-1);
 
-  const report = reading(() => withQuery('/v1/report', { policy: policy.uid }), (answer: Report) => answer.policies[0]);
   const compliance = $derived(report.value?.compliance);
   const offices = $derived(compliance?.offices ?? []);
   const auditors = $derived(report.value?.versions?.flatMap((version) => version.offices).filter(({ auditor }) => auditor).map(({ office }) => office) ?? []);
@@ -32,6 +34,7 @@
   const latest = $derived(latestOf(own));
   /** A sign-off answers one request, the earliest. */
   const next = $derived(own?.duties.find(({ state }) => state === 'open' || state === 'overdue')?.request);
+  const explanation = $derived(isDay(next) ? t.timeline.signAmendment(atWall(next, true)) : t.signOff.explanation);
   const shown = $derived(adoptedOf(policy) ?? policy);
   const title = $derived(compliance?.title ?? policy.title);
   const note = typed(`sign-off/${untrack(() => policy.uid)}`, '');
@@ -39,10 +42,11 @@
   let isBusy = $state(false);
   let heading = $state<HTMLElement>();
 
-  async function hold(about: string, act: () => Promise<unknown>, done: string) {
-    heading?.focus();
+  async function record(action: string, text: string, act: () => Promise<unknown>, done: string) {
+    if (!(await confirm({ title, text, action }))) return;
     isBusy = true;
-    if (await forGood(about, act, done)) note.now = '';
+    if (await attempt(act, done)) note.now = '';
+    heading?.focus();
     await report.fresh();
     isBusy = false;
   }
@@ -51,10 +55,10 @@
     event.preventDefault();
     // The version on the screen, even if another is approved before the request is sent.
     const body = { version: shown.version, note: note.now, requests: next && directory.hasLevel3 ? [next] : undefined };
-    void hold(t.signOff.signing(title), () => post(path, body), t.signOff.signed(title));
+    void record(t.signOff.signOff, explanation, () => post(path, body), t.signOff.signed(title));
   }
 
-  const retract = () => hold(t.timeline.retracting(title), () => post(`${path}/retract`, {}), t.timeline.retracted(title));
+  const retract = () => record(t.timeline.retract, t.authoring.retractsSignOff, () => post(`${path}/retract`, {}), t.timeline.retracted(title));
 </script>
 
 {#if (compliance && compliance.standing !== 'draft') || report.problem}
@@ -76,7 +80,10 @@
       {/if}
       {#if (next || !latest) && policy.may?.includes('sign-off')}
         <form class="policy-form" onsubmit={signOff}>
-          <p class="quiet">{isDay(next) ? t.timeline.signAmendment(atWall(next, true)) : t.signOff.explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
+          <p class="quiet">{explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
+          {#if isDay(next)}
+            <details><summary>{t.reading.whatChanged}</summary><Differences changes={amendmentChanges(shown.content, next)} /></details>
+          {/if}
           <label for="{id}-note">{t.signOff.note}</label>
           <textarea id="{id}-note" rows="2" bind:value={note.now} readonly={isBusy}></textarea>
           <button disabled={isBusy}>{t.signOff.signOff}</button>

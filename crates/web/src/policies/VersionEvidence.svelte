@@ -1,12 +1,13 @@
 <!-- The report on one policy version: when each office received it, confirmed it and signed off. -->
 <script lang="ts">
+  import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { atMoment, atWall } from '../lib/time';
   import type { Evidence, VersionReport } from '../lib/types';
   import { signer } from '../views/said';
 
-  let { version }: { version: VersionReport } = $props();
+  let { version, policy, number }: { version: VersionReport; policy: string; number: number | undefined } = $props();
   const id = $props.id();
   const { by, totals, offices } = $derived(version);
   const isCutOff = $derived(offices.some((office) => [office.received, office.confirmed, office.signed_off].some((evidence) => evidence?.cut_off)));
@@ -28,8 +29,9 @@
 {/snippet}
 
 <section class="evidence">
-  <h3 {id}>{t.evidence.version(version.version.slice(0, 8), version.title)} {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
+  <h3 {id}><a href={href('policies', policy, ...(number ? [`v${number}`] : []))}>{t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
   <p class="quiet">
+    <code>{version.version.slice(0, 8)}</code> ·
     {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
   </p>
   <div class="scroll" {@attach scrolls}>

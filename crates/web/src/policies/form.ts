@@ -4,9 +4,10 @@ import { difference, isSame } from '../lib/patch';
 import { isDay } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { audienceOf, type Office } from './audience';
-import { documentsOf, type Attachment } from './documents';
+import { datesOf } from './dates';
+import { documentsOf, filesOf, type Attachment, type StoredFile } from './documents';
 import { meetingForm, meetingOf, storedMeeting, type MeetingForm } from './meeting';
-import { datesOf, deadlinesOf, textOf } from './text';
+import { deadlinesOf, textOf } from './text';
 
 export interface Form {
   title: string;
@@ -15,6 +16,9 @@ export interface Form {
   text: string;
   /** By link ID. */
   documents: Record<string, Attachment>;
+  files: StoredFile[];
+  /** The predecessor's ID, or empty. */
+  replaces: string;
   /** Null means all offices. */
   offices: Office[] | null;
   meeting: MeetingForm | null;
@@ -30,10 +34,13 @@ export function formOf(content: CalendarEvent): Form {
     title: content.title ?? '',
     first: start,
     last: end,
-    text: textOf(content),
+    // A text area has only line feeds.
+    text: textOf(content).replace(/\r\n?/g, '\n'),
     documents: documentsOf(content),
+    files: filesOf(content),
+    replaces: String(content['fasti:policy']?.replaces ?? ''),
     offices: offices.length > 0 ? offices.map(({ office, name }) => ({ office, name })) : null,
-    meeting: meeting && meetingForm(meeting),
+    meeting: meeting && meetingForm(meeting, start),
     deadlines: deadlinesOf(content),
     due: isDay(due) ? due : '',
   };
@@ -52,8 +59,10 @@ export const payloadOf = (number: string, form: Form): JsonObject => ({
   start_date: form.first,
   end_date: form.last || undefined,
   description: form.text || undefined,
+  'fasti:documents': form.files.length > 0 ? form.files : undefined,
+  'fasti:replaces': form.replaces.trim() || undefined,
   'fasti:offices': officesOf(form),
-  'fasti:meeting': form.meeting ? storedMeeting(form.meeting) : undefined,
+  'fasti:meeting': form.meeting ? storedMeeting(form.meeting, form.first) : undefined,
   'fasti:deadlines': form.deadlines.length > 0 ? daysByName(form) : undefined,
   'fasti:implement_by': form.due || undefined,
 });
@@ -63,7 +72,8 @@ export function changedFields(form: Form, before: Form): JsonObject {
   const [old, now] = [payloadOf('', before), payloadOf('', form)];
   const fields = difference(old, now);
   // A publication replaces the whole meeting, and ignores a null date.
-  if (fields['fasti:meeting']) fields['fasti:meeting'] = now['fasti:meeting'];
+  // A stored rule without a weekday would follow a new first day, so it is replaced then too.
+  if (fields['fasti:meeting'] || (fields.start_date && form.meeting)) fields['fasti:meeting'] = now['fasti:meeting'];
   if (fields.end_date === null) fields.end_date = '';
   // Null would also remove a deadline that another user has just added.
   if (fields['fasti:deadlines'] === null) fields['fasti:deadlines'] = difference(daysByName(before), {});
@@ -77,7 +87,7 @@ export function changes(form: Form, before: Form): JsonObject {
     // The node derives the event's start, duration and recurrence end from the days.
     ...((form.first !== before.first || form.last !== before.last) && { start: form.first, end: form.last || null }),
     ...(!isSame(officesOf(form), officesOf(before)) && { offices: officesOf(form) ?? null }),
-    ...(!isSame(form.meeting, before.meeting) && { meetings: form.meeting && [storedMeeting(form.meeting)] }),
+    ...((!isSame(form.meeting, before.meeting) || (form.first !== before.first && form.meeting)) && { meetings: form.meeting && [storedMeeting(form.meeting, form.first)] }),
     ...(Object.keys(deadlines).length > 0 && { deadlines }),
     ...(form.due !== before.due && { implementBy: form.due || null }),
   };

@@ -4,7 +4,7 @@ import { isObject } from '../lib/patch';
 import { MINUTE, duration, isDay, readersZone } from '../lib/time';
 import type { CalendarEvent, PolicyMeeting } from '../lib/types';
 import { WEEKDAYS, formatRule, parseRule, weekdaysOf } from './rrule';
-import { describeHours, describeRule, lengthOf } from './schedule';
+import { describeHours, describeRule, lengthOf, weekdayOn } from './schedule';
 
 export const FREQUENCIES = ['DAILY', 'WEEKLY', 'MONTHLY', 'YEARLY'];
 export const ORDINALS = ['1', '2', '3', '4', '-1'];
@@ -47,11 +47,12 @@ export const roomOf = ({ room }: PolicyMeeting) => (typeof room === 'object' ? r
 export const describeMeeting = ({ rule, time, duration, timeZone }: PolicyMeeting, first: string): string =>
   describeRule(parseRule(rule), first, describeHours(time, duration, timeZone));
 
-export const newMeeting = (): MeetingForm => meetingForm({ time: '09:00', timeZone: readersZone, duration: 'PT1H', rule: 'FREQ=WEEKLY' });
+export const newMeeting = (first: string): MeetingForm => meetingForm({ time: '09:00', timeZone: readersZone, duration: 'PT1H', rule: 'FREQ=WEEKLY' }, first);
 
-export function meetingForm(meeting: PolicyMeeting): MeetingForm {
+export function meetingForm(meeting: PolicyMeeting, first = ''): MeetingForm {
   const { FREQ = '', INTERVAL = '1', BYDAY, ...rest } = parseRule(meeting.rule);
   const days = weekdaysOf(BYDAY);
+  if (FREQ === 'WEEKLY' && days.length === 0 && isDay(first)) days.push({ nth: '', day: weekdayOn(first) });
   const isWeekly = FREQ === 'WEEKLY' && days.every(({ nth }) => nth === '');
   const monthly = FREQ === 'MONTHLY' && days.length === 1 && ORDINALS.includes(days[0]!.nth) ? days[0] : undefined;
   const isSimple = FREQUENCIES.includes(FREQ) && Object.keys(rest).length === 0 && (days.length === 0 || isWeekly || monthly !== undefined);
@@ -71,8 +72,8 @@ export function meetingForm(meeting: PolicyMeeting): MeetingForm {
   };
 }
 
-export function storedMeeting({ title, time, zone, minutes, frequency, interval, days, nth, weekday, rule, room, except }: MeetingForm): PolicyMeeting {
-  const weekly = WEEKDAYS.filter((day) => days.includes(day)).join();
+export function storedMeeting({ title, time, zone, minutes, frequency, interval, days, nth, weekday, rule, room, except }: MeetingForm, first: string): PolicyMeeting {
+  const weekly = WEEKDAYS.filter((day) => days.includes(day)).join() || weekdayOn(first);
   const BYDAY = frequency === 'WEEKLY' ? weekly : frequency === 'MONTHLY' && nth !== '' ? nth + weekday : '';
   return {
     time,

@@ -1,6 +1,6 @@
 // Loads the policy-by-office overview. The first page appears at once, and the others are appended as they arrive.
 
-import type { Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
+import type { DraftSummary, Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
 import { explain, get, withQuery } from '../lib/api';
 import { onePage, reading, type Fetch } from '../lib/read.svelte';
 import { endOf } from '../lib/time';
@@ -23,11 +23,12 @@ export interface Row extends Omit<OverviewPolicy, Lists> {
 
 interface Page {
   rows: Row[];
+  drafts: DraftSummary[];
   offices: OverviewOffice[];
   next: string | null;
 }
 
-function pageOf({ offices, policies, next }: Overview): Page {
+function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
   // The defaults are for a response that the browser cached from an earlier release.
   const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open = [], late = [], missed = [], standings = [], signed_on = [], ...policy }) => {
     const bits = offices.map(() => 0);
@@ -37,21 +38,21 @@ function pageOf({ offices, policies, next }: Overview): Page {
     const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place] }] as const);
     return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
   });
-  return { rows, offices, next };
+  return { rows, drafts, offices, next };
 }
 
 /** Records the path, so that one date's answer is never shown under another date. */
 const withPath: Fetch = async (path, signal) => `[${JSON.stringify(path)},${await onePage(path, signal)}]`;
 
-/** Call in a component. An empty day means now. */
-export function readOverview(day: () => string) {
-  const path = $derived(withQuery('/v1/report/overview', { as_of: endOf(day()) }));
+/** Call in a component. An empty day means now. With `words`, it has only matching policies, and none while they are empty. */
+export function readOverview(day: () => string, words?: () => string) {
+  const path = $derived(withQuery('/v1/report/overview', { as_of: endOf(day()), words: words?.() }));
   let later = $state.raw<Page[]>([]);
   let problem = $state<string | null>(null);
   let attempts = $state(0);
   // Reloading thousands of policies after every change would keep the node busy.
   const isSmall = (): boolean => !first?.next;
-  const read = reading(() => path, ([path, overview]: [string, Overview]) => ({ path, ...pageOf(overview) }), ({ entries }) => entries > 0 && isSmall(), undefined, withPath);
+  const read = reading(() => words?.() !== '' && path, ([path, overview]: [string, Overview]) => ({ path, ...pageOf(overview) }), ({ entries }) => entries > 0 && isSmall(), undefined, withPath);
   const first = $derived(read.value?.path === path ? read.value : undefined);
   const cursor = $derived(read.askedAt > 0 && first?.next);
 
@@ -60,7 +61,7 @@ export function readOverview(day: () => string) {
     [later, problem] = [[], null];
     const stop = new AbortController();
     const load = async (after: string) => {
-      const page = pageOf(await get<Overview>(withQuery('/v1/report/overview', { as_of: endOf(day()), after }), stop.signal));
+      const page = pageOf(await get<Overview>(withQuery('/v1/report/overview', { as_of: endOf(day()), words: words?.(), after }), stop.signal));
       if (stop.signal.aborted) return;
       later = [...later, page];
       if (page.next) await load(page.next);
@@ -74,6 +75,7 @@ export function readOverview(day: () => string) {
   const offices = $derived(Object.values(Object.fromEntries(pages.flatMap((page) => page.offices).map((office) => [office.office, office]))).sort((a, b) => a.name.localeCompare(b.name)));
   return {
     get rows() { return rows; },
+    get drafts() { return pages.flatMap((page) => page.drafts); },
     get offices() { return offices; },
     get isComplete() { return pages.at(-1)?.next === null; },
     get isLive() { return isSmall(); },

@@ -4,7 +4,8 @@ import type { OverviewOffice, Standing } from '../lib/answers';
 import { t } from '../lib/texts';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
 
-export const STAGES = ['signed', 'late', 'confirmed', 'received', 'missing', 'overdue', 'missed', 'exempt'] as const;
+/** Worst first. */
+export const STAGES = ['overdue', 'missed', 'missing', 'open', 'late', 'received', 'confirmed', 'signed', 'exempt'] as const;
 export type Stage = (typeof STAGES)[number];
 
 /** The stages that apply, most important first. */
@@ -13,7 +14,16 @@ export function stagesOf(progress?: Progress): [Stage, ...Stage[]] {
   if (!(bits & APPLIES)) return ['exempt'];
   const receipt = progress?.standing === 'not_applicable' ? 'exempt' : bits & CONFIRMED ? 'confirmed' : bits & RECEIVED ? 'received' : 'missing';
   if (bits & (OVERDUE | MISSED)) return [bits & OVERDUE ? 'overdue' : 'missed', receipt];
+  if (bits & OPEN) return receipt === 'missing' ? [receipt, 'open'] : ['open', receipt];
   return bits & SIGNED_OFF ? [bits & LATE ? 'late' : 'signed', receipt] : [receipt];
+}
+
+/** The worst stage among these offices, and the names of those that have it. */
+export function worstOf(row: Row, offices: OverviewOffice[]): { stage: Stage; names: string[] } {
+  // An auditor never signs off, so its receipt must not hide that all others have.
+  const stages = offices.map(({ office }) => stagesOf(row.progress[office])[0]).map((stage, index, all) => (offices[index]!.auditor && stage !== 'missing' && all.includes('signed') ? 'exempt' : stage));
+  const stage = STAGES.find((candidate) => stages.includes(candidate)) ?? 'exempt';
+  return { stage, names: offices.filter((_, index) => stages[index] === stage).map(({ name }) => name) };
 }
 
 /** An office's stages in words, then its standing if that differs from the row's. */
@@ -25,7 +35,7 @@ export function describeProgress(row: Row, office: string): string[] {
 
 /** The approval state in words that fit the standing. Empty if it would repeat the standing. */
 export function approvalOf(state: Row['state'], standing: Standing | undefined): string {
-  if (!standing || standing === 'draft') return t.policies.states[state]!;
+  if (!standing || standing === 'draft') return state === 'draft' ? '' : t.policies.states[state]!;
   if (state === 'superseded') return standing === 'superseded' ? '' : t.timeline.hasSuccessor;
   // A published policy outlasts a withdrawn or rejected proposal.
   const isPublished = state === 'draft' || (standing !== 'cancelled' && standing !== 'not_applicable' && (state === 'withdrawn' || state === 'rejected'));
@@ -52,9 +62,9 @@ export function matches(row: Row, filter: Filter, office: string): boolean {
   }
 }
 
-/** Overdue policies first and ended ones last; otherwise the latest effective date first. */
+/** Overdue policies first, then those that await approval, and ended ones last; otherwise the latest effective date first. */
 export function byUrgency(rows: Row[], office: string): Row[] {
-  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office) ? 0 : OVER.includes(standingOf(row, office)) ? 2 : 1, start: row.start ?? '' }));
+  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office) ? -1 : matches(row, 'pending', office) ? 0 : OVER.includes(standingOf(row, office)) ? 2 : 1, start: row.start ?? '' }));
   return ranked.sort((a, b) => a.rank - b.rank || Number(a.start < b.start) - Number(a.start > b.start)).map(({ row }) => row);
 }
 

@@ -1,23 +1,35 @@
-// Saves the policy form as a change that awaits approval.
+// Saves the policy form as a draft, or as a change that awaits approval.
 
-import { Contested, change, type Seen } from '../calendar/writes';
-import type { Policy } from '../lib/answers';
-import { ask, get, segment } from '../lib/api';
+import { change } from '../calendar/writes';
+import { get } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
-import { contested, isSame } from '../lib/patch';
-import { todaysContent } from './amendments';
+import { isSame } from '../lib/patch';
+import { t } from '../lib/texts';
+import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
+import { amendmentsOf, contentOn } from './amendments';
+import { datesOf } from './dates';
 import { changedFields, changes, formOf, type Form } from './form';
+import { mergeForms, mergeText, type Clash, type Side } from './merge';
+import { ifMatch, pathOf, send, update } from './requests';
 
 export interface Draft {
-  /** The version that the form started from. */
-  seen: Seen;
+  /** The terms that the form started from. */
+  seen: { event: CalendarEvent };
   form: Form;
   /** The day that the user chose for the change. Empty for a correction. */
-  from?: string;
-  /** Another user's values for the same fields, and the version that has them. */
-  theirs?: string;
-  over?: Seen;
+  from?: string | undefined;
+  /** Whether a day is required. */
+  isAmendment?: boolean;
 }
+
+/** Starts from the working copy's terms on that day, or today. */
+export function draftOf({ content, terms }: Policy, from?: string, base = content, edited = base): Draft {
+  const day = from || (terms?.on ?? '');
+  return { seen: { event: contentOn(base, day) }, form: formOf(contentOn(edited, day)), from, isAmendment: from !== undefined };
+}
+
+/** Whether no version has been published or approved. */
+export const isUnadopted = ({ terms }: Policy): boolean => terms?.standing === 'draft';
 
 /** An ordinary event can be approved too, but cannot be published or amended. */
 export const canAmend = ({ uid, policy, terms }: Policy): boolean => directory.hasLevel3 && Boolean(terms) && uid === `policy-${policy}`;
@@ -28,26 +40,41 @@ export function firstDayOf({ seen, form, from }: Draft, { terms }: Policy): stri
   return from ?? (terms && hasRun && !isSame(form.meeting, formOf(seen.event).meeting) ? terms.on : '');
 }
 
-/** Throws `Contested` if another user has changed one of the same fields. */
-export async function proposeChange(policy: Policy, draft: Draft): Promise<void> {
-  const path = `/v1/policies/${segment(policy.uid)}`;
-  const before = formOf(draft.seen.event);
-  const fields = changedFields(draft.form, before);
-  let [base, patch] = [draft.over ?? draft.seen, changes(draft.form, before)];
-  if (canAmend(policy) && Object.keys(fields).length > 0) {
-    const latest = await get<Policy>(path);
-    const event = todaysContent(latest);
-    const theirs = contested(base.event, event, patch);
-    if (theirs.length > 0) throw new Contested(theirs, { etag: latest.etag, event });
-    const payload = { ...fields, policy_id: policy.policy, 'fasti:review': 'proposal', 'fasti:from': firstDayOf(draft, policy) || undefined };
-    const { body } = await ask<{ etag: string }>('POST', '/v1/publish', { type: 'policy_update', payload }, ifMatch(latest));
-    if (!patch.links) return;
-    // A payload has no documents.
-    [base, patch] = [{ etag: body.etag, event }, { links: patch.links }];
+/** Merges the form into the latest version. If a clash has no choice, it saves nothing and returns all clashes. */
+export async function save(policy: Policy, draft: Draft, choices: Record<string, Side>, submits: boolean): Promise<Clash[]> {
+  const latest = await get<Policy>(pathOf(policy));
+  if (isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
+  const from = canAmend(latest) ? firstDayOf(draft, latest) : '';
+  const { seen: { event }, form: theirs } = draftOf(latest, from);
+  const { form, clashes } = mergeForms(formOf(draft.seen.event), draft.form, theirs, choices);
+  if (clashes.some(({ key }) => !choices[key])) return clashes;
+
+  const fields = changedFields(form, theirs);
+  let [etag, patch] = [latest.etag, changes(form, theirs)];
+  if (Object.keys({ ...fields, ...patch }).length === 0 && !latest.changed && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
+  if (canAmend(latest)) {
+    const review = { 'fasti:review': submits ? 'proposal' : undefined };
+    if (Object.keys(fields).length > 0) {
+      const later = carriedForward(latest.content, from || latest.terms!.on, theirs.text, form.text);
+      ({ etag } = await update(latest, { ...fields, ...review, 'fasti:from': from || undefined, 'fasti:amendments': later }));
+      if (!patch.links) return [];
+    }
+    // A payload has no inline documents.
+    patch = patch.links ? { links: patch.links, 'fasti:policy': review } : {};
   }
-  if (canAmend(policy) && patch.links) patch['fasti:policy'] = { 'fasti:review': 'proposal' };
-  const { seen } = await change(policy.uid, base, patch);
-  await ask('POST', `${path}/propose`, {}, ifMatch(seen));
+  if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch)).seen);
+  if (submits) await send(`${pathOf(latest)}/propose`, {}, ifMatch({ etag }));
+  return [];
 }
 
-const ifMatch = ({ etag }: { etag: string }) => ({ 'if-match': `"${etag}"` });
+/** An amendment stores the whole text, so later ones would revert this change. They keep only the paragraphs that they changed. */
+function carriedForward(content: CalendarEvent, day: string, before: string, after: string): JsonObject | undefined {
+  const later: JsonObject = {};
+  for (const [from, { description }] of amendmentsOf(content)) {
+    if (from <= day || from <= datesOf(content).start || typeof description !== 'string') continue;
+    const own = description.replace(/\r\n?/g, '\n');
+    [before, after] = [own, mergeText(before, after, own, (_, amended) => amended)];
+    if (after !== own) later[from] = { description: after };
+  }
+  return Object.keys(later).length > 0 ? later : undefined;
+}

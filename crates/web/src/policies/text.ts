@@ -1,6 +1,5 @@
 // A policy as people read it: its days, its text, and what its publisher says of it besides, by name.
 
-import { diffWordsWithSpace } from 'diff';
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
 import { atWall, dayAfter, duration, isDay, readersLocale, wall } from '../lib/time';
@@ -8,7 +7,8 @@ import type { CalendarEvent, JsonObject } from '../lib/types';
 import { said } from '../views/said';
 import { amendmentsOf, withFields } from './amendments';
 import { audienceOf, isOffice } from './audience';
-import { describeFile, documentsOf, type Attachment } from './documents';
+import { datesOf } from './dates';
+import { attachmentOf, describeFile, documentsOf, isStored, type Attachment } from './documents';
 import { describeMeeting, isTime, meetingOf, roomOf } from './meeting';
 import { ruleOf } from './rrule';
 import { describeHours, describeLength, describeRule, listOf } from './schedule';
@@ -59,12 +59,6 @@ function describeOverride(patch: unknown): string {
   return Object.entries(members).map(([name, value]) => `${fieldName(name)}: ${describeMember(name, value)}`).join(', ') || t.schedule.added;
 }
 
-/** Its first and last day; empty where its publisher says none, or something else. */
-export function datesOf(content: CalendarEvent): { start: string; end: string } {
-  const { start, end } = content['fasti:policy'] ?? {};
-  return isDay(start) ? { start, end: isDay(end) ? end : '' } : { start: '', end: '' };
-}
-
 /** The readable deadlines, earliest first. */
 export function deadlinesOf(content: CalendarEvent): { name: string; day: string }[] {
   const deadlines = content['fasti:policy']?.deadlines;
@@ -74,10 +68,14 @@ export function deadlinesOf(content: CalendarEvent): { name: string; day: string
 
 /** The audience, meeting, deadlines and due date, by member. A member that is missing here is malformed, and is listed as it is. */
 function termsOf(content: CalendarEvent): Record<string, Part[]> {
-  const { offices, deadlines, implementBy, suspended } = content['fasti:policy'] ?? {};
+  const { offices, deadlines, implementBy, suspended, documents, replaces } = content['fasti:policy'] ?? {};
   const terms: Record<string, Part[]> = {};
   const part = (key: string, name: string, value: string | undefined, exact?: string) => (value ? [{ key, name, value, exact }] : []);
   if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(({ name }) => name).sort()));
+  if (Array.isArray(documents) && documents.every(isStored)) {
+    terms.documents = documents.map(attachmentOf).map((file) => ({ key: `file/${file.title}`, name: t.documents.one, value: describeFile(file), file }));
+  }
+  if (typeof replaces === 'string') terms.replaces = part('replaces', t.authoring.replaces, replaces);
   const meeting = meetingOf(content);
   if (meeting) {
     terms.meetings = [
@@ -142,7 +140,8 @@ export function daysOf(content: CalendarEvent): string {
   return start ? t.policies.days(atWall(start, true), end ? atWall(end, true) : '') : '';
 }
 
-function partsOf(content: CalendarEvent): Part[] {
+/** All terms, without amendments. */
+export function partsOf(content: CalendarEvent): Part[] {
   const { start, end } = datesOf(content);
   return [
     { key: 'title', name: t.policies.name, value: content.title ?? '' },
@@ -154,9 +153,6 @@ function partsOf(content: CalendarEvent): Part[] {
     { key: 'event/status', name: fieldName('status'), value: t.policies.statuses.confirmed },
     // The publication type alone is not a change.
     ...detailsOf(content).filter(({ key }) => key !== 'type'),
-    ...amendmentsOf(content).flatMap(([day, fields]) =>
-      amendmentParts(content, fields).map((part) => ({ ...part, key: `${day}/${part.key}`, name: `${t.timeline.from(atWall(day, true))}: ${part.name}` })),
-    ),
   ];
 }
 
@@ -167,6 +163,7 @@ export function amendmentParts(content: CalendarEvent, { 'fasti:request': _reque
     title: ['title', t.policies.name],
     description: ['text', t.policies.text],
     'fasti:offices': ['offices', t.terms.audience, t.terms.allOffices],
+    'fasti:documents': ['files', t.documents.title],
     'fasti:meeting': ['meeting', t.terms.meeting],
     'fasti:implement_by': ['due', t.terms.due],
     'fasti:suspended': ['stay', t.timeline.suspendedAt, t.timeline.noOffice],
@@ -193,35 +190,3 @@ function payloadText(content: CalendarEvent): string | undefined {
 }
 
 export const textOf = (content: CalendarEvent): string => content.description ?? payloadText(content) ?? '';
-
-export interface Piece {
-  text: string;
-  is: 'same' | 'added' | 'removed';
-  file?: Attachment | undefined;
-}
-
-/** The fields that another user's edit changed, with their new values. */
-export function newValues(before: CalendarEvent, { uid: _, created: _created, updated: _updated, ...after }: CalendarEvent): string {
-  const [old, now] = [before, after].map((it) => new Map(partsOf(it).map((part) => [part.key, part])));
-  const changed = [...new Map([...old!, ...now!])].filter(([key]) => old!.get(key)?.value !== now!.get(key)?.value);
-  return changed.map(([key, { name }]) => `${name}: ${now!.get(key)?.value || t.policies.unset}`).join('; ');
-}
-
-/** What differs between two versions, part by part. */
-export function differences(before: CalendarEvent, after: CalendarEvent): { name: string; pieces: Piece[] }[] {
-  const [old, now] = [before, after].map((it) => new Map(partsOf(it).map((part) => [part.key, part])));
-  return [...new Map([...old!, ...now!])].flatMap(([key, { name }]) => {
-    const both = [old!.get(key), now!.get(key)];
-    const readAlike = both[0]?.value === both[1]?.value;
-    const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
-    const [oldFile, newFile] = both.map((part) => part?.file);
-    if (was === is && oldFile?.href === newFile?.href) return [];
-    const added = was === is ? t.documents.replaced(is) : is;
-    // Half of a date or of a sum says nothing.
-    const whole: Piece[] = [{ text: was || t.policies.unset, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
-    const byWords = () => diffWordsWithSpace(was, is).map((it): Piece => ({ text: it.value, is: it.added ? 'added' : it.removed ? 'removed' : 'same' }));
-    // A new amendment replaces no earlier value of its own day.
-    if (isDay(key.slice(0, 10)) && !(was && is)) return { name, pieces: [whole[is ? 2 : 0]!] };
-    return { name, pieces: /^([\d-]+\/)?(text|title)$/.test(key) ? byWords() : whole };
-  });
-}

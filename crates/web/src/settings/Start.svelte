@@ -2,6 +2,7 @@
 <script lang="ts">
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import type { Status, Subscription } from '../lib/types';
   import AddIntegration from './AddIntegration.svelte';
@@ -15,6 +16,7 @@
 
   const admins = $derived(others.filter((it) => it.roles.includes('admin')).map((it) => it.name).join(', '));
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
+  const finish = () => localStorage.setItem('fasti-started', 'yes');
 </script>
 
 {#snippet head(title: string, there: number | undefined)}
@@ -37,7 +39,14 @@
     {@render head(t.systems.add, systems.value?.length)}
     <AddIntegration />
   </li>
+  {#if login.mayEdit}
+    <li class="card">
+      <h2>{t.authoring.first}</h2>
+      <p>{t.authoring.firstWhy}</p>
+      <a class="button primary" href={href('compliance', 'new')} onclick={finish}>{t.policies.publish}</a>
+    </li>
+  {/if}
 </ol>
 <p>
-  <a class="button primary" href={href('calendar')} onclick={() => localStorage.setItem('fasti-started', 'yes')}>{t.start.go}</a>
+  <a class="button" href={href('calendar')} onclick={finish}>{t.start.go}</a>
 </p>

@@ -1,5 +1,6 @@
 <!-- Logging in: with an app password, with the node's token, or by a link that is good once. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import { Problem, explain } from '../lib/api';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -29,7 +30,7 @@
   $effect(() => {
     if (code === undefined) return;
     const once = code;
-    route.replace();
+    route.replace(...untrack(() => route.parts.slice(2)));
     void begin({ code: once }).then(async () => {
       if (login.now === null) await login.look();
     });

@@ -1,0 +1,60 @@
+<!-- A policy's text. Markdown tokens become elements, so the text can neither inject HTML nor hide words from an approver. -->
+<script module lang="ts">
+  import type { MarkedToken, Token } from 'marked';
+
+  let parse = $state.raw<(text: string) => Token[]>();
+  // Without the script, the text stays plain.
+  const load = () => import('./markdown').then((module) => (parse = module.parse), () => {});
+</script>
+
+<script lang="ts">
+  import Linked from '../lib/Linked.svelte';
+  import { isWebAddress } from '../lib/links';
+  import { scrolls } from '../lib/scrolls';
+
+  /** `level` is that of the text's main headings on the page. */
+  let { text, level = 2 }: { text: string; level?: number } = $props();
+  void load();
+
+  const blocks = $derived.by(() => {
+    try {
+      return parse?.(text) as MarkedToken[] | undefined;
+    } catch {
+      // Extreme nesting overflows the parser's stack.
+      return undefined;
+    }
+  });
+  const topDepth = $derived(Math.min(6, ...(blocks ?? []).flatMap((token) => (token.type === 'heading' ? token.depth : []))));
+  const NESTING_MAX = 24;
+  const TAGS = { paragraph: 'p', blockquote: 'blockquote', strong: 'strong', em: 'em' };
+</script>
+
+{#snippet render(tokens: Token[], depth: number)}
+  {#each tokens as MarkedToken[] as token, index (index)}
+    {#if depth > NESTING_MAX}{token.raw}
+    {:else if token.type === 'heading'}<svelte:element this={`h${Math.min(6, level + Math.max(0, token.depth - topDepth))}`}>{@render render(token.tokens, depth + 1)}</svelte:element>
+    {:else if token.type === 'paragraph' || token.type === 'blockquote' || token.type === 'strong' || token.type === 'em'}<svelte:element this={TAGS[token.type]}>{@render render(token.tokens, depth + 1)}</svelte:element>
+    {:else if token.type === 'list'}
+      <svelte:element this={token.ordered ? 'ol' : 'ul'}>
+        <!-- Clauses are cited by number, so they are never renumbered. -->
+        {#each token.items as item, index (index)}<li value={token.ordered ? parseInt(item.raw) : undefined}>{@render render(item.tokens, depth + 1)}</li>{/each}
+      </svelte:element>
+    {:else if token.type === 'table' && token.raw.split('\n').every((line) => line.trim().replace(/^\||\|$|\\\|/g, '').split('|').length <= token.header.length)}
+      <div class="scroll" {@attach scrolls}>
+        <table>
+          <thead><tr>{#each token.header as cell, index (index)}<th scope="col">{@render render(cell.tokens, depth + 1)}</th>{/each}</tr></thead>
+          <tbody>{#each token.rows as row, index (index)}<tr>{#each row as cell, index (index)}<td>{@render render(cell.tokens, depth + 1)}</td>{/each}</tr>{/each}</tbody>
+        </table>
+      </div>
+    {:else if token.type === 'link' && isWebAddress(token.href) && token.text.trim() && !token.title}<a href={token.href} title={token.href} target="_blank" rel="external noopener noreferrer">{@render render(token.tokens, depth + 1)}</a>
+    {:else if token.type === 'text' && token.tokens}{@render render(token.tokens, depth + 1)}
+    {:else if token.type === 'escape'}{token.text}
+    {:else if token.type === 'codespan'}<code>{token.text}</code>
+    {:else if token.type === 'br'}<br />
+    {:else if token.type === 'hr'}<hr />
+    {:else if token.type !== 'space'}<svelte:element this={depth === 0 ? 'p' : 'span'} class="verbatim">{token.raw}</svelte:element>
+    {/if}
+  {/each}
+{/snippet}
+
+<div class="text prose">{#if blocks}{@render render(blocks, 0)}{:else}<p class="verbatim"><Linked {text} /></p>{/if}</div>

@@ -1,0 +1,47 @@
+<!-- A numbered or proposed version of a policy, with the terms of any of its periods. -->
+<script lang="ts">
+  import type { NumberedVersion } from '../lib/answers';
+  import { reading } from '../lib/read.svelte';
+  import { href } from '../lib/route.svelte';
+  import { t } from '../lib/texts';
+  import { atWall } from '../lib/time';
+  import type { Policy } from '../lib/types';
+  import { adoptedOf, amendedDay, amendmentsOf, contentOn } from './amendments';
+  import { datesOf } from './dates';
+  import { differences } from './differences';
+  import Differences from './Differences.svelte';
+  import { pathOf } from './requests';
+  import Terms from './Terms.svelte';
+  import { daysOf } from './text';
+
+  /** Without a number, it is the working copy. `previous` is the number of the version to compare with. */
+  let { policy, number, previous, day }: { policy: Policy; number: number | undefined; previous: number | undefined; day: string | undefined } = $props();
+
+  const read = (number: () => number | undefined) => reading(() => number() !== undefined && `${pathOf(policy)}/versions/${number()}`, (version: NumberedVersion) => version.content);
+  const [numbered, earlier] = [read(() => number), read(() => previous)];
+  const version = $derived(number === undefined ? policy.content : numbered.value);
+  const before = $derived(number === undefined ? adoptedOf(policy)?.content : earlier.value);
+</script>
+
+{#if version}
+  {@const { start } = datesOf(version)}
+  {@const days = [start, ...amendmentsOf(version).map(([from]) => from).filter((from) => from > start)]}
+  {@const shown = day ?? (before && amendedDay(before, version)) ?? start}
+  {@const content = contentOn(version, shown)}
+  <p class="quiet">{policy.policy}</p>
+  <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
+  <p class="days">{daysOf(content)}</p>
+  <p class="note"><strong>{number === undefined ? t.reading.proposed : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
+  {#if before && previous}<details class="changes"><summary>{t.reading.since(previous)}</summary><Differences changes={differences(before, version)} /></details>{/if}
+  {#if start && days.length > 1}
+    <nav class="tabs" aria-label={t.policies.timeline}>
+      {#each days as from (from)}
+        <a href={href('policies', policy.policy, number === undefined ? 'proposed' : `v${number}`, from)} aria-current={from === (days.filter((other) => other <= shown).at(-1) ?? start) ? 'date' : undefined}>{t.timeline.from(atWall(from, true))}</a>
+      {/each}
+    </nav>
+  {/if}
+  <Terms {content} />
+{:else if numbered.problem}
+  <h1 id="title">{policy.policy}</h1>
+  <p class="problem" role="alert">{numbered.problem}</p>
+{/if}

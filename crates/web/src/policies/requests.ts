@@ -1,0 +1,34 @@
+// Sends publications and decisions, and reports their results.
+
+import { Problem, ask, inTurn, segment } from '../lib/api';
+import { notices } from '../lib/notices.svelte';
+import { t } from '../lib/texts';
+import type { JsonObject, Policy } from '../lib/types';
+
+export const pathOf = ({ uid }: { uid: string }): string => `/v1/policies/${segment(uid)}`;
+export const ifMatch = ({ etag }: { etag: string }) => ({ 'if-match': `"${etag}"` });
+export const isStale = (error: unknown): boolean => error instanceof Problem && error.isStale;
+
+/** Posts a request, and shows the node's warnings until they are dismissed. */
+export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
+  const { body } = await ask<{ uid: string; etag: string; warnings?: string[] }>('POST', path, request, headers);
+  // Advice about payload fields is for programs. The form and the review give it in their own words.
+  for (const text of body.warnings ?? []) if (!text.includes('fasti:')) notices.show({ text, isReminder: true });
+  return body;
+}
+
+/** Fails if the policy has changed since this version. */
+export const update = (policy: Policy, fields: JsonObject, type = 'policy_update') =>
+  send('/v1/publish', { type, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy));
+
+/** Returns whether the action succeeded. */
+export async function attempt(action: () => Promise<unknown>, done: string): Promise<boolean> {
+  try {
+    await inTurn(action);
+    notices.tell(done);
+    return true;
+  } catch (error) {
+    notices.fail(isStale(error) ? t.policies.stale : error);
+    return false;
+  }
+}

@@ -1,0 +1,204 @@
+// Authors, an approver and a reader take a long policy from its draft to its successor.
+
+import { expect, test } from '@playwright/test';
+import { look } from './look';
+import { Office, dayFromToday, nodes } from './office';
+
+test.setTimeout(600_000);
+
+/** About 3,000 words. */
+const TEXT = Array.from({ length: 30 }, (_, index) => `## Section ${index + 1}\n\nLimit ${index + 1} is $50. ${'Staff keep each receipt and file it within ten days. '.repeat(10).trim()}`).join('\n\n');
+const withLimits = (limits: Record<number, number>, text = TEXT) => Object.entries(limits).reduce((result, [section, amount]) => result.replace(new RegExp(`(Limit ${section} is .)\\d+`), (_, start) => start + amount), text);
+
+let core: Office, denver: Office, author: Office, approver: Office;
+
+test.beforeEach(async ({ browser }, { line }) => {
+  [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
+  [author, approver] = [await denver.user(`Author${line}`), await core.user(`Approver${line}`, 'approver')];
+});
+test.afterEach(() => Promise.all([core, denver, author, approver].map((office) => office.close())));
+
+const termsOn = (id: string, day: string, office = 'Denver') => denver.get(`/v1/policies/${id}/terms?on=${day}&office=${office}`);
+const prose = (office: Office) => office.page.locator('article .prose');
+const review = () => approver.page.locator('section.changes');
+
+async function publish(policy_id: string, fields = {}) {
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id, start_date: '2020-01-01', description: TEXT, ...fields } });
+  await author.go(`policies/${policy_id}`);
+}
+
+async function setLimits(office: Office, limits: Record<number, number>) {
+  const text = office.page.getByLabel('Text', { exact: true });
+  await text.fill(withLimits(limits, await text.inputValue()));
+}
+
+async function submit(office = author) {
+  await office.button('Save and request approval').click();
+  await expect(office.page.locator('.policy-form .primary')).toBeHidden();
+}
+
+async function openReview(id: string) {
+  const { version } = await denver.get(`/v1/policies/${id}`);
+  await expect.poll(async () => (await (await core.api.get(`/v1/policies/${id}`)).json()).proposed?.at(-1)?.version).toBe(version);
+  await approver.go('policies');
+  await approver.go(`policies/${id}`);
+}
+
+async function approve(id: string) {
+  await openReview(id);
+  await approver.button('Approve').click();
+  await approver.choose('Approve');
+  await expect(approver.page.getByRole('heading', { name: 'Approvals' })).toBeFocused();
+  await expect(author.page.locator('section.changes')).toBeHidden();
+}
+
+async function amend(from: string, limits: Record<number, number>) {
+  await author.button('Amend').click();
+  await author.page.getByLabel('Changes apply from').fill(from);
+  await setLimits(author, limits);
+}
+
+test('a long draft is approved, amended three times, and read by day and by version', async () => {
+  const { page } = author;
+  const reader = await denver.user('Reader', 'reader');
+  await author.go('policies');
+  await author.button('New policy').click();
+  await page.getByLabel('Number').fill('TRAVEL');
+  await page.getByLabel('Title').fill('Travel');
+  await page.getByLabel('Effective date').fill('2020-01-01');
+  await page.getByLabel('Text').fill('To do');
+  await look(page, 'policy-new', true);
+  await author.button('Save draft').click();
+  await author.button('Discard draft').click();
+  await expect.poll(() => denver.get('/v1/report/overview')).not.toHaveProperty('drafts');
+  await author.button('Restore draft').click();
+  await author.go('policies');
+  await page.getByRole('region', { name: 'Drafts' }).getByRole('link', { name: 'Travel' }).click();
+  await author.button('Edit').click();
+  await page.getByLabel('Text').fill(TEXT);
+  await author.button('Save draft').click();
+  await expect(prose(author).getByRole('heading', { level: 2 })).toHaveCount(30);
+  await reader.go('policies');
+  await expect(reader.page.getByText('No policies yet.')).toBeVisible();
+  for (const part of ['versions/1', 'review']) expect(await reader.page.evaluate(async (path) => (await fetch(path)).status, `/v1/policies/TRAVEL/${part}`)).toBe(404);
+  await author.button('Request approval').click();
+  await approve('TRAVEL');
+
+  await amend('2021-01-01', { 28: 75 });
+  await page.getByLabel('Sign-off due').fill('2080-01-15');
+  await submit();
+  await expect(review().locator('.of-text p')).toHaveText([/^Section 28Limit 28 is \$5075\./]);
+  await expect(review()).toContainText('Boston, Core, and Denver must sign off by Jan 15, 2080.');
+  await reader.go('policies/TRAVEL');
+  await expect(prose(reader)).toContainText('Limit 28 is $50');
+  await expect(reader.page.getByRole('article')).not.toContainText('75');
+  await approve('TRAVEL');
+  await expect(prose(reader)).toContainText('Limit 28 is $75');
+
+  await amend('2090-01-01', { 2: 90, 3: 90 });
+  await submit();
+  await approve('TRAVEL');
+
+  // The third amendment precedes the second, and is rejected at first.
+  await amend('2085-01-01', { 1: 99, 3: 60 });
+  await submit();
+  await openReview('TRAVEL');
+  await look(approver.page, 'policy-review', true);
+  await approver.button('Reject…').click();
+  await approver.page.getByLabel('Reason').fill('Limit 1 is too high');
+  await approver.button('Reject').click();
+  await author.button('Revise').click();
+  await expect(page.getByLabel('Changes apply from')).toHaveValue('2085-01-01');
+  await setLimits(author, { 1: 60 });
+  await submit();
+  await approve('TRAVEL');
+  for (const [day, limits] of Object.entries({ '2020-12-31': {}, '2084-12-31': { 28: 75 }, '2085-01-01': { 1: 60, 3: 60, 28: 75 }, '2090-01-01': { 1: 60, 2: 90, 3: 90, 28: 75 } })) {
+    expect((await termsOn('TRAVEL', day)).payload.description).toBe(withLimits(limits));
+    await reader.page.getByLabel('Terms on').fill(day);
+    await expect(prose(reader).locator('h2, p')).toHaveText(withLimits(limits).replaceAll('## ', '').split('\n\n'));
+  }
+  await reader.page.getByRole('list', { name: 'Timeline' }).getByRole('link').first().click();
+  await reader.page.reload();
+  await expect(prose(reader)).toContainText('Limit 28 is $50');
+  await expect(reader.page.getByRole('region', { name: 'Versions' }).getByRole('link')).toHaveText(['Version 4', 'Version 3', 'Version 2', 'Version 1']);
+  await reader.page.getByRole('link', { name: 'Version 3' }).click();
+  await expect(prose(reader)).toContainText(/Limit 1 is \$50.*Limit 2 is \$90/s);
+  await look(reader.page, 'policy-version', true);
+  await reader.close();
+});
+
+test('two authors’ paragraphs merge, and only the same paragraph needs a choice', async () => {
+  await publish('SHARED', { description: `${TEXT}\n\n- Limit 31 is $50\n- Limit 32 is $50` });
+  await denver.logIn();
+  await denver.go('policies/SHARED');
+  for (const office of [author, denver]) await office.button('Correct').click();
+  await setLimits(author, { 1: 11, 5: 11, 31: 11 });
+  await setLimits(denver, { 2: 22, 5: 22, 32: 22 });
+  await submit(denver);
+  await author.button('Save and request approval').click();
+  await expect(author.page.locator('.clash label')).toHaveText([/Keep mine Limit 5 is \$11/, /Keep theirs Limit 5 is \$22/]);
+  await look(author.page, 'policy-clash', true);
+  await author.page.getByLabel('Keep theirs').check();
+  await submit();
+  expect((await denver.get('/v1/events/policy-SHARED')).description).toBe(`${withLimits({ 1: 11, 2: 22, 5: 22 })}\n\n- Limit 31 is $11\n- Limit 32 is $22`);
+});
+
+test('a policy is suspended, resumed and replaced', async () => {
+  const { page } = author;
+  await publish('OLD', { description: '# Fees\n\n| Kind | Fee |\n|-|-|\n| Adult | $5 |' });
+  await author.button('Suspend…').click();
+  await page.getByLabel('From', { exact: true }).fill('2021-01-01');
+  await page.getByLabel('Selected offices').check();
+  await page.getByLabel('Denver', { exact: true }).check();
+  await look(page, 'policy-stay', true);
+  await submit();
+  await approve('OLD');
+  expect([await termsOn('OLD', '2021-01-01'), await termsOn('OLD', '2021-01-01', 'Core')]).toMatchObject([{ standing: 'suspended' }, { standing: 'in_force' }]);
+  await author.button('Resume…').click();
+  await page.getByLabel('From', { exact: true }).fill('2022-01-01');
+  await submit();
+  await approve('OLD');
+
+  await author.button('Replace…').click();
+  await page.getByLabel('Number').fill('NEW');
+  await page.getByLabel('Effective date').fill('2090-01-01');
+  await submit();
+  await openReview('NEW');
+  await expect(review()).toContainText('replaces OLD');
+  expect(await termsOn('OLD', '2090-01-01')).toMatchObject({ standing: 'in_force' });
+  await approve('NEW');
+  await page.getByRole('link', { name: 'OLD', exact: true }).click();
+  const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
+  await expect(periods).toHaveText([/to Dec 31, 2020/, /Suspended/, /In effect/, /From Jan 1, 2090.*Replaced.*NEW/s]);
+  await look(page, 'policy-periods', true);
+
+  await periods.nth(1).getByRole('link').click();
+  await author.button('Remove amendment').click();
+  await author.choose('Remove amendment');
+  await expect(page.locator('.difference')).toHaveText([/Jan 1, 2021 to Dec 31, 2021: Suspended at\s+Denver → none/]);
+});
+
+test('the review predicts each office’s due date, and the table shows what is owed', async () => {
+  const { page } = author;
+  await publish('OWED', { description: 'Lock the gazebo.', 'fasti:offices': ['Denver'], 'fasti:implement_by': dayFromToday(-5) });
+  await author.button('Correct').click();
+  await page.getByLabel('Boston', { exact: true }).check();
+  await submit();
+  await openReview('OWED');
+  await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston .*terms\s*$/s, /Denver .*Already overdue/s]);
+  const { sign_offs } = await core.get('/v1/policies/OWED/review');
+  await approve('OWED');
+  expect((await core.get('/v1/report?policy=OWED')).policies[0].compliance.offices).toMatchObject(sign_offs.map(({ name, due }: any) => ({ name, duties: [{ due }] })));
+
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'IDEA', title: 'Picnics', start_date: '2030-01-01', 'fasti:review': 'draft' } });
+  await author.go('policies');
+  await page.getByRole('link', { name: 'Picnics' }).waitFor();
+  await look(page, 'policy-table', true);
+  await page.getByLabel('Search policies').pressSequentially('the gazebo');
+  await page.reload();
+  await page.getByRole('link', { name: 'OWED' }).click();
+  await page.getByRole('link', { name: 'All policies' }).click();
+  await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off/, 'Does not apply', /^Overdue/]);
+  await page.setViewportSize({ width: 320, height: 760 });
+  await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
+});
