@@ -305,7 +305,9 @@ fn an_introduction_needs_the_signature_of_a_current_member() {
     let mut message = genuine.clone();
     while let Some(start) = message.windows(32).position(|bytes| bytes == new.0) {
         message[start..start + 32].copy_from_slice(&stranger.0);
-        world.ask(founder, AcceptIntroduction { message: message.clone(), dialed: None }).unwrap();
+        world
+            .ask(founder, AcceptIntroduction { message: message.clone(), dialed: None })
+            .unwrap_err();
     }
     for (message, dialed) in
         [(genuine[..40].to_vec(), None), (genuine, Some((stranger, String::new())))]

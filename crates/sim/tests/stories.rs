@@ -136,7 +136,7 @@ fn in_the_scenario_of_removals_all_of_it_happens() {
 }
 
 #[test]
-fn key_replacements_both_win_and_lose_in_their_scenario() {
+fn in_the_scenario_of_keys_replacements_both_win_and_lose() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/keys.toml");
     let scenario = Scenario::load(&path).unwrap();
     let (mut won, mut lost, mut cut) = (0, 0, 0);

@@ -67,7 +67,12 @@ impl Introductions {
             .filter(|received| peer.is_none_or(|peer| peer == received.key))
             .ok_or_else(|| invalid("message", "expected the peer's introduction"))?;
         let key = received.key;
-        if let Some(signers) = self.verify(log, &received) {
+        let (signers, revocation) = (self.verify(log, &received), revocation(log, &received));
+        if signers.is_none() && revocation.is_none() {
+            // The response names other offices' keys.
+            return Err(invalid("message", "no known member has admitted the peer's key"));
+        }
+        if let Some(signers) = signers {
             // A revocation that this node already has was overruled, and the peer is outdated.
             let is_news =
                 received.revocation.is_some_and(|hash| log.graph().index(&hash).is_none());
@@ -80,7 +85,7 @@ impl Introductions {
                 self.add(Guest { key, signers, address });
             }
         }
-        message(log, revocation(log, &received))
+        message(log, revocation)
     }
 
     /// The guests that may connect, with the address at which each was found.
