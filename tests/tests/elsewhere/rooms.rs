@@ -1,6 +1,7 @@
 //! A room's calendar in an office's own system.
 
-use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti_with_faults};
+use fasti_tests::mocks::{CalendarServer, SmtpSink};
+use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti_with_faults, has};
 use serde_json::json;
 
 use super::sides::{Edit, Side, text};
@@ -108,4 +109,36 @@ fn a_confidential_meeting_goes_from_room_to_room_whichever_is_read_first() {
         delivers_all(node);
     }
     assert_eq!(event(node, "m")["privacy"], "private");
+}
+
+#[test]
+fn a_lost_room_is_labeled_in_mail_files_and_synced_calendars() {
+    let cluster = Cluster::found(&fasti_with_faults(), "Denver").unwrap();
+    let (node, folder) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
+    let (mail, calendar) = (SmtpSink::start().unwrap(), CalendarServer::start().unwrap());
+    let addresses = ["--option", "from=calendar@example.org", "--option", "to=ann@example.org"];
+    for (name, url, options) in [
+        ("Mail", mail.url(), &addresses[..]),
+        ("Files", format!("file://{}", folder.path().display()), &[][..]),
+        ("Calendar", calendar.url(), &OFTEN[..]),
+    ] {
+        node.call(&[&["system", "add", name, &url][..], options].concat()).unwrap();
+    }
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    for uid in ["First", "Second"] {
+        node.add(uid, hour(0, 9), false);
+        node.api()
+            .send("POST", "/v1/bookings", &json!({ "resource": "Hall", "uid": uid }))
+            .unwrap();
+    }
+    let outputs = |title: &str| {
+        let [mailed, synced] =
+            [mail.invitations(), calendar.resources()].map(|texts| texts.concat().contains(title));
+        [mailed, has(folder.path(), title), synced]
+    };
+    becomes(node, || outputs("[Room taken] Second"), [true; 3]);
+    delivers_all(node);
+    assert_eq!(outputs("] First"), [false; 3]);
+    calendar.edit("Second.ics", |text| Some(text.replace("] Second", "] Renamed"))).unwrap();
+    becomes(node, || event(node, "Second")["title"].take(), "Renamed");
 }

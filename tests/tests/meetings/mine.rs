@@ -85,4 +85,17 @@ fn free_busy_has_own_appointments_at_every_office() {
     network.sync();
     assert_eq!(busy(ann, ANN), [["16"], ["10"]]);
     assert_eq!(busy(cy, "cy")[0], ["08", "16"]);
+
+    // Other offices do not learn whom a private meeting invites.
+    ann.save(
+        "review",
+        &appointment(
+            "review",
+            "18",
+            &format!("CLASS:PRIVATE\nORGANIZER:mailto:{ANN}\nATTENDEE:mailto:{CY}"),
+        ),
+    );
+    network.sync();
+    assert_eq!(busy(ann, ANN)[0], ["16", "18"]);
+    assert_eq!(busy(bob, BOB)[0], ["16"]);
 }
