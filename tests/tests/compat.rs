@@ -156,6 +156,36 @@ fn the_interface_fixtures_match_the_previous_releases() {
     }
 }
 
+#[test]
+#[ignore = "needs the releases' binaries; run .ci/compat"]
+fn previous_releases_refuse_a_directory_that_this_one_has_run() {
+    // Later releases may share this format.
+    for release in [Release::first(), Release("0347fd25".into())] {
+        let (home, old) = (tempfile::tempdir().unwrap(), release.binary());
+        let dir = &home.path().join("node");
+        let [before, after] =
+            ["before", "after"].map(|name| home.path().join(name).display().to_string());
+        old.call(dir, &["init", "--office", "Core"]).unwrap();
+        // Only reading leaves the way back open.
+        says(dir, &["backup", &before]);
+        old.call(dir, &["restore", "--check", &before]).unwrap();
+        let mut node = Node::new(&old, "Core", dir);
+        node.start().unwrap();
+        node.stop().unwrap();
+        for end in [Node::stop, Node::kill] {
+            node.upgrade_to(&fasti());
+            node.start().unwrap();
+            node.api().publish("A", "2090-04-01", "Kept").unwrap();
+            end(&mut node).unwrap();
+            node.upgrade_to(&old);
+            let error = node.start().unwrap_err().to_string();
+            assert!(error.contains("upgrade the program"), "{error}");
+        }
+        says(dir, &["backup", &after]);
+        assert!(old.call(dir, &["restore", "--check", &after]).is_err());
+    }
+}
+
 /// Records the working tree under its version, or else the commit that `.ci/compat record` names. Keeps existing fixtures.
 #[test]
 #[ignore = "writes fixtures; the release script runs it"]

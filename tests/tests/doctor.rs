@@ -21,7 +21,7 @@ fn check(dir: &Path, id: &str) -> Value {
 }
 
 #[track_caller]
-fn assert_check(dir: &Path, id: &str, status: &str, words: &str) {
+pub(crate) fn assert_check(dir: &Path, id: &str, status: &str, words: &str) {
     let mut last = Value::Null;
     let result = wait_for(id, || {
         last = check(dir, id);

@@ -122,7 +122,7 @@ fn compaction_keeps_journaled_rows_and_leaves_no_deleted_ones() {
 }
 
 #[test]
-fn a_clean_shutdown_leaves_one_file_of_the_released_format() {
+fn a_clean_shutdown_leaves_one_file_of_the_current_format() {
     let folder = tempfile::tempdir().unwrap();
     let store = store_with_events(folder.path(), 5);
     let (expected, crashed) = (Model::of(&store).unwrap(), folder_with(&read_files(folder.path())));

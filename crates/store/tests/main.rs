@@ -6,4 +6,5 @@ mod backup;
 mod crash;
 mod full;
 mod journal;
+mod salvage;
 mod store;

@@ -1,6 +1,7 @@
 //! A disk that fails on cue, and stories to tell it.
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used)] // each test crate uses some of it
 
+pub mod damage;
 pub mod disk;
 pub mod model;
 
