@@ -110,3 +110,48 @@ groups:
         annotations:
           summary: "Database writes are failing at {{ $labels.instance }}"
           description: "Check the disk and its free space, and run `fasti doctor`."
+      - alert: FastiDatabaseDamaged
+        expr: fasti_database_damaged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The database at {{ $labels.instance }} is damaged"
+          description: "Stop the node, check its disk, and run `fasti repair --dry-run`."
+      - alert: FastiDatabaseDeleted
+        expr: fasti_database_deleted == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A database file at {{ $labels.instance }} was deleted or moved"
+          description: "Do not stop the node. Move the file back, or run `fasti backup FILE` now."
+      - alert: FastiDiskStalled
+        expr: fasti_database_stalled == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk at {{ $labels.instance }} does not respond"
+          description: "Check the disk or its mount."
+      - alert: FastiCompactionFails
+        expr: fasti_compaction_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Compaction fails at {{ $labels.instance }}, so erased text stays on its disk"
+          description: "Run `fasti doctor` to see the error."
+      - alert: FastiJournalRecordDiscarded
+        expr: fasti_journal_discarded_total > 0
+        labels: {severity: info}
+        annotations:
+          summary: "The node at {{ $labels.instance }} discarded an incomplete journal record"
+          description: "Unless the power failed, check the disk. A restart clears this alert."
+      - alert: FastiErasuresWait
+        expr: fasti_erasures_waiting > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} erasures at {{ $labels.instance }} wait for another office"
+          description: "`fasti event erase` names the office. Start its node, or remove it."
+      - alert: FastiLogLinesDropped
+        expr: increase(fasti_log_dropped_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The node at {{ $labels.instance }} is dropping log lines"
+          description: "Check the program or disk that takes its standard error."
