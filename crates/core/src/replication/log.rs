@@ -1,6 +1,6 @@
 //! The log: entries, how they lie on each other and on the disk, and chunks cut from them. Knows no calendar.
 
-mod block;
+pub(crate) mod block;
 mod chunks;
 pub mod entry;
 pub(crate) mod graph;
