@@ -242,15 +242,16 @@ impl Store {
     }
 
     /// Raises the format to [`crate::FORMAT`], as any write does. Older releases then refuse the store.
+    /// Returns whether it had an older format.
     ///
     /// # Errors
     /// As for [`Store::commit`].
-    pub fn upgrade(&self) -> Result<(), CommitError> {
+    pub fn upgrade(&self) -> Result<bool, CommitError> {
         let format = self.disk.latest().and_then(|latest| tables::read_format(latest.txn()));
         if format.map_err(DiskError::from)? == Some(tables::FORMAT) {
-            return Ok(());
+            return Ok(false);
         }
-        self.disk.commit(&[])
+        self.disk.commit(&[]).map(|()| true)
     }
 
     /// All settings, by name.

@@ -38,7 +38,10 @@ pub(super) fn open(dir: &Path, cache_bytes: usize) -> Result<Opened, StartError>
             "discarded the journal's last record, which an interrupted write left incomplete"
         );
     }
-    store.upgrade()?;
+    if store.upgrade()? {
+        // Requests a compaction, because older releases left deleted confidential events in the file.
+        store.set(settings::DESTROYED, &[])?;
+    }
     successor::use_successor(&mut store, dir)?;
     learn_name(&mut store)?;
     begin_anew_if_copied(&store, dir)?;
