@@ -1,8 +1,10 @@
 //! The three layers of a meeting, with real nodes and several users: shared fields, responses and personal data.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod accounts;
 mod apps;
 mod calendars;
+mod departures;
 mod mine;
 mod network;
 mod personal;

@@ -2,11 +2,14 @@
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpStream;
+use std::process::Child;
 use std::sync::mpsc;
 use std::time::Duration;
 
 use fasti_tests::mocks::Responder;
-use fasti_tests::{Cluster, Node, System, fasti, tests_dir, wait_for};
+use fasti_tests::{Cluster, Node, System, fasti, free_port, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 fn run(node: &Node, line: &str) -> String {
@@ -175,4 +178,68 @@ fn a_publishers_write_back_does_not_adopt_the_pending_fields_that_it_returns() {
     let fields = |version: &Value| version["content"]["fasti:policy"]["payload"].clone();
     assert_eq!(fields(&policy["approved"][0]), json!({ "fee": 1, "limit": 2 }));
     assert_eq!(fields(&policy), json!({ "fee": 2, "limit": 2 }));
+}
+
+/// A NATS server, which stops when it is dropped.
+struct Nats(Child);
+
+impl Drop for Nats {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Calls the JetStream API over the NATS text protocol.
+fn jetstream(port: u16, subject: &str, body: &Value) -> anyhow::Result<Value> {
+    let (mut socket, body) = (TcpStream::connect(("127.0.0.1", port))?, body.to_string());
+    socket.set_read_timeout(Some(Duration::from_secs(30)))?;
+    write!(
+        socket,
+        "CONNECT {{}}\r\nSUB reply 1\r\nPUB $JS.API.{subject} reply {}\r\n{body}\r\n",
+        body.len()
+    )?;
+    let reply =
+        BufReader::new(socket).lines().map_while(Result::ok).find(|line| line.starts_with('{'));
+    Ok(serde_json::from_str(&reply.unwrap_or_default())?)
+}
+
+#[test]
+#[ignore = "needs NATS"]
+fn an_integration_manages_its_own_broker_subscription() {
+    let (cluster, port) = (Cluster::found(&fasti(), "Denver").unwrap(), free_port().unwrap());
+    let mut server = std::process::Command::new("/usr/sbin/nats-server");
+    server.args(["-a", "127.0.0.1", "-p", &port.to_string(), "-js", "-sd"]).arg(cluster.root());
+    let _server = Nats(server.spawn().unwrap());
+    let stream = json!({ "name": "S", "subjects": ["fasti.>"] });
+    wait_for("NATS", || Ok(jetstream(port, "STREAM.CREATE.S", &stream).is_ok())).unwrap();
+    let node = &cluster.nodes[0];
+    let [crm, erp] =
+        ["crm", "erp"].map(|name| run(node, &format!("token add {name} --scope integration")));
+    let subscription =
+        json!({ "name": "Bus", "callback_url": format!("nats://127.0.0.1:{port}/fasti.events") });
+    assert_eq!(status(node, &crm, "POST /v1/subscriptions", &subscription), 201);
+    let edit = |token: &str, body: Value| status(node, token, "PATCH /v1/subscriptions/Bus", &body);
+    assert_eq!(edit(&crm, json!({ "set_options": { "private": true } })), 403);
+    assert_eq!([&erp, &crm].map(|token| edit(token, json!({ "paused": true }))), [403, 200]);
+    for privacy in ["private", "secret", "public"] {
+        let event = json!({ "uid": privacy, "start": "2090-01-02T09:00:00", "privacy": privacy });
+        node.api().send("POST", "/v1/events", &event).unwrap();
+    }
+    assert_eq!(edit(&crm, json!({ "paused": false })), 200);
+    let stored =
+        || jetstream(port, "STREAM.INFO.S", &json!({})).unwrap()["state"]["messages"].take();
+    wait_for("the delivery", || {
+        Ok(stored() != 0 && node.api().get("/v1/status")?["deliveries"]["pending"] == 0)
+    })
+    .unwrap();
+    assert_eq!(stored(), 1);
+    let message = jetstream(port, "STREAM.MSG.GET.S", &json!({ "seq": 1 })).unwrap();
+    let body = data_encoding::BASE64
+        .decode(message["message"]["data"].as_str().unwrap().as_bytes())
+        .unwrap();
+    assert!(String::from_utf8(body).unwrap().contains(r#""uid":"public""#));
+    assert_eq!(status(node, &erp, "DELETE /v1/subscriptions/Bus", &json!({})), 403);
+    assert!(status(node, &crm, "DELETE /v1/subscriptions/Bus", &json!({})) < 300);
+    assert_eq!(node.api().get("/v1/subscriptions").unwrap()["subscriptions"], json!([]));
 }

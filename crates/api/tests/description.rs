@@ -290,6 +290,13 @@ fn callers(tour: &mut Tour) {
     let changed = ask(&tour.node, "PUT /v1/me/password", &as_ann, &change);
     assert_eq!(changed.status, 204, "{}", changed.text);
     tour.seen.extend(check("PUT", "/v1/me/password", &changed));
+    tour.ask("POST /v1/users", json!({ "name": "bob", "addresses": ["bob@example.org"] }));
+    tour.ask("POST /v1/users/ann/hand-over", json!({ "to": "bob" }));
+    let held = tour.ask("GET /v1/users/bob/credentials", Value::Null).json();
+    tour.ask(
+        &format!("DELETE /v1/credentials/{}", held["credentials"][0]["id"].as_str().unwrap()),
+        Value::Null,
+    );
     tour.ask("PATCH /v1/users/ann", json!({ "role": "reader" }));
     tour.ask("DELETE /v1/users/ann", Value::Null);
 
@@ -355,6 +362,11 @@ fn callers(tour: &mut Tour) {
 /// Last, as the office goes on under another key.
 fn members(tour: &mut Tour) {
     tour.ask("POST /v1/invite", json!({ "name": "Reno", "roles": ["office"], "ttl_s": 60 }));
+    let unused = tour.ask("GET /v1/tickets", Value::Null).json();
+    tour.ask(
+        &format!("DELETE /v1/tickets/{}", unused["tickets"][0]["id"].as_str().unwrap()),
+        Value::Null,
+    );
     let refused = json(&tour.node, "PUT /v1/level", r#"{"level":2}"#);
     refused.assert_problem(409, "offices-outdated", "Boston");
     let unknown = json(&tour.node, "PUT /v1/level", r#"{"level":999}"#);

@@ -27,3 +27,4 @@ mod stream;
 mod timeline;
 mod tokens;
 mod unread_bodies;
+mod users;

@@ -49,6 +49,8 @@ const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/members/former", "/v1/members/former?", "members"),
     ("/v1/offices", "/v1/offices?", "offices"),
     ("/v1/users", "/v1/users?", "users"),
+    ("/v1/users/{name}/credentials", "/v1/users/kim/credentials?", "credentials"),
+    ("/v1/tickets", "/v1/tickets?", "tickets"),
     ("/v1/tokens", "/v1/tokens?", "tokens"),
     ("/v1/feeds", "/v1/feeds?", "feeds"),
     ("/v1/subscriptions", "/v1/subscriptions?", "subscriptions"),
@@ -247,6 +249,7 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
             "POST /v1/tokens",
             &json!({ "name": format!("token{number}"), "scope": "read" }),
         );
+        write(&node, "POST /v1/invite", &json!({ "name": format!("Office {number}") }));
         write(&node, "POST /v1/feeds", &json!({ "calendar": "default" }));
         write(
             &node,

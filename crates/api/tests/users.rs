@@ -1,0 +1,145 @@
+//! Editing users, and ending their credentials.
+
+use std::time::Duration;
+
+use data_encoding::BASE64;
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use crate::common::{Got, agent, ask, json};
+
+const JSON: (&str, &str) = ("content-type", "application/json");
+const OWN: (&str, &str) = ("sec-fetch-site", "same-origin");
+
+#[track_caller]
+fn ok(node: &TestNode, request: &str, body: &str) -> Value {
+    let got = json(node, request, body);
+    assert!(got.status < 300, "{request}: {}", got.text);
+    got.json()
+}
+
+fn through_proxy(node: &TestNode, name: &str, request: &str, body: &str) -> Got {
+    ask(node, request, &[("fasti-proxy", "secret"), ("remote-user", name), JSON, OWN], body)
+}
+
+fn open_stream(node: &TestNode, headers: &[(&str, &str)]) -> ureq::Body {
+    let request = agent().get(format!("http://{}/v1/stream", node.address));
+    let response = headers
+        .iter()
+        .fold(request, |request, (name, value)| request.header(*name, *value))
+        .call()
+        .unwrap();
+    assert_eq!(response.status(), 200);
+    response.into_body()
+}
+
+fn feed_status(node: &TestNode, feed: &Value) -> u16 {
+    ask(node, &format!("GET {}", feed["path"].as_str().unwrap()), &[], "").status
+}
+
+#[test]
+fn every_credential_is_listed_and_ends_by_revocation_disabling_or_removal() {
+    let node = TestNode::start();
+    for name in ["revoked", "disabled", "removed"] {
+        let added =
+            ok(&node, "POST /v1/users", &json!({ "name": name, "role": "operator" }).to_string());
+        let password = added["password"].as_str().unwrap();
+        let basic = format!("Basic {}", BASE64.encode(format!("{name}:{password}").as_bytes()));
+        let send = |request, body| ask(&node, request, &[("authorization", &basic), JSON], body);
+        let session = ask(
+            &node,
+            "POST /v1/session",
+            &[JSON, OWN],
+            &json!({ "name": name, "password": password }).to_string(),
+        );
+        let cookie = session.header("set-cookie").split(';').next().unwrap();
+        let feeds = [
+            send("POST /v1/me/feed", "").json(),
+            send("POST /v1/feeds", r#"{"calendar":"default"}"#).json(),
+        ];
+        send("POST /v1/invite", r#"{"name":"Reno"}"#);
+        let mut stream = open_stream(&node, &[("authorization", &basic)]);
+        let listed =
+            ok(&node, &format!("GET /v1/users/{name}/credentials"), "")["credentials"].take();
+        let listed = listed.as_array().unwrap();
+        let kinds: Vec<&str> = listed.iter().map(|one| one["kind"].as_str().unwrap()).collect();
+        assert_eq!(kinds, ["feed", "feed", "password", "session", "stream", "ticket"]);
+        let revoke = |one: &Value| {
+            drop(ok(&node, &format!("DELETE /v1/credentials/{}", one["id"].as_str().unwrap()), ""))
+        };
+        match name {
+            "revoked" => listed.iter().filter(|one| one["kind"] != "password").for_each(revoke),
+            "disabled" => drop(ok(&node, "PATCH /v1/users/disabled", r#"{"disabled":true}"#)),
+            _ => drop(ok(&node, "DELETE /v1/users/removed", "")),
+        }
+        assert!(node.audited().last().unwrap().did.contains("ticket-"));
+        stream.read_to_string().unwrap();
+        assert_eq!(ask(&node, "GET /v1/me", &[("cookie", cookie), OWN], "").status, 401);
+        assert!(feeds.iter().all(|feed| [404, 429].contains(&feed_status(&node, feed))));
+        assert_eq!(ok(&node, "GET /v1/tickets", "")["tickets"], json!([]));
+        assert_eq!(send("GET /v1/me", "").status == 200, name == "revoked");
+    }
+}
+
+#[test]
+fn a_lapse_ends_streams_and_feeds_and_so_does_a_password_reset() {
+    for lapse in [2, 3600].map(Duration::from_secs) {
+        let node = TestNode::start_with(|guard| {
+            (guard.sign_on.proxy, guard.sign_on.lapse) = (Some("secret".into()), lapse);
+        });
+        let mut stream = open_stream(&node, &[("fasti-proxy", "secret"), ("remote-user", "kim")]);
+        let feed = through_proxy(&node, "kim", "POST /v1/me/feed", "").json();
+        if lapse.as_secs() > 2 {
+            assert_eq!(feed_status(&node, &feed), 200);
+            ok(&node, "POST /v1/users/kim/password", "");
+        }
+        stream.read_to_string().unwrap();
+        assert_eq!(feed_status(&node, &feed), 404);
+    }
+}
+
+#[test]
+fn another_spelling_evades_neither_four_eyes_nor_a_block_and_removal_raises_no_role() {
+    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
+    let policy = r#"{"type":"policy_start","payload":{"policy_id":"P","start_date":"2036-04-01"}}"#;
+    assert_eq!(through_proxy(&node, "Kim", "POST /v1/publish", policy).status, 201);
+    for (name, status) in [("kim", 403), ("lee", 200)] {
+        through_proxy(&node, name, "GET /v1/me", "");
+        ok(&node, &format!("PATCH /v1/users/{name}"), r#"{"role":"approver"}"#);
+        assert_eq!(through_proxy(&node, name, "POST /v1/policies/P/approve", "{}").status, status);
+    }
+    ok(&node, "PATCH /v1/users/lee", r#"{"disabled":true,"role":"reader","name":"former"}"#);
+    for name in ["lee", "LEE"] {
+        through_proxy(&node, name, "GET /v1/me", "").assert_problem(403, "disabled", "enable");
+    }
+    ok(&node, "DELETE /v1/users/former", "");
+    assert_eq!(through_proxy(&node, "lee", "GET /v1/session", "").json()["role"], "reader");
+}
+
+#[test]
+fn a_refused_edit_changes_nothing() {
+    let node = TestNode::start();
+    ok(&node, "POST /v1/users", r#"{"name":"ann","addresses":["ann@a.example"]}"#);
+    ok(&node, "POST /v1/users", r#"{"name":"bob","role":"reader"}"#);
+    let before = ok(&node, "GET /v1/users", "");
+    for (body, status) in [
+        (json!({}), 422),
+        (json!({ "name": "" }), 422),
+        (json!({ "name": "ann" }), 409),
+        (json!({ "name": "rob", "addresses": ["ANN@a.example"] }), 409),
+        (json!({ "addresses": ["ann@denver.fasti.invalid"], "reuse_addresses": true }), 409),
+        (json!({ "addresses": ["ann@a.example", "bob"], "reuse_addresses": true }), 422),
+        (json!({ "addresses": ["a@a.example, b@a.example"] }), 422),
+        (json!({ "addresses": ["room@fasti.invalid"] }), 422),
+    ] {
+        assert_eq!(json(&node, "PATCH /v1/users/bob", &body.to_string()).status, status, "{body}");
+    }
+    for to in ["ann", "bob", "nobody@a.example"] {
+        assert_eq!(
+            json(&node, "POST /v1/users/ann/hand-over", &json!({ "to": to }).to_string()).status,
+            422,
+            "{to}"
+        );
+    }
+    assert_eq!(ok(&node, "GET /v1/users", ""), before);
+}
