@@ -78,7 +78,10 @@ fn a_namesake_inherits_nothing() {
         }
         assert_eq!(
             second
-                .api(&format!("POST /v1/events/{}/rsvp", uids[2]), &json!({ "response": "accepted" }))
+                .api(
+                    &format!("POST /v1/events/{}/rsvp", uids[2]),
+                    &json!({ "response": "accepted" })
+                )
                 .0,
             403
         );

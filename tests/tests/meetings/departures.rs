@@ -1,6 +1,6 @@
 //! A user leaves: their access ends, their meetings pass on, and their records are reported and erased.
 
-use fasti_tests::{Cluster, Node, fasti, refuses};
+use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
 use serde_json::{Value, json};
 
 use super::accounts::{event, reads, run, sign_in};
@@ -174,4 +174,15 @@ fn a_report_and_an_erasure_cover_the_whole_account_and_spare_a_namesake() {
     }
     assert!(reads(&namesake, "new") && reads(&ann, "three"));
     assert_eq!(run(node, "user removed"), "no removed users");
+}
+
+#[test]
+fn another_office_reports_the_private_appointments_that_an_erasure_leaves() {
+    let network = Network::start();
+    network.bob.save("alone", &event("alone", "alone", "CONFIDENTIAL"));
+    run(network.boston(), &format!("user remove {BOB}"));
+    run(network.denver(), &format!("event erase --person {BOB} --yes"));
+    let request = || network.denver().api().get("/v1/erasures/people").unwrap()["people"][0].take();
+    wait_for("Boston's result", || Ok(request()["pending"] == json!([]))).unwrap();
+    assert_eq!(request()["remaining"], json!({ "Boston": 1 }));
 }

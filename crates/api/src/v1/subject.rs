@@ -1,7 +1,7 @@
 //! Matches the person in a report or an erasure with one of this office's users.
 
 use fasti_core::address;
-use fasti_core::command::OwnKeys;
+use fasti_core::command::{OwnKeys, UserAddresses};
 use fasti_core::query::Subject;
 
 use crate::access::people::User;
@@ -34,7 +34,12 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
         user = candidates.first().copied().cloned();
     }
     let (mut subject, mut warnings) = (Subject::named(person), Vec::new());
-    let Some(user) = user else { return Ok(Match { subject, user: None, warnings }) };
+    let Some(user) = user else {
+        // It may be an address of a user at another office.
+        let remote = app.handle.ask(UserAddresses { addresses: vec![typed] }).await?;
+        subject.addresses.extend(remote.concat());
+        return Ok(Match { subject, user: None, warnings });
+    };
     let account = &user.account;
     others.retain(|other| other.account.id() != account.id());
     subject.addresses = user.all_addresses(&office).into_iter().collect();

@@ -19,7 +19,7 @@ use crate::state::present::Access;
 const PER_USER: &[u8] = b"private per user";
 /// While the rows of an older store are being added: the last UID that is done.
 const BACKFILL: &[u8] = b"people backfill";
-/// The prefix of the accounts, by each of their author names. An account with only one name has no row.
+/// The prefix of the accounts, by each of their author names.
 const ACCOUNTS: &[u8] = b"account/";
 /// Present once every event has its row.
 pub(crate) const COMPLETE: &[u8] = b"people complete";
@@ -109,10 +109,15 @@ impl PeopleIndex {
             .unwrap_or_else(|| Account::new(author))
     }
 
+    /// The current and removed accounts, once for each author name.
+    pub(crate) fn accounts(&self) -> Vec<Account> {
+        self.pages.collect(Table::Meta, ACCOUNTS, |_, row| postcard::from_bytes(row).ok())
+    }
+
     /// Replaces all accounts, and writes only the differences.
     pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) {
         let mut rows = BTreeMap::new();
-        for account in accounts.filter(|account| **account != Account::new(account.author())) {
+        for account in accounts {
             let row = postcard::to_stdvec(account).unwrap_or_default();
             rows.extend(account.authors.iter().map(|author| (account_key(author), row.clone())));
         }

@@ -9,11 +9,13 @@ use super::plan::{add_erased, add_kept};
 use crate::base::account::Account;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, invalid};
+use crate::base::person::User;
 use crate::events::address;
 use crate::events::event::{self, Flat};
 use crate::events::meeting::Meeting;
 use crate::events::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
 use crate::events::people::Search;
+use crate::events::place::is_calendar;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
 use crate::model::{ErasurePlan, KeepReason, PersonErasureView};
 use crate::query::views;
@@ -40,25 +42,12 @@ pub(crate) fn erase(
     let (rules, mut plan) = (holds::rules(log, calendars), ErasurePlan::default());
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
     let user = account.map(|account| address::user(account, &log.address_name_of(&log.office())));
-    let is_own_appointment = |uid: &str| {
-        user.as_ref().is_some_and(|user| {
-            calendars.private().contains(uid)
-                && calendars.people().of(uid).is_owned_by(user)
-                && tx.event(uid).is_ok_and(|copy| {
-                    copy.event.policy().is_none()
-                        && !policies::has_signatures(log, calendars, uid)
-                        && Meeting::of(copy.event.object())
-                            .attendees()
-                            .all(|address| user.has_address(address))
-                })
-        })
-    };
     let (mut erased, mut secret) = (BTreeSet::new(), Vec::new());
     for uid in &request.uids {
         let (whole, merged) =
             (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
         let search = Search::new(&names, &json(&whole));
-        if is_own_appointment(uid) {
+        if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
                 add_kept(&mut plan, tx, uid, KeepReason::Held);
             } else {
@@ -172,6 +161,8 @@ pub(crate) fn repeat_completed(tx: &mut Transaction<'_>) {
 pub(super) struct PrivateScan {
     request: Index,
     names: Names,
+    /// This office's users with one of these addresses. The first batch finds them.
+    users: Vec<User>,
     after: String,
     remaining: u64,
 }
@@ -188,6 +179,7 @@ impl PrivateScan {
         calendars.retention().person_requests().filter(is_open).map(|(request, hashed)| Self {
             request,
             names: Names::from_hashes(hashed),
+            users: Vec::new(),
             after: String::new(),
             remaining: 0,
         })
@@ -213,6 +205,13 @@ impl PrivateScan {
 
     /// Edits the next private events. Returns false if there were none.
     fn batch(&mut self, tx: &mut Transaction<'_>) -> bool {
+        if self.after.is_empty() {
+            let (office, accounts) =
+                (tx.log().address_name_of(&tx.log().office()), tx.calendars().people().accounts());
+            self.users = accounts.iter().map(|account| address::user(account, &office)).collect();
+            self.users
+                .retain(|user| user.addresses.iter().any(|address| self.names.contains(address)));
+        }
         let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
         let rules = holds::rules(tx.log(), tx.calendars());
         let by = history::signature(tx.log(), self.request);
@@ -233,7 +232,9 @@ impl PrivateScan {
                 changed.insert(label(tx, uid, &search));
                 fields = tx.calendars().local_fields(tx.log().graph(), uid);
             }
-            if search.is_in(uid) || search.mentions(&json(&fields)) {
+            // No plan has listed these appointments, so they are reported and not destroyed.
+            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user));
+            if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
                 remaining.insert(label(tx, uid, &search));
             }
         }
@@ -264,6 +265,21 @@ fn prepare(tx: &Transaction<'_>, names: &BTreeSet<String>) -> Result<(Names, Act
     let is_self = actor.name().is_some_and(|name| names.contains(name))
         || meetings::user(tx.log(), actor).is_some_and(|user| names.contains(user.address()));
     Ok((names, if is_self { actor.anonymous() } else { actor.clone() }))
+}
+
+/// Whether a user owns a private event in which no other person takes part.
+fn is_private_appointment(tx: &Transaction<'_>, uid: &str, user: &User) -> bool {
+    let calendars = tx.calendars();
+    calendars.private().contains(uid)
+        && !is_calendar(uid)
+        && calendars.people().of(uid).is_owned_by(user)
+        && !policies::has_signatures(tx.log(), calendars, uid)
+        && tx.event(uid).is_ok_and(|copy| {
+            copy.event.policy().is_none()
+                && Meeting::of(copy.event.object())
+                    .attendees()
+                    .all(|address| user.has_address(address))
+        })
 }
 
 /// Whether the person wrote, or is mentioned in, an entry that no erasure covers yet.
