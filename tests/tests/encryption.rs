@@ -79,3 +79,17 @@ fn scheduled_backups_are_encrypted_and_expire() {
     run("age", &["--decrypt", "-i", &identity, "-o", &plain, &backup]);
     says(node.dir(), &["restore", "--check", &plain]);
 }
+
+#[test]
+#[cfg(feature = "full")]
+fn a_post_quantum_key_works() {
+    use age::secrecy::ExposeSecret as _;
+    let (home, key) = (tempfile::tempdir().unwrap(), age::pq::Identity::generate());
+    let [identity, backup] =
+        ["key", "backup"].map(|name| home.path().join(name).display().to_string());
+    fs::write(&identity, key.to_string().expose_secret()).unwrap();
+    let dir = &home.path().join("node");
+    says(dir, &["init", "--office", "Core"]);
+    says(dir, &["backup", &backup, "--recipient", &key.to_public().to_string()]);
+    says(dir, &["restore", "--check", &backup, "--identity", &identity]);
+}

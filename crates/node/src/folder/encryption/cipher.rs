@@ -53,8 +53,12 @@ pub(crate) fn decrypt(backup: &File, identity: &Path) -> anyhow::Result<File> {
 }
 
 /// The error does not repeat the text, which may be a secret key.
+#[expect(deprecated, reason = "X25519 is the only kind of key that Debian's age-keygen creates")]
 fn parse(text: &str) -> anyhow::Result<Box<dyn Recipient>> {
     if let Ok(recipient) = text.parse::<age::x25519::Recipient>() {
+        return Ok(Box::new(recipient));
+    }
+    if let Ok(recipient) = text.parse::<age::pq::Recipient>() {
         return Ok(Box::new(recipient));
     }
     bail!("invalid backup recipient: use the public key (age1...) that `age-keygen -y FILE` prints")
