@@ -125,6 +125,8 @@ fn polling_network() -> (World, Vec<OfficeId>) {
     let (mut world, offices) = network();
     world.ask(offices[0], ActivateLevel { level: Level(3), force: true }).unwrap();
     for office in &offices {
+        // Its presence advertises the level.
+        world.input(*office, Input::Listening(Vec::new()));
         subscribe(&mut world, *office);
     }
     world.settle();
