@@ -73,6 +73,13 @@ export interface components {
             name: string;
             /** @default editor */
             role: components["schemas"]["PersonRole"];
+            /** @description The user's mail addresses. The first is the primary one. */
+            addresses?: string[];
+            /**
+             * @description Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
+             * @default false
+             */
+            reuse_addresses: boolean;
         };
         AddedFeed: {
             id: string;
@@ -104,9 +111,18 @@ export interface components {
             token: string;
         };
         AddedUser: {
+            id: string;
             name: string;
             role: components["schemas"]["PersonRole"];
             password: string;
+            /** @description Messages to show to the operator. */
+            warnings: string[];
+        };
+        AffectedPolicy: {
+            /** @description The policy's ID. */
+            policy: string;
+            /** @description Its title today. */
+            title: string;
         };
         /** @description The events in a time range, and their occurrences. */
         Agenda: {
@@ -493,12 +509,16 @@ export interface components {
             fields: components["schemas"]["PolicyField"][];
             /** @description The periods, each with the most binding standing among the offices. Empty in an overview. */
             timeline: components["schemas"]["Period"][];
+            /** @description The number of each of the policy's `versions`, in the same order. Empty in an overview. */
+            version_numbers: number[];
             /** @description The members that it applies to on any day, or that have signed it off, sorted by name. */
             offices: components["schemas"]["OfficeDuties"][];
             /** @description The edits that an auditor should review, oldest first. */
             flags: components["schemas"]["Flag"][];
             /** @description The labels of the fields whose concurrent values await a decision. */
             conflicts: string[];
+            /** @description The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none. */
+            key_replacements?: components["schemas"]["KeyReplacement"][];
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -578,6 +598,12 @@ export interface components {
             open: string[];
             /** @description Those that are new or modified since the previous message. */
             changed: components["schemas"]["Conflict"][];
+        };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        CredentialList: {
+            credentials: components["schemas"]["UserCredential"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description A user's name and password, the node's token, or the code from a `fasti login` link. */
         Credentials: {
@@ -834,6 +860,44 @@ export interface components {
          * @enum {string}
          */
         DoctorStatus: "ok" | "warning" | "error";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        DocumentList: {
+            /** @description In the order in which this office learned of them. */
+            documents: components["schemas"]["ListedDocument"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
+        };
+        /** @description The documents of all policy versions. */
+        DocumentStatus: {
+            /**
+             * Format: int64
+             * @description The number that this office has.
+             */
+            stored: number;
+            /**
+             * Format: int64
+             * @description Their total size.
+             */
+            bytes: number;
+            /**
+             * Format: int64
+             * @description The number that the office lacks.
+             */
+            missing: number;
+            /** @description The newest 20 of them, if the caller may see their policies. */
+            missing_documents: components["schemas"]["MissingDocument"][];
+            /** @description The other offices that lacked documents when they last reported to this node. */
+            offices: components["schemas"]["OfficeShortfall"][];
+        };
+        /** @description A policy that only editors see until it is approved. */
+        DraftSummary: {
+            /** @description The policy ID. */
+            policy: string;
+            /** @description The title. */
+            title: string;
+            /** @description The approval state. */
+            state: components["schemas"]["PolicyState"];
+        };
         /** @description The state of one sign-off request at one office. */
         Duty: {
             /** @description `original`, or the day of the amendment that it is for. */
@@ -844,6 +908,24 @@ export interface components {
             state: components["schemas"]["DutyState"];
             /** @description The day of the first sign-off that answers it. */
             signed: string | null;
+        };
+        /**
+         * @description The action that a duty asks for.
+         *
+         *     - `approve`: Approve or reject a proposal or a pending change.
+         *     - `revise`: Revise a rejected proposal, or dismiss the duty.
+         *     - `sign_off`: Record that this office has implemented a policy.
+         *     - `resolve`: Resolve a conflict.
+         *     - `repair`: Fix a failing integration.
+         * @enum {string}
+         */
+        DutyKind: "approve" | "revise" | "sign_off" | "resolve" | "repair";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        DutyList: {
+            /** @description Sign-offs come first, by due date. */
+            duties: components["schemas"]["UserDuty"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description The state of a sign-off request at an office. The worst sorts first.
@@ -938,8 +1020,22 @@ export interface components {
             /** @description Changes stay queued while delivery is paused. */
             paused?: boolean | null;
         };
+        /** @description An operator's change to a user. Absent fields stay as they are. */
         EditUserBody: {
-            role: components["schemas"]["PersonRole"];
+            role?: components["schemas"]["PersonRole"] | null;
+            /** @description The new name for signing in. The user keeps their events, passwords and earlier addresses. */
+            name?: string | null;
+            /** @description Replaces the user's mail addresses. The first is the primary one. */
+            addresses?: string[] | null;
+            /**
+             * @description Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
+             * @default false
+             */
+            reuse_addresses: boolean;
+            /** @description Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials. */
+            disabled?: boolean | null;
+            /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
+            responsible?: boolean | null;
         };
         /** @description A member office, as seen from this node. */
         EditedMember: {
@@ -978,9 +1074,46 @@ export interface components {
             /** @description Messages to show to the user. */
             warnings: string[];
         };
+        /** @description A user of this node. */
         EditedUser: {
+            /** @description The user's permanent ID at this office. Routes accept it in place of the name. */
+            id: string;
             name: string;
+            /** @description The name in the user's new changes. It has a number if another user has or had a similar name. */
+            author: string;
+            /** @description The assigned mail addresses, starting with the primary one. */
+            addresses: string[];
+            /** @description All addresses by which meetings can name the user, starting with the primary one. */
+            calendar_addresses: string[];
+            /** @description Whether the user shares an address with another user, because an earlier release confused their names. */
+            ambiguous: boolean;
+            disabled: boolean;
+            /** @description Whether the user is responsible for the office's sign-offs. */
+            responsible: boolean;
+            /**
+             * Format: int64
+             * @description The time of removal (Unix milliseconds). Null for a current user.
+             */
+            removed: number | null;
             role: components["schemas"]["PersonRole"];
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds).
+             */
+            added: number;
+            /**
+             * Format: int64
+             * @description The number of app passwords.
+             */
+            passwords: number;
+            /**
+             * Format: int64
+             * @description The time of the last single sign-on, to the hour (Unix milliseconds). Null for users that an operator added.
+             */
+            signed_on: number | null;
+            revoked: components["schemas"]["UserCredential"][];
+            /** @description Messages to show to the operator. */
+            warnings: string[];
         };
         EraseEventsBody: {
             /** @description The UIDs of 1 to 256 events. */
@@ -997,7 +1130,7 @@ export interface components {
             dry_run: boolean;
         };
         ErasePersonBody: {
-            /** @description A full name or an email address. */
+            /** @description A full name, an email address or a user's ID. */
             person: string;
             /** @description The UIDs of events that may lose their approvals. Other events with approvals are kept. */
             void_approvals?: string[];
@@ -1077,7 +1210,7 @@ export interface components {
         ErasureList: {
             /** @description Erasures of events, oldest first. */
             erasures: components["schemas"]["Erasure"][];
-            /** @description Erasures of people. All of them are on the first page. */
+            /** @description Erasures of people. All of them are on the first page; `/v1/erasures/people` pages them. */
             people: components["schemas"]["PersonErasure"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
@@ -1166,10 +1299,12 @@ export interface components {
                 };
                 /** Format: date */
                 implementBy?: string;
+                documents?: components["schemas"]["PolicyDocument"][];
                 suspended?: boolean | components["schemas"]["PolicyOffice"][];
                 movedMeetings?: {
                     [key: string]: string;
                 };
+                replaces?: string;
                 amendments?: {
                     [key: string]: {
                         [key: string]: unknown;
@@ -1361,6 +1496,43 @@ export interface components {
             free: components["schemas"]["Free"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
+        };
+        HandOverBody: {
+            /** @description The new organizer: a user's name or ID, or the address of a user at any office. */
+            to: string;
+            /** @description The default is `keep`. */
+            private?: components["schemas"]["PrivateHandOver"] | null;
+            /**
+             * @description List the events and change nothing.
+             * @default false
+             */
+            dry_run: boolean;
+        };
+        /**
+         * @description The effect of a hand-over on an event.
+         *
+         *     - `transferred`: It has the new organizer or owner.
+         *     - `canceled`: It is canceled.
+         *     - `kept`: It is unchanged.
+         * @enum {string}
+         */
+        HandOverOutcome: "transferred" | "canceled" | "kept";
+        /** @description The result of a hand-over for one event. */
+        HandedEvent: {
+            /** @description The UID of the event or calendar. */
+            uid: string;
+            /** @description The title, as the caller sees it. */
+            title: string;
+            /** @description The action that was taken. */
+            outcome: components["schemas"]["HandOverOutcome"];
+            /** @description Why the event was kept. */
+            reason: string | null;
+        };
+        HandedOver: {
+            /** @description The new organizer's address. */
+            to: string;
+            /** @description Sorted by UID. */
+            events: components["schemas"]["HandedEvent"][];
         };
         HeldChanges: {
             /** @description The UIDs of the events that were held. */
@@ -1713,11 +1885,36 @@ export interface components {
             /** @description Reports only: true if other offices' entries contradict `time`. */
             impossible?: boolean;
         };
+        /** @description An admin's replacement of an office's key. */
+        KeyReplacement: {
+            /** @description The office's permanent ID. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The new key. */
+            key: components["schemas"]["Id"];
+            /** @description The admin, and the time. */
+            by: components["schemas"]["Signature"];
+        };
         /**
          * Format: int64
          * @description A numbered set of features. Each level includes the lower ones. A released level never changes.
          */
         Level: number;
+        /** @description A file that is part of a policy. */
+        ListedDocument: {
+            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            name: string;
+            /** @description The SHA-256 of the content. */
+            sha256: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The size in bytes.
+             */
+            size: number;
+            /** @description Whether this office has the content. */
+            available: boolean;
+        };
         LoginLink: {
             /** @description Append this to the node's URL. */
             path: string;
@@ -1739,7 +1936,13 @@ export interface components {
         LoginMethod: "token" | "password" | "sign-on" | "proxy";
         /** @description The calling user. */
         Me: {
+            /** @description The user's permanent ID at this office. */
+            id: string;
             name: string;
+            /** @description The name in the user's new changes. */
+            author: string;
+            /** @description All addresses by which meetings can name the user, starting with `address`. */
+            addresses: string[];
             /** @description The address by which meetings invite the user. */
             address: string;
             /** @description Whether the user's calendar apps get only their own events and the office's policies. */
@@ -1812,6 +2015,20 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description A file that is part of a policy. */
+        MissingDocument: {
+            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            name: string;
+            /** @description The SHA-256 of the content. */
+            sha256: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The size in bytes.
+             */
+            size: number;
+            /** @description The UID of a policy that names it. */
+            uid: string;
+        };
         NewSubscription: {
             name: string;
             /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
@@ -1856,6 +2073,18 @@ export interface components {
             /** @description The signing secret: `whsec_` and 24 to 64 bytes in Base64. The default is random. */
             secret?: string | null;
         };
+        /** @description One version of a policy. */
+        NumberedVersion: {
+            /**
+             * Format: int64
+             * @description Its position in the policy's history, from 1.
+             */
+            number: number;
+            /** @description A digest of `content`. */
+            version: string;
+            /** @description The content, with its amendments and documents. */
+            content: components["schemas"]["Event"];
+        };
         /** @description One occurrence of an event. */
         Occurrence: {
             /** @description The event's UID. */
@@ -1878,6 +2107,19 @@ export interface components {
             ends_at: string;
             /** @description The event with this occurrence's overrides applied. Absent if there are none. */
             event?: components["schemas"]["Event"];
+        };
+        /** @description An office, which keeps its identity when its key changes. */
+        Office: {
+            /** @description The office's permanent ID, which is its first key. */
+            id: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description Its newest key. */
+            key: components["schemas"]["Id"];
+            /** @description False if it left or was removed. */
+            member: boolean;
+            /** @description All its keys, oldest first. */
+            keys: components["schemas"]["OfficeKey"][];
         };
         /** @description One office's standing and duties under a policy. */
         OfficeDuties: {
@@ -1915,6 +2157,17 @@ export interface components {
             /** @description Whether the version is current, and the office has an overdue sign-off request. */
             overdue: boolean;
         };
+        /** @description One key of an office. */
+        OfficeKey: {
+            /** @description The public key. */
+            key: components["schemas"]["Id"];
+            /** @description The entry that admitted it: a sponsor's, the previous key's, or the replacing admin's. */
+            by: components["schemas"]["Signature"];
+            /** @description Whether an admin put it in place of the office's earlier keys. */
+            replacement: boolean;
+            /** @description Whether it is no longer valid. */
+            revoked: boolean;
+        };
         /** @description The level that a member is known to support. */
         OfficeLevel: {
             /** @description The member's key. */
@@ -1925,6 +2178,12 @@ export interface components {
             supported: components["schemas"]["Level"];
             /** @description Its program version, if it has advertised one. */
             version: string | null;
+        };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        OfficeList: {
+            offices: components["schemas"]["Office"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /** @description The status of a policy at one office. */
         OfficeReach: {
@@ -1944,11 +2203,24 @@ export interface components {
              */
             more_systems: number;
         };
+        OfficeShortfall: {
+            office: components["schemas"]["Id"];
+            name: string;
+            /**
+             * Format: int64
+             * @description The number that the office lacks.
+             */
+            missing: number;
+            /** @description The newest 20 of them, if the caller may see their policies. */
+            missing_documents: components["schemas"]["MissingDocument"][];
+        };
         Overview: {
             /** @description The offices that this page's policies apply to. */
             offices: components["schemas"]["OverviewOffice"][];
             /** @description Sorted by UID. */
             policies: components["schemas"]["OverviewPolicy"][];
+            /** @description Only for editors. Drafts count toward the limit. Absent if there are none. */
+            drafts?: components["schemas"]["DraftSummary"][];
             /** @description The `after` value for the next page. Null on the last page. */
             next: string | null;
         };
@@ -2005,6 +2277,17 @@ export interface components {
              * @description The number of fields whose concurrent values await a decision.
              */
             conflicts: number;
+        };
+        /** @description A sign-off that an office would owe after an approval. */
+        OwedSignOff: {
+            /** @description The office's name. */
+            name: string;
+            /** @description `original`, or the day of the amendment that it is for. */
+            request: string;
+            /** @description This office's last day for signing off. */
+            due: string;
+            /** @description Whether that day has passed. */
+            overdue: boolean;
         };
         /** @description The office that owns a resource. */
         Owner: {
@@ -2081,6 +2364,12 @@ export interface components {
                 [key: string]: number;
             };
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        PersonErasureList: {
+            people: components["schemas"]["PersonErasure"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
+        };
         PersonOutcome: {
             /** @description The name and addresses that were searched for. */
             names: string[];
@@ -2092,6 +2381,10 @@ export interface components {
             other_records: number;
             /** @description The offices whose private events this node cannot search. */
             other_offices: string[];
+            /** @description Describes the user of this office whom `person` matched, if any. */
+            matched: string | null;
+            /** @description Messages to show to the operator. */
+            warnings: string[];
             /** @description Why the other offices cannot be asked. */
             not_requested?: string;
             /** @description The request to the other offices. */
@@ -2127,6 +2420,10 @@ export interface components {
             more: boolean;
             /** @description The offices whose private events this node cannot search. */
             other_offices: string[];
+            /** @description Describes the user of this office whom `person` matched, if any. */
+            matched: string | null;
+            /** @description Messages to show to the operator. */
+            warnings: string[];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
@@ -2202,6 +2499,18 @@ export interface components {
             adopted?: components["schemas"]["Approval"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
+        };
+        /** @description A file that is part of a policy. */
+        PolicyDocument: {
+            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            name: string;
+            /** @description The SHA-256 of the content. */
+            sha256: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description The size in bytes.
+             */
+            size: number;
         };
         PolicyEvent: components["schemas"]["Publication"] | components["schemas"]["CloudEvent"];
         /** @description A policy field for display. */
@@ -2279,12 +2588,16 @@ export interface components {
              * @description The day by which offices must sign off.
              */
             "fasti:implement_by"?: string | null;
+            /** @description All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. */
+            "fasti:documents"?: components["schemas"]["PolicyDocument"][] | null;
             /** @description A stay for all offices or the listed ones, from today by default. False ends it. */
             "fasti:suspended"?: (boolean | components["schemas"]["PolicyOffice"][]) | null;
             /** @description New local start times, by the meeting's regular day. Null moves one or all back. */
             "fasti:moved_meetings"?: {
                 [key: string]: string | null;
             } | null;
+            /** @description The ID of the policy that this one supersedes once it is approved. Requires `fasti:review`. */
+            "fasti:replaces"?: string | null;
             /**
              * Format: date
              * @description Makes the publication an amendment that applies from this day.
@@ -2345,6 +2658,13 @@ export interface components {
             /** @description Its standing and each office's duties. Absent in a bundle from release 0.1 or 0.2. */
             compliance?: components["schemas"]["Compliance"];
         };
+        /** @description The effect of approving a policy's working copy today. */
+        PolicyReview: {
+            /** @description A digest of the working copy. */
+            version: string;
+            /** @description The sign-offs that offices would then owe, by request and office name. */
+            sign_offs: components["schemas"]["OwedSignOff"][];
+        };
         /** @description The network's settings for policies. */
         PolicySettings: {
             /** @description The IANA time zone in which policies' days begin. */
@@ -2401,6 +2721,15 @@ export interface components {
         PrivacyBody: {
             visibility: components["schemas"]["PrivateVisibility"];
         };
+        /**
+         * @description The action for a departing user's private events.
+         *
+         *     - `keep`: Leave them unchanged.
+         *     - `transfer`: Give them, and the private calendars, to the new organizer, who can then read them.
+         *     - `cancel`: Cancel those that have not ended.
+         * @enum {string}
+         */
+        PrivateHandOver: "keep" | "transfer" | "cancel";
         /**
          * @description Who sees the details of a user's private events at their own office. The node's token always does.
          *
@@ -2490,6 +2819,29 @@ export interface components {
             /** @description The approver. */
             by: components["schemas"]["Signature"];
         };
+        /** @description What the removal of an office would affect. */
+        RemovalPreview: {
+            /** @description The office's name. */
+            name: string;
+            /** @description Whether it is reachable. Otherwise it may have entries that the removal would discard. */
+            connected: boolean;
+            /** @description The first 1,000 policies that are upcoming, in force or suspended there. */
+            policies: components["schemas"]["AffectedPolicy"][];
+            /**
+             * Format: int64
+             * @description The number of further policies.
+             */
+            more_policies: number;
+            /**
+             * Format: int64
+             * @description The number of its sign-offs. They would not count for a new office with the same name.
+             */
+            sign_offs: number;
+            /** @description The names of the resources that it owns. */
+            resources: string[];
+            /** @description The names of this node's subscriptions that filter by it. */
+            subscriptions: string[];
+        };
         RemovedFeed: {
             id: string;
             calendar: string;
@@ -2502,8 +2854,17 @@ export interface components {
             /** @description The names of the token's subscriptions, which are now paused. */
             paused: string[];
         };
+        /** @description The credentials that a request ended. */
         RemovedUser: {
             name: string;
+            id: string;
+            revoked: components["schemas"]["UserCredential"][];
+            /** @description Messages to show to the operator. */
+            warnings: string[];
+        };
+        ReplaceKeyBody: {
+            /** @description The line that `fasti key replace` printed at the office. */
+            request: string;
         };
         /** @description Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries. */
         ReplayBody: {
@@ -2646,6 +3007,18 @@ export interface components {
         RetractSignOffBody: {
             /** @description The reason, up to 2,000 bytes. All offices can read it. */
             note?: string | null;
+        };
+        /** @description The credentials that a request ended. */
+        Revocations: {
+            revoked: components["schemas"]["UserCredential"][];
+            /** @description Messages to show to the operator. */
+            warnings: string[];
+        };
+        RevokedTicket: {
+            /** @description The invited office's name. */
+            name: string;
+            /** @description Messages to show to the operator. */
+            warnings: string[];
         };
         /**
          * @description A role of a member office.
@@ -2924,6 +3297,8 @@ export interface components {
             catching_up: boolean;
             /** @description Null if no backups are scheduled. */
             backups: components["schemas"]["BackupStatus"] | null;
+            /** @description Absent if the disk cannot be read. */
+            documents?: components["schemas"]["DocumentStatus"];
             /** @description Present if the request names a policy. */
             policy?: components["schemas"]["Reach"];
         };
@@ -2939,7 +3314,7 @@ export interface components {
             types: string[];
             /** @description Calendar IDs. */
             calendars: string[];
-            /** @description The offices that made the change. */
+            /** @description The offices that made the change, each by any of its current or earlier keys. */
             offices: components["schemas"]["Id"][];
             /**
              * @description Whether to deliver only approved versions of policies.
@@ -3121,6 +3496,26 @@ export interface components {
             /** @description The error, if it did not. */
             problem?: string;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        TicketList: {
+            tickets: components["schemas"]["TicketSummary"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
+        };
+        /** @description An unused ticket, without its secret. */
+        TicketSummary: {
+            id: string;
+            /** @description The invited office's name. */
+            name: string;
+            roles: components["schemas"]["Role"][];
+            /**
+             * Format: int64
+             * @description The expiration time (Unix milliseconds).
+             */
+            expires: number;
+            /** @description The entry that issued it. */
+            by: components["schemas"]["Signature"];
+        };
         /** @description A named API token. */
         Token: {
             name: string;
@@ -3223,7 +3618,25 @@ export interface components {
         };
         /** @description A user of this node. */
         User: {
+            /** @description The user's permanent ID at this office. Routes accept it in place of the name. */
+            id: string;
             name: string;
+            /** @description The name in the user's new changes. It has a number if another user has or had a similar name. */
+            author: string;
+            /** @description The assigned mail addresses, starting with the primary one. */
+            addresses: string[];
+            /** @description All addresses by which meetings can name the user, starting with the primary one. */
+            calendar_addresses: string[];
+            /** @description Whether the user shares an address with another user, because an earlier release confused their names. */
+            ambiguous: boolean;
+            disabled: boolean;
+            /** @description Whether the user is responsible for the office's sign-offs. */
+            responsible: boolean;
+            /**
+             * Format: int64
+             * @description The time of removal (Unix milliseconds). Null for a current user.
+             */
+            removed: number | null;
             role: components["schemas"]["PersonRole"];
             /**
              * Format: int64
@@ -3240,6 +3653,54 @@ export interface components {
              * @description The time of the last single sign-on, to the hour (Unix milliseconds). Null for users that an operator added.
              */
             signed_on: number | null;
+        };
+        /** @description A user's means of access, without its secret. */
+        UserCredential: {
+            id: string;
+            /** @description `password`, `web-password`, `session`, `stream`, `feed` or `ticket`. */
+            kind: string;
+            /** @description A password's device, a feed's calendar or a ticket's office. */
+            label: string;
+            /**
+             * Format: int64
+             * @description The creation time (Unix milliseconds), if it is known.
+             */
+            added: number | null;
+        };
+        /** @description Something that a user must act on. */
+        UserDuty: {
+            /** @description An opaque ID, which stays the same while the duty is open. */
+            id: string;
+            /** @description The requested action. */
+            kind: components["schemas"]["DutyKind"];
+            /** @description The policy ID, the conflict ID or the subscription's name. */
+            subject: string;
+            /** @description The title of the policy or event, or the subscription's name. */
+            title: string;
+            /** @description An explanation in English. */
+            summary: string;
+            /** @description The item's URL in the web UI, relative to the node's address. */
+            link: string;
+            /** @description The user and office that proposed or rejected the policy. */
+            by: string | null;
+            /** @description The reason for a rejection. */
+            reason: string | null;
+            /** @description The sign-off request: `original`, or the day of an amendment. */
+            request: string | null;
+            /** @description The last day for a sign-off. */
+            due: string | null;
+            /**
+             * Format: int64
+             * @description The days until `due` in the network's time zone. Negative if the sign-off is overdue.
+             */
+            days_left: number | null;
+            /**
+             * Format: int64
+             * @description The number of deliveries that a failing subscription is retrying.
+             */
+            retrying: number | null;
+            /** @description The conflict or pending change. */
+            conflict: components["schemas"]["Conflict"] | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         UserList: {
@@ -3328,6 +3789,7 @@ export type AddedFeed = components['schemas']['AddedFeed'];
 export type AddedPassword = components['schemas']['AddedPassword'];
 export type AddedToken = components['schemas']['AddedToken'];
 export type AddedUser = components['schemas']['AddedUser'];
+export type AffectedPolicy = components['schemas']['AffectedPolicy'];
 export type Agenda = components['schemas']['Agenda'];
 export type Approval = components['schemas']['Approval'];
 export type ApprovalStatus = components['schemas']['ApprovalStatus'];
@@ -3368,6 +3830,7 @@ export type ConflictKind = components['schemas']['ConflictKind'];
 export type ConflictPage = components['schemas']['ConflictPage'];
 export type ConflictValue = components['schemas']['ConflictValue'];
 export type ConflictsMessage = components['schemas']['ConflictsMessage'];
+export type CredentialList = components['schemas']['CredentialList'];
 export type Credentials = components['schemas']['Credentials'];
 export type DateOrder = components['schemas']['DateOrder'];
 export type Decision = components['schemas']['Decision'];
@@ -3384,7 +3847,12 @@ export type Direction = components['schemas']['Direction'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
 export type DoctorCheck = components['schemas']['DoctorCheck'];
 export type DoctorStatus = components['schemas']['DoctorStatus'];
+export type DocumentList = components['schemas']['DocumentList'];
+export type DocumentStatus = components['schemas']['DocumentStatus'];
+export type DraftSummary = components['schemas']['DraftSummary'];
 export type Duty = components['schemas']['Duty'];
+export type DutyKind = components['schemas']['DutyKind'];
+export type DutyList = components['schemas']['DutyList'];
 export type DutyState = components['schemas']['DutyState'];
 export type Edit = components['schemas']['Edit'];
 export type EditMeBody = components['schemas']['EditMeBody'];
@@ -3420,6 +3888,10 @@ export type FourEyes = components['schemas']['FourEyes'];
 export type Free = components['schemas']['Free'];
 export type FreeBusy = components['schemas']['FreeBusy'];
 export type FreeTimes = components['schemas']['FreeTimes'];
+export type HandOverBody = components['schemas']['HandOverBody'];
+export type HandOverOutcome = components['schemas']['HandOverOutcome'];
+export type HandedEvent = components['schemas']['HandedEvent'];
+export type HandedOver = components['schemas']['HandedOver'];
 export type HeldChanges = components['schemas']['HeldChanges'];
 export type HideCalendarBody = components['schemas']['HideCalendarBody'];
 export type Holder = components['schemas']['Holder'];
@@ -3438,7 +3910,9 @@ export type InviteBody = components['schemas']['InviteBody'];
 export type KeepBody = components['schemas']['KeepBody'];
 export type Kept = components['schemas']['Kept'];
 export type KeptField = components['schemas']['KeptField'];
+export type KeyReplacement = components['schemas']['KeyReplacement'];
 export type Level = components['schemas']['Level'];
+export type ListedDocument = components['schemas']['ListedDocument'];
 export type LoginLink = components['schemas']['LoginLink'];
 export type LoginMethod = components['schemas']['LoginMethod'];
 export type Me = components['schemas']['Me'];
@@ -3447,21 +3921,29 @@ export type MemberAddresses = components['schemas']['MemberAddresses'];
 export type MemberAddressesBody = components['schemas']['MemberAddressesBody'];
 export type MemberChange = components['schemas']['MemberChange'];
 export type MemberList = components['schemas']['MemberList'];
+export type MissingDocument = components['schemas']['MissingDocument'];
 export type NewSubscription = components['schemas']['NewSubscription'];
+export type NumberedVersion = components['schemas']['NumberedVersion'];
 export type Occurrence = components['schemas']['Occurrence'];
+export type Office = components['schemas']['Office'];
 export type OfficeDuties = components['schemas']['OfficeDuties'];
 export type OfficeEvidence = components['schemas']['OfficeEvidence'];
+export type OfficeKey = components['schemas']['OfficeKey'];
 export type OfficeLevel = components['schemas']['OfficeLevel'];
+export type OfficeList = components['schemas']['OfficeList'];
 export type OfficeReach = components['schemas']['OfficeReach'];
+export type OfficeShortfall = components['schemas']['OfficeShortfall'];
 export type Overview = components['schemas']['Overview'];
 export type OverviewOffice = components['schemas']['OverviewOffice'];
 export type OverviewPolicy = components['schemas']['OverviewPolicy'];
+export type OwedSignOff = components['schemas']['OwedSignOff'];
 export type Owner = components['schemas']['Owner'];
 export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
 export type Period = components['schemas']['Period'];
 export type PersonBusy = components['schemas']['PersonBusy'];
 export type PersonErasure = components['schemas']['PersonErasure'];
+export type PersonErasureList = components['schemas']['PersonErasureList'];
 export type PersonOutcome = components['schemas']['PersonOutcome'];
 export type PersonRecord = components['schemas']['PersonRecord'];
 export type PersonRecords = components['schemas']['PersonRecords'];
@@ -3469,6 +3951,7 @@ export type PersonRole = components['schemas']['PersonRole'];
 export type PlannedAction = components['schemas']['PlannedAction'];
 export type PlannedChange = components['schemas']['PlannedChange'];
 export type Policy = components['schemas']['Policy'];
+export type PolicyDocument = components['schemas']['PolicyDocument'];
 export type PolicyEvent = components['schemas']['PolicyEvent'];
 export type PolicyField = components['schemas']['PolicyField'];
 export type PolicyList = components['schemas']['PolicyList'];
@@ -3476,12 +3959,14 @@ export type PolicyMeeting = components['schemas']['PolicyMeeting'];
 export type PolicyOffice = components['schemas']['PolicyOffice'];
 export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
+export type PolicyReview = components['schemas']['PolicyReview'];
 export type PolicySettings = components['schemas']['PolicySettings'];
 export type PolicyState = components['schemas']['PolicyState'];
 export type PolicyTerms = components['schemas']['PolicyTerms'];
 export type PolicyType = components['schemas']['PolicyType'];
 export type Privacy = components['schemas']['Privacy'];
 export type PrivacyBody = components['schemas']['PrivacyBody'];
+export type PrivateHandOver = components['schemas']['PrivateHandOver'];
 export type PrivateVisibility = components['schemas']['PrivateVisibility'];
 export type Problem = components['schemas']['Problem'];
 export type Publication = components['schemas']['Publication'];
@@ -3489,10 +3974,12 @@ export type Reach = components['schemas']['Reach'];
 export type RecordedSignOff = components['schemas']['RecordedSignOff'];
 export type RejectPolicyBody = components['schemas']['RejectPolicyBody'];
 export type Rejection = components['schemas']['Rejection'];
+export type RemovalPreview = components['schemas']['RemovalPreview'];
 export type RemovedFeed = components['schemas']['RemovedFeed'];
 export type RemovedPassword = components['schemas']['RemovedPassword'];
 export type RemovedToken = components['schemas']['RemovedToken'];
 export type RemovedUser = components['schemas']['RemovedUser'];
+export type ReplaceKeyBody = components['schemas']['ReplaceKeyBody'];
 export type ReplayBody = components['schemas']['ReplayBody'];
 export type ReplayResult = components['schemas']['ReplayResult'];
 export type Report = components['schemas']['Report'];
@@ -3505,6 +3992,8 @@ export type ResourceList = components['schemas']['ResourceList'];
 export type RestoreEventBody = components['schemas']['RestoreEventBody'];
 export type RetentionPreview = components['schemas']['RetentionPreview'];
 export type RetractSignOffBody = components['schemas']['RetractSignOffBody'];
+export type Revocations = components['schemas']['Revocations'];
+export type RevokedTicket = components['schemas']['RevokedTicket'];
 export type Role = components['schemas']['Role'];
 export type RsvpBody = components['schemas']['RsvpBody'];
 export type RsvpResponse = components['schemas']['RsvpResponse'];
@@ -3532,6 +4021,8 @@ export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type Terms = components['schemas']['Terms'];
 export type TestResult = components['schemas']['TestResult'];
+export type TicketList = components['schemas']['TicketList'];
+export type TicketSummary = components['schemas']['TicketSummary'];
 export type Token = components['schemas']['Token'];
 export type TokenList = components['schemas']['TokenList'];
 export type TokenScope = components['schemas']['TokenScope'];
@@ -3541,6 +4032,8 @@ export type UndoBody = components['schemas']['UndoBody'];
 export type UndoResult = components['schemas']['UndoResult'];
 export type Undone = components['schemas']['Undone'];
 export type User = components['schemas']['User'];
+export type UserCredential = components['schemas']['UserCredential'];
+export type UserDuty = components['schemas']['UserDuty'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];
