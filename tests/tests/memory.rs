@@ -120,3 +120,22 @@ fn concurrent_batches_share_one_budget() {
     });
     node.api().publish("A", "2030-01-01", "Still running").unwrap();
 }
+
+#[test]
+fn overrides_cannot_drop_attendees_without_bound() {
+    let cluster = capped_node();
+    let event = |lines: String| {
+        format!("BEGIN:VEVENT\nUID:a\nDTSTART:20300101T090000Z\n{lines}END:VEVENT\n")
+    };
+    let attendees: String =
+        (0..4000).map(|number| format!("ATTENDEE:mailto:{number}@a.test\n")).collect();
+    let mut file = event(attendees + "RRULE:FREQ=YEARLY\n");
+    file.extend((2031..6031).map(|year| {
+        event(format!("RECURRENCE-ID:{year}0101T090000Z\nATTENDEE:mailto:0@a.test\n"))
+    }));
+    let (headers, file) =
+        ([("content-type", "text/calendar")], format!("BEGIN:VCALENDAR\n{file}END:VCALENDAR\n"));
+    let report =
+        cluster.nodes[0].api().ask("POST", "/v1/import/events", &headers, &file).unwrap().body;
+    assert!(report["problems"].to_string().contains("the limit is 65536"), "{report}");
+}

@@ -114,7 +114,11 @@ fn read_family(
     let method = property("METHOD").map(str::to_ascii_uppercase);
     let latest = latest_versions(family, problems);
     let (line, former_uid) = (latest[0].at, families::former_uid(latest[0]));
-    let values: usize = latest.iter().copied().map(count_values).sum();
+    // An override also lists each item of its series that it drops.
+    let is_date = |line: &&Line| matches!(line.name.as_str(), "EXDATE" | "RDATE");
+    let dates: usize = latest[0].lines.iter().filter(is_date).map(line_values).sum();
+    let inherited = count_values(latest[0]) - dates;
+    let values: usize = latest.iter().map(|component| count_values(component).max(inherited)).sum();
     if values > VALUES_MAX {
         let reason = format!(
             "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
@@ -143,12 +147,15 @@ fn read_family(
 }
 
 fn count_values(component: &Component) -> usize {
-    let values = |line: &Line| match line.name.as_str() {
+    let inner = component.components.iter().map(|inner| 1 + count_values(inner));
+    component.lines.iter().map(line_values).chain(inner).sum()
+}
+
+fn line_values(line: &Line) -> usize {
+    match line.name.as_str() {
         "EXDATE" | "RDATE" | "CATEGORIES" | "JSPROP" => line.value.split(',').count(),
         _ => 1,
-    };
-    let inner = component.components.iter().map(|inner| 1 + count_values(inner));
-    component.lines.iter().map(values).chain(inner).sum()
+    }
 }
 
 /// The latest version of each component. The series comes first or, without it, the first occurrence.
