@@ -186,3 +186,26 @@ fn backups_have_the_documents() {
         core.stop().unwrap();
     }
 }
+
+#[test]
+fn a_repair_keeps_the_documents() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let core = &mut cluster.nodes[0];
+    let hash = publish(core, "A", b"rules");
+    core.stop().unwrap();
+    // Damages the index of references, which the repair rebuilds from the log.
+    let (database, key) = (core.dir().join("fasti.redb"), b"documents/named/");
+    let mut bytes = fs::read(&database).unwrap();
+    for at in 0..bytes.len() {
+        if bytes[at..].starts_with(key) {
+            bytes[at + key.len()] ^= 1;
+        }
+    }
+    fs::write(database, bytes).unwrap();
+    let report: Value = serde_json::from_str(&run(core, "repair --json")).unwrap();
+    let kept = PathBuf::from(report["kept"].as_str().unwrap());
+    assert_eq!(fs::read(kept.join("documents").join(&hash)).unwrap(), b"rules");
+    core.start().unwrap();
+    assert_eq!(status(core)["stored"], 1);
+    assert_arrives(core, &hash, b"rules");
+}

@@ -1,4 +1,4 @@
-//! Policies' documents in a backup. Each is an attachment that is named by its hash.
+//! Policies' documents in backups and repairs. In a backup, each is an attachment that is named by its hash.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -43,6 +43,21 @@ pub(crate) fn finish_restore(unfinished: &Path, dir: &Path) -> io::Result<()> {
     for path in restored {
         File::open(&path)?.sync_all()?;
         fs::rename(&path, folder.join(path.file_name().unwrap_or_default()))?;
+    }
+    File::open(folder)?.sync_all()
+}
+
+/// Links the documents into a repair's directory, because the node deletes those whose entries were lost.
+pub(crate) fn keep(dir: &Path, kept: &Path) -> io::Result<()> {
+    let (stored, folder) = (files(dir)?, kept.join(FOLDER));
+    if stored.is_empty() {
+        return Ok(());
+    }
+    super::make(&folder)?;
+    for from in stored {
+        let to = folder.join(from.file_name().unwrap_or_default());
+        fs::hard_link(&from, &to)
+            .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))?;
     }
     File::open(folder)?.sync_all()
 }

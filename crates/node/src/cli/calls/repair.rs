@@ -129,6 +129,7 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
             .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))
             .with_context(|| format!("cannot keep {name}"))?;
     }
+    crate::folder::documents::keep(dir, kept).context("cannot keep the documents")?;
     let mut file = File::create(kept.join(damaged::REPORT))?;
     file.write_all(report.text(usize::MAX).as_bytes())?;
     file.sync_all()?;
