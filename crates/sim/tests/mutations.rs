@@ -83,8 +83,8 @@ fn a_junior_admin_who_stays_is_found() {
 #[test]
 fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
     let found = found("sponsors.toml", Mutation::GuestsGo, 10).unwrap();
-    // The guest's entries are rejected, or the guest stops receiving entries.
-    let either = [Invariant::RemovedCountsForNothing, Invariant::AllAgreeInTheEnd];
+    // The bug rejects the admission only where it arrived before the removal.
+    let either = [Invariant::RemovedCountsForNothing, Invariant::AnyOrderShowsTheSame];
     assert!(either.contains(&found), "{found}");
 }
 
