@@ -393,6 +393,7 @@ fn members(tour: &mut Tour) {
     tour.get(&format!("/v1/members/{boston}/removal"));
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
+    tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
     let request = KeyRequest::new(boston.parse().unwrap(), &Signer::from_seed(&[77; 32]));
     tour.ask(&format!("POST /v1/members/{boston}/key"), json!({ "request": request.to_text() }));
     tour.get("/v1/offices");
