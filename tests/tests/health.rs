@@ -147,13 +147,14 @@ fn a_stalled_disk_is_reported_while_it_hangs() {
     let program = fasti().with_env("LD_PRELOAD", &library).with_env("STALL", &stall);
     let cluster = Cluster::found(&program, "Core").unwrap();
     let (api, dir) = (cluster.nodes[0].api(), cluster.nodes[0].dir());
-    fs::write(&stall, "").unwrap();
     std::thread::scope(|scope| {
+        // Removed even by a panic, which would otherwise wait for the write forever.
+        let _stall =
+            tempfile::Builder::new().prefix("stall").rand_bytes(0).tempfile_in(&home).unwrap();
         scope.spawn(|| api.publish("A", "2090-04-01", "Waits"));
         wait_for("the stall", || Ok(readiness(api) == 503)).unwrap();
         assert_eq!(metric(api, "fasti_database_stalled"), 1);
         assert_check(dir, "database", "error", "has waited");
-        fs::remove_file(&stall).unwrap();
     });
     wait_for("the recovery", || Ok(readiness(api) == 200)).unwrap();
 }

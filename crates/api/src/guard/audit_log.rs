@@ -2,7 +2,7 @@
 //! an operator, of each that was refused, and of what else says in words what it did: log-ins, exports, approvals. It is with
 //! the node before the answer is sent. Never a secret: of a request there is its path alone.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
@@ -22,6 +22,9 @@ use crate::state::ServerState;
 
 /// Longest method and path that are recorded, in bytes.
 const REQUEST_BYTES_MAX: usize = 200;
+
+/// A diagnosis must arrive while the disk hangs. After this time, its record is written in the background.
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// In a task of its own: whoever hangs up before the answer has done it all the same.
 pub(crate) async fn write(
@@ -90,13 +93,18 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
         };
         tracing::info!(from = %source, "{by} {}", record.did);
     }
-    // The disk takes its time.
-    let written = app.node.aside({
+    let is_diagnosis = record.request == "GET /v1/doctor" && status.is_success();
+    let written = async move {
         let handle = app.node.clone();
-        move || handle.services().audit.append(&record)
-    });
-    if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
-        tracing::error!(%error, "cannot write the audit log");
+        let written = app.node.aside(move || handle.services().audit.append(&record));
+        if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
+            tracing::error!(%error, "cannot write the audit log");
+        }
+    };
+    if is_diagnosis {
+        let _ = tokio::time::timeout(DIAGNOSIS_TIMEOUT, tokio::spawn(written)).await;
+    } else {
+        written.await;
     }
     response
 }
