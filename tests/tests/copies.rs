@@ -49,6 +49,10 @@ fn a_restored_backup_goes_on_with_what_the_others_kept() {
         } else {
             put_back(&copy, &file);
         }
+        // The killed node has left proof of later commits.
+        let refusal = cluster.nodes[1].start().unwrap_err().to_string();
+        assert!(refusal.contains("delete fasti.position"), "{refusal}");
+        std::fs::remove_file(file.with_extension("position")).unwrap();
         cluster.nodes[1].start().unwrap();
         // At once, before it has heard from anybody.
         cluster.nodes[1].api().publish("C", "2024-04-01", "after the restore").unwrap();

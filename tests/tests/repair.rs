@@ -179,6 +179,7 @@ fn a_single_office_rebuilds_from_its_own_log() {
         office.node().api().publish("Core1", "2090-04-01", &number.to_string()).unwrap();
     }
     office.write(2);
+    office.node().call(&["policy", "four-eyes", "off"]).unwrap();
     office.node().call(&["policy", "propose", "Core1"]).unwrap();
     office.node().call(&["policy", "approve", "Core1"]).unwrap();
     office.node().call(&["event", "erase", "private2", "--yes"]).unwrap();

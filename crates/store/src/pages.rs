@@ -20,6 +20,9 @@ use twox_hash::XxHash3_128;
 
 use crate::sealed::unseal;
 
+/// The key of the only row that has no checksum.
+pub(crate) const META_FORMAT: &str = "format";
+
 const PAGE_BYTES: u64 = 4096;
 const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
@@ -100,7 +103,9 @@ impl PageFile {
                 continue;
             }
             // If every row is intact and yet the page is wrong, it is an older page or belongs elsewhere.
-            if !is_verified && rows(&page).all(|row| is_sealed(&page, &row)) {
+            let is_format =
+                |key: &Range<usize>| page.get(key.clone()) == Some(META_FORMAT.as_bytes());
+            if !is_verified && rows(&page).all(|row| is_sealed(&page, &row) || is_format(&row[0])) {
                 continue;
             }
             for row in rows(&page).filter(|row| is_verified || is_sealed(&page, row)) {

@@ -206,7 +206,7 @@ impl Reopenable {
         tables::read_meta(now.txn()).map_err(|error| read_error(&self.path, error))?;
         let mark = tables::read_mark(now.txn()).map_err(|error| read_error(&self.path, error))?;
         if self.journal.position().is_some_and(|position| !position.allows(mark)) {
-            let what = "it lacks acknowledged commits".into();
+            let what = "it lacks acknowledged commits; if you put back an older copy on purpose, delete fasti.position".into();
             return Err(OpenError::Damaged { path: self.path.clone(), what });
         }
         let journal =

@@ -6,7 +6,7 @@ use fasti_core::{NetworkId, OfficeId, Table};
 use redb::{ReadTransaction, ReadableTable as _, TableDefinition, TableError, WriteTransaction};
 
 use crate::error::{CommitError, ReadError};
-use crate::pages::{PageFile, Tables};
+use crate::pages::{META_FORMAT, PageFile, Tables};
 use crate::sealed::{seal, unseal};
 
 /// The format that this program writes. It rises whenever an older release would misread the rows or leave them inconsistent.
@@ -22,7 +22,6 @@ const WITH_JOURNAL: u32 = 1 << 16;
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const SETTINGS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("settings");
 
-const META_FORMAT: &str = "format";
 const META_JOURNAL: &str = "journal";
 const META_NETWORK: &str = "network";
 const META_OFFICE: &str = "office";
@@ -72,9 +71,8 @@ impl MetaRows {
             rows.insert(key.to_vec(), value.to_vec());
             true
         };
-        // The format has no checksum, so an outdated page cannot be told from a damaged one.
-        if !tables.get("meta").is_some_and(|root| file.walk(*root, &mut insert)) {
-            rows.remove(META_JOURNAL.as_bytes());
+        if let Some(root) = tables.get("meta") {
+            file.walk(*root, &mut insert);
         }
         Self(rows)
     }
