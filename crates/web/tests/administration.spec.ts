@@ -130,3 +130,12 @@ test('policy rules change on Save, and only at an admin office', async ({ browse
   await expect(denver.button('Save')).toBeDisabled();
   await denver.close();
 });
+
+test('removing an office first shows what it affects', async () => {
+  await core.go('network');
+  const row = core.page.getByRole('row', { name: /^Denver/ });
+  await row.getByRole('button', { name: 'Remove' }).click();
+  await expect(core.page.getByRole('dialog')).toContainText('Policies affected: 2. Sign-offs: 0.');
+  await core.choose('Remove');
+  await expect(row).toBeHidden();
+});

@@ -216,11 +216,6 @@ export class Office {
     await this.notice(notice).getByRole('button', { name: 'Dismiss', exact: true }).click();
   }
 
-  /** Doesn't wait for what is held. */
-  async doItNow() {
-    await this.page.getByRole('button', { name: 'Send now', exact: true }).click();
-  }
-
   async patch(uid: string, data: object) {
     const response = await this.api.patch(`/v1/events/${uid}`, { data });
     expect(response.ok(), await response.text()).toBe(true);

@@ -1,6 +1,8 @@
 <!-- The offices: who is there, and who has everything. -->
 <script lang="ts">
-  import { segment } from '../lib/api';
+  import type { RemovalPreview } from '../lib/answers';
+  import { get, segment } from '../lib/api';
+  import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
@@ -18,7 +20,12 @@
   let isInviting = $state(false);
   let editing = $state.raw<Member | null>(null);
 
-  const remove = ({ name, office }: Member) => confirmRemoval(name, `/v1/members/${segment(office)}`, t.network.sure(name));
+  async function remove({ name, office }: Member) {
+    const path = `/v1/members/${segment(office)}`;
+    const { connected, policies, more_policies, sign_offs, resources } = await get<RemovalPreview>(`${path}/removal`);
+    const affected = t.network.affected(policies.length + more_policies, sign_offs, resources.length);
+    await confirmRemoval(name, path, `${t.network.sure(name)} ${affected} ${connected ? '' : t.network.losesChanges}`);
+  }
 
   const stateOf = (member: Member) => (member.self ? 'self' : member.connected ? 'linked' : 'away');
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
@@ -67,7 +74,7 @@
             {#if mayEdit || now.members.some(mayRemove)}
               <td>
                 {#if mayEdit}<button type="button" class="small" aria-label="{t.event.edit}: {member.name}" onclick={() => (editing = member)}>{t.event.edit}</button>{/if}
-                {#if mayRemove(member)}<button type="button" class="small danger" aria-label="{t.systems.remove}: {member.name}" onclick={() => remove(member)}>{t.systems.remove}</button>{/if}
+                {#if mayRemove(member)}<button type="button" class="small danger" aria-label="{t.systems.remove}: {member.name}" onclick={() => remove(member).catch(notices.fail)}>{t.systems.remove}</button>{/if}
               </td>
             {/if}
           </tr>

@@ -431,6 +431,8 @@ const de: Texts = {
     unknown: 'Unbekannt, solange das Amt offline ist',
   },
   network: {
+    affected: (policies, signOffs, rooms) => `Betroffene Regelungen: ${policies}. Bescheinigungen: ${signOffs}. Räume: ${rooms}.`,
+    losesChanges: 'Es ist offline; nicht übertragene Änderungen gehen verloren.',
     invite: 'Amt einladen',
     ticket: 'Jedes Amt betreibt Fasti auf einem eigenen Server. Mit einem Einladungscode tritt ein Amt bei.',
     itsName: 'Name des Amts',

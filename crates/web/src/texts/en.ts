@@ -435,6 +435,8 @@ const en = {
     unknown: 'Unknown while the office is offline',
   },
   network: {
+    affected: (policies: number, signOffs: number, rooms: number) => `Policies affected: ${policies}. Sign-offs: ${signOffs}. Rooms: ${rooms}.`,
+    losesChanges: 'It is offline, so its unsynced changes will be lost.',
     invite: 'Invite an office',
     ticket: 'Each office runs Fasti on its own server. An invite code lets one office join.',
     itsName: 'Office name',

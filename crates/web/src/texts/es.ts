@@ -431,6 +431,8 @@ const es: Texts = {
     unknown: 'Desconocido mientras la oficina esté sin conexión',
   },
   network: {
+    affected: (policies, signOffs, rooms) => `Normas afectadas: ${policies}. Certificaciones: ${signOffs}. Salas: ${rooms}.`,
+    losesChanges: 'Está sin conexión: sus cambios no sincronizados se perderán.',
     invite: 'Invitar a una oficina',
     ticket: 'Cada oficina ejecuta Fasti en su propio servidor. Un código de invitación permite unirse a una oficina.',
     itsName: 'Nombre de la oficina',

@@ -431,6 +431,8 @@ const fr: Texts = {
     unknown: 'Inconnu tant que le bureau est hors ligne',
   },
   network: {
+    affected: (policies, signOffs, rooms) => `Règles concernées : ${policies}. Attestations : ${signOffs}. Salles : ${rooms}.`,
+    losesChanges: 'Il est hors ligne : ses modifications non synchronisées seront perdues.',
     invite: 'Inviter un bureau',
     ticket: 'Chaque bureau exécute Fasti sur son propre serveur. Un code d’invitation permet à un bureau de rejoindre le réseau.',
     itsName: 'Nom du bureau',
