@@ -262,6 +262,23 @@ fn systems(tour: &mut Tour) {
     tour.ask("DELETE /v1/subscriptions/hr", Value::Null);
 }
 
+fn duties(tour: &mut Tour) {
+    let user = tour.ask("POST /v1/users", json!({ "name": "lee" })).json();
+    let login = format!("lee:{}", user["password"].as_str().unwrap());
+    let basic = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
+    let as_lee = [("authorization", &*basic), ("content-type", "application/json")];
+    let payload =
+        json!({ "policy_id": "FEES", "start_date": "2090-01-01", "fasti:review": "proposal" });
+    let proposal = json!({ "type": "policy_start", "payload": payload }).to_string();
+    ask(&tour.node, "POST /v1/publish", &as_lee, &proposal);
+    tour.ask("POST /v1/policies/FEES/reject", json!({ "reason": "Too high" }));
+    let duties = tour.ask("GET /v1/duties?user=lee", Value::Null).json();
+    let duty = format!("/v1/duties/{}", duties["duties"][0]["id"].as_str().unwrap());
+    let dismissed = ask(&tour.node, &format!("DELETE {duty}"), &as_lee, "");
+    assert_eq!(dismissed.status, 204, "{}", dismissed.text);
+    tour.seen.extend(check("DELETE", &duty, &dismissed));
+}
+
 fn callers(tour: &mut Tour) {
     tour.ask("POST /v1/users", json!({ "name": "ann", "role": "approver" }));
     tour.get("/v1/users");
@@ -276,16 +293,6 @@ fn callers(tour: &mut Tour) {
         data_encoding::BASE64.encode(format!("ann:{}", current.as_str().unwrap()).as_bytes());
     let as_ann =
         [("authorization", &*format!("Basic {basic}")), ("content-type", "application/json")];
-    let payload =
-        json!({ "policy_id": "FEES", "start_date": "2090-01-01", "fasti:review": "proposal" });
-    let proposal = json!({ "type": "policy_start", "payload": payload }).to_string();
-    ask(&tour.node, "POST /v1/publish", &as_ann, &proposal);
-    tour.ask("POST /v1/policies/FEES/reject", json!({ "reason": "Too high" }));
-    let duties = tour.ask("GET /v1/duties?user=ann", Value::Null).json();
-    let duty = format!("/v1/duties/{}", duties["duties"][0]["id"].as_str().unwrap());
-    let dismissed = ask(&tour.node, &format!("DELETE {duty}"), &as_ann, "");
-    assert_eq!(dismissed.status, 204, "{}", dismissed.text);
-    tour.seen.extend(check("DELETE", &duty, &dismissed));
     let change = json!({ "current": current, "new": "seven green teapots" }).to_string();
     let changed = ask(&tour.node, "PUT /v1/me/password", &as_ann, &change);
     assert_eq!(changed.status, 204, "{}", changed.text);
@@ -375,6 +382,7 @@ fn members(tour: &mut Tour) {
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     evidence(tour);
     timeline(tour);
+    duties(tour);
     tour.ask(
         "PUT /v1/events/talk",
         json!({ "start": "2024-04-02T09:00:00", "participants": { "1": { "name": "Pat" } } }),

@@ -38,7 +38,7 @@ impl<'a> User<'a> {
     fn ok(&self, request: &str, body: Value) -> Value {
         let got = self.send(request, body);
         assert!(got.status < 300, "{request}: {}", got.text);
-        got.json()
+        if got.status == 204 { Value::Null } else { got.json() }
     }
 
     fn publish(&self, id: &str, mut payload: Value) {
