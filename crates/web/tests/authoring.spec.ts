@@ -95,7 +95,13 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await approve('TRAVEL');
   await expect(prose(reader)).toContainText('Limit 28 is $75');
 
-  await amend('2090-01-01', { 2: 90, 3: 90 });
+  await amend('2080-01-01', { 2: 90, 3: 90 });
+  await submit();
+  await author.button('Edit pending change').click();
+  await page.getByLabel('Changes apply from').fill('2020-06-01');
+  await author.button('Save and request approval').click();
+  await expect(page.getByRole('alert').first()).toContainText('cannot move');
+  await page.getByLabel('Changes apply from').fill('2090-01-01');
   await submit();
   await approve('TRAVEL');
 
@@ -170,6 +176,8 @@ test('a policy is suspended, resumed and replaced', async () => {
   await page.getByRole('link', { name: 'OLD', exact: true }).click();
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
   await expect(periods).toHaveText([/to Dec 31, 2020/, /Suspended/, /In effect/, /From Jan 1, 2090.*Replaced.*NEW/s]);
+  await expect(author.button('Request approval')).toBeHidden();
+  await expect(author.notice('is pending')).toHaveCount(0);
   await look(page, 'policy-periods', true);
 
   await periods.nth(1).getByRole('link').click();

@@ -475,7 +475,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await page.getByLabel('Start time').fill('10:00');
   await expect(page.getByLabel('Changes apply from')).toHaveValue(today);
   await save();
-  await expect(changesAt(denver)).toContainText(/From \w+ \d+, \d+: Recurring meeting\s+Mondays, 10 to 11.AM Mountain Time/);
+  await expect(changesAt(denver)).toContainText(/From \w+ \d+, \d+: Recurring meeting\s+Mondays, 9 to 10.* → Mondays, 10 to 11.AM Mountain Time/);
   await look(page, 'policy-timeline', true);
   await approve();
   expect([await termsOn('2024-07-01'), await termsOn(today)]).toMatchObject([{ 'fasti:meeting': { time: '09:00' } }, { 'fasti:meeting': { time: '10:00' } }]);

@@ -28,6 +28,8 @@
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
   /** A request is over once its change is dropped. */
   const asked = $derived(policy.state === 'approved' && !policy.changed ? [] : policy.proposed);
+  /** Approving an unchanged predecessor would silently undo its replacement. */
+  const isSettled = $derived((policy.state === 'superseded' && !policy.changed && asked.length === 0) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled'));
   let isBusy = $state(false);
   let heading: HTMLElement | undefined;
 
@@ -87,7 +89,7 @@
     {#each policy.approved.flatMap((it) => it.by) as by, index (index)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}
     {#each asked.flatMap((it) => it.by) as by, index (index)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
   </ul>
-  {#if policy.may?.includes('approve') && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
+  {#if policy.may?.includes('approve') && !isSettled && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
     {#if read !== undefined && read !== policy.version}
       <p class="note warn" role="alert">{t.policies.stale}</p>
       <button type="button" onclick={() => (read = policy.version)}>{t.policies.haveRead}</button>
@@ -101,7 +103,7 @@
   {/if}
   {#if !isReadOnly && login.mayEdit}
     <div class="buttons">
-      {#if policy.may?.includes('propose') && policy.proposed.length === 0}<button type="button" disabled={isBusy} onclick={() => propose(policy)}>{t.policies.propose}</button>{/if}
+      {#if policy.may?.includes('propose') && !isSettled && policy.proposed.length === 0}<button type="button" disabled={isBusy} onclick={() => propose(policy)}>{t.policies.propose}</button>{/if}
       {#if policy.may?.includes('reject') && (policy.changed || !approved)}
         <button type="button" class="danger" disabled={isBusy || read !== policy.version} onclick={() => (rejecting = policy)}>{t.rejection.reject}…</button>
       {:else if policy.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(policy)}>{t.policies.drop}</button>{/if}

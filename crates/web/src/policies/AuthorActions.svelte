@@ -47,7 +47,7 @@
     {#if !isDiscarded}<button type="button" onclick={() => edit(draftOf(policy))}>{t.authoring.edit}</button>{/if}
     {#if policy.proposed.length === 0}<button type="button" onclick={() => discardOrRestore(policy)}>{isDiscarded ? t.authoring.restore : t.authoring.discard}</button>{/if}
   {:else}
-    {#if pending}<button type="button" onclick={() => edit(draftOf(policy, pending))}>{t.authoring.editPending}</button>{/if}
+    {#if pending}<button type="button" onclick={() => edit({ ...draftOf(policy, pending), amendment: pending })}>{t.authoring.editPending}</button>{/if}
     <button type="button" onclick={() => edit(draftOf(policy, day ?? ''))}>{t.authoring.amend}</button>
     <button type="button" onclick={correct}>{t.authoring.correct}</button>
     {#if lastStay}<button type="button" onclick={() => (dialog = 'resume')}>{t.authoring.resume}…</button>{/if}

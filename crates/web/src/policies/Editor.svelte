@@ -25,7 +25,7 @@
   /** An untouched form shows that day's terms. Otherwise, saving merges the edits into them. */
   function setDay(from: string) {
     draft.from = from;
-    if ((from !== '' && !isDay(from)) || !isSame(draft.form, formOf(draft.seen.event))) return;
+    if (draft.amendment || (from !== '' && !isDay(from)) || !isSame(draft.form, formOf(draft.seen.event))) return;
     const { seen, form } = draftOf(policy, from);
     [draft.seen, draft.form] = [seen, form];
   }

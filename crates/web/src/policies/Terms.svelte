@@ -11,9 +11,9 @@
   let { content }: { content: CalendarEvent } = $props();
 </script>
 
-{#if textOf(content)}<Prose text={textOf(content)} />{:else}<p class="quiet">{t.policies.noText}</p>{/if}
 <dl class="parts">
   {#each detailsOf(content) as { key, name, value, file }, index (index)}
     <div><dt>{name}</dt><dd>{#if file}<Download {file} text={value} />{:else if key === 'replaces'}<a href={href('policies', value)}>{value}</a>{:else}<Linked text={value} />{/if}</dd></div>
   {/each}
 </dl>
+{#if textOf(content)}<Prose text={textOf(content)} />{:else}<p class="quiet">{t.policies.noText}</p>{/if}

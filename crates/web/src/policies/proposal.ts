@@ -20,6 +20,8 @@ export interface Draft {
   from?: string | undefined;
   /** Whether a day is required. */
   isAmendment?: boolean;
+  /** The day of the amendment that is being edited. Choosing another day moves it. */
+  amendment?: string;
 }
 
 /** Starts from the working copy's terms on that day, or today. */
@@ -45,18 +47,19 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   const latest = await get<Policy>(pathOf(policy));
   if (isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
   const from = canAmend(latest) ? firstDayOf(draft, latest) : '';
-  const { seen: { event }, form: theirs } = draftOf(latest, from);
+  const { seen: { event }, form: theirs } = draftOf(latest, draft.amendment ?? from);
   const { form, clashes } = mergeForms(formOf(draft.seen.event), draft.form, theirs, choices);
   if (clashes.some(({ key }) => !choices[key])) return clashes;
 
+  const moved = draft.amendment && draft.amendment !== from ? move(latest.content, draft.amendment, from) : undefined;
   const fields = changedFields(form, theirs);
   let [etag, patch] = [latest.etag, changes(form, theirs)];
-  if (Object.keys({ ...fields, ...patch }).length === 0 && !latest.changed && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
+  if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
   if (canAmend(latest)) {
     const review = { 'fasti:review': submits ? 'proposal' : undefined };
-    if (Object.keys(fields).length > 0) {
-      const later = carriedForward(latest.content, from || latest.terms!.on, theirs.text, form.text);
-      ({ etag } = await update(latest, { ...fields, ...review, 'fasti:from': from || undefined, 'fasti:amendments': later }));
+    if (moved || Object.keys(fields).length > 0) {
+      const later = carriedForward(latest.content, draft.amendment ?? (from || latest.terms!.on), theirs.text, form.text);
+      ({ etag } = await update(latest, { ...fields, ...review, 'fasti:from': from || undefined, 'fasti:amendments': moved ? { ...later, ...moved } : later }));
       if (!patch.links) return [];
     }
     // A payload has no inline documents.
@@ -65,6 +68,14 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch)).seen);
   if (submits) await send(`${pathOf(latest)}/propose`, {}, ifMatch({ etag }));
   return [];
+}
+
+/** The value of `fasti:amendments` that moves one to another day. Its text builds on its neighbors', so it cannot pass them. */
+function move(content: CalendarEvent, from: string, to: string): JsonObject {
+  const [passed, ...others] = amendmentsOf(content).filter(([day]) => (day >= from && day <= to) || (day >= to && day <= from));
+  if (others.length > 0) throw new Error(t.authoring.cannotMove);
+  if (passed?.[0] !== from) throw new Error(t.policies.stale);
+  return { [from]: null, [to]: { ...passed[1], 'fasti:meeting': [passed[1]['fasti:meeting']].flat()[0] } };
 }
 
 /** An amendment stores the whole text, so later ones would revert this change. They keep only the paragraphs that they changed. */

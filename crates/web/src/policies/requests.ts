@@ -12,8 +12,8 @@ export const isStale = (error: unknown): boolean => error instanceof Problem && 
 /** Posts a request, and shows the node's warnings until they are dismissed. */
 export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
   const { body } = await ask<{ uid: string; etag: string; warnings?: string[] }>('POST', path, request, headers);
-  // Advice about payload fields is for programs. The form and the review give it in their own words.
-  for (const text of body.warnings ?? []) if (!text.includes('fasti:')) notices.show({ text, isReminder: true });
+  // The page already says that a change is pending, and advice about payload fields is for programs.
+  for (const text of body.warnings ?? []) if (!/fasti:|^this change to .* is pending/.test(text)) notices.show({ text, isReminder: true });
   return body;
 }
 

@@ -574,6 +574,7 @@ const de: Texts = {
     canceled: 'Ihre Änderungen wurden verworfen.',
     edit: 'Bearbeiten',
     editing: 'Entwurf bearbeiten',
+    cannotMove: 'Eine Änderung kann nicht auf oder über den Tag einer anderen verschoben werden.',
     editPending: 'Ausstehende Änderung bearbeiten',
     revise: 'Überarbeiten',
     amend: 'Ändern',

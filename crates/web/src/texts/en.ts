@@ -585,6 +585,7 @@ const en = {
     canceled: 'Your edits were discarded.',
     edit: 'Edit',
     editing: 'Edit draft',
+    cannotMove: 'An amendment cannot move to or past the day of another.',
     editPending: 'Edit pending change',
     revise: 'Revise',
     amend: 'Amend',

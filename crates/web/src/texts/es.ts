@@ -574,6 +574,7 @@ const es: Texts = {
     canceled: 'Sus cambios se descartaron.',
     edit: 'Editar',
     editing: 'Editar borrador',
+    cannotMove: 'Una enmienda no puede alcanzar ni pasar la fecha de otra.',
     editPending: 'Editar el cambio pendiente',
     revise: 'Reformular',
     amend: 'Enmendar',

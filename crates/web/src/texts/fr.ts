@@ -574,6 +574,7 @@ const fr: Texts = {
     canceled: 'Vos modifications ont été abandonnées.',
     edit: 'Modifier',
     editing: 'Modifier le brouillon',
+    cannotMove: 'Un amendement ne peut ni atteindre ni dépasser la date d’un autre.',
     editPending: 'Reprendre la modification en attente',
     revise: 'Réviser',
     amend: 'Amender',
