@@ -344,11 +344,12 @@ fn a_version_keeps_its_number_when_others_are_omitted() {
 #[test]
 fn a_review_lists_the_sign_offs_that_an_approval_would_request() {
     let node = start();
+    let own = get(&node, "/v1/status").json()["name"].clone();
     let owed = |name| column(&get(&node, "/v1/policies/P/review").json()["sign_offs"], name);
     publish(
         &node,
         "P",
-        json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01", "fasti:review": "draft" }),
+        json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01", "fasti:offices": [own], "fasti:review": "draft" }),
     );
     assert_eq!([owed("due"), owed("overdue")], [json!(["2020-02-01"]), json!([true])]);
     decide(&node, "P/approve");

@@ -100,9 +100,11 @@
       {/if}
     </article>
     <aside>
-      <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null || number !== undefined} />
-      {#if directory.hasLevel2 && !draft.now && number === undefined}<SignOff {policy} {report} />{/if}
-      {#if report.value}<Reach {policy} />{/if}
+      {#if number === undefined}
+        <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null} />
+        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} />{/if}
+        {#if report.value}<Reach {policy} />{/if}
+      {/if}
       <History {policy} report={report.value} shown={number} />
     </aside>
   </div>
