@@ -120,7 +120,7 @@ impl Journal {
             return Ok(false);
         }
         let header = [&self.mark.to_bytes()[..], &(body.len() as u32).to_be_bytes()].concat();
-        let mut record = [&header[..], &seal(&header, &body)].concat();
+        let mut record = [&header[..], &seal(&placed(&header, self.end), &body)].concat();
         record.resize(length, 0);
         self.file.write(self.end as u64, &record)?;
         self.file.sync_data()?;
@@ -189,7 +189,7 @@ fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>) -> Scan {
         Scan { rows: JournaledRows::default(), end: BLOCK, is_complete: true, is_torn: false };
     let mut records = Vec::new();
     for offset in (BLOCK..bytes.len()).step_by(BLOCK) {
-        let record = parse(&bytes[offset..], &mark);
+        let record = parse(bytes, offset, &mark);
         let Some((generation, body)) = record.filter(|record| record.0 >= mark.generation) else {
             continue;
         };
@@ -209,17 +209,26 @@ fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>) -> Scan {
     found
 }
 
+/// The checksum also covers a record's offset, so that a misdirected write cannot pass for the record that it replaced.
+fn placed(header: &[u8], offset: usize) -> Vec<u8> {
+    [header, &(offset as u64).to_be_bytes()[..]].concat()
+}
+
 fn padded(body: usize) -> usize {
     (HEADER + body + CHECKSUM).next_multiple_of(BLOCK)
 }
 
-/// The generation of the record at the start of `bytes`, and its body if that is intact.
-fn parse<'a>(bytes: &'a [u8], mark: &Mark) -> Option<(u64, Option<&'a [u8]>)> {
-    let (header, rest) = bytes.split_first_chunk::<HEADER>()?;
+/// The generation of the record at an offset, and its body if that is intact.
+fn parse<'a>(bytes: &'a [u8], offset: usize, mark: &Mark) -> Option<(u64, Option<&'a [u8]>)> {
+    let (header, rest) = bytes[offset..].split_first_chunk::<HEADER>()?;
     let (found, length) = header.split_last_chunk::<4>()?;
     let found = Mark::from_bytes(found).filter(|found| found.salt == mark.salt)?;
     let sealed = rest.get(..(u32::from_be_bytes(*length) as usize).saturating_add(CHECKSUM));
-    Some((found.generation, sealed.and_then(|sealed| unseal(header, sealed).ok())))
+    // Format 7 left the offset out.
+    let body = |sealed: &'a [u8]| {
+        unseal(&placed(header, offset), sealed).or_else(|_| unseal(header, sealed)).ok()
+    };
+    Some((found.generation, sealed.and_then(body)))
 }
 
 fn encode(writes: &[Write]) -> Result<Vec<u8>, postcard::Error> {

@@ -135,6 +135,9 @@ fn only_an_unacknowledged_last_record_is_discarded() {
         torn
     };
     assert!(is_refused(&torn()));
+    let misdirected = copy(folder.path());
+    edit(&misdirected, JOURNAL, |bytes| bytes.copy_within(4096..2 * 4096, 2 * 4096));
+    assert!(is_refused(&misdirected));
 
     let interrupted = torn();
     fs::write(interrupted.path().join(POSITION), position).unwrap();
