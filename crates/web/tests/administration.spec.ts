@@ -104,7 +104,8 @@ test('legal holds are placed and released, and a mistyped ID is noticed', async 
   await field('Policy ID or event UID').fill('FESS');
   await field('Reason').fill('Case 12');
   await core.button('Place hold').click();
-  await expect(page.getByRole('alert')).toBeVisible();
+  await expect(page.getByRole('dialog')).toContainText('no event or policy');
+  await core.choose('Cancel');
   await field('Policy ID or event UID').fill('FEES');
   await core.button('Place hold').click();
   await core.dismiss('is on hold');
