@@ -153,7 +153,7 @@ class SyncEngine:
         """
         headers = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())}
         headers |= _precondition(if_match)
-        terms = {
+        terms: dict[str, object] = {
             "fasti:offices": offices,
             "fasti:meeting": meeting and meeting.to_json(),
             "fasti:deadlines": None if deadlines is None else dict(deadlines),
