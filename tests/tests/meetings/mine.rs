@@ -97,5 +97,6 @@ fn free_busy_has_own_appointments_at_every_office() {
     );
     network.sync();
     assert_eq!(busy(ann, ANN)[0], ["16", "18"]);
-    assert_eq!(busy(bob, BOB)[0], ["16"]);
+    // Nor do they learn that Cy marked the talk as free.
+    assert_eq!(busy(bob, BOB)[0], ["14", "16"]);
 }
