@@ -1,16 +1,19 @@
 // A policy's documents: uploaded at one office, approved and downloaded at another.
 
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test, type Locator } from '@playwright/test';
 import { look } from './look';
 import { Office, dayFromToday, nodes } from './office';
 
 test.setTimeout(400_000);
 
-async function attach(office: Office, name: string, mimeType: string, buffer: Buffer) {
+async function attach(office: Office, name: string, buffer: Buffer) {
   const [chooser] = await Promise.all([office.page.waitForEvent('filechooser'), office.page.locator('button', { hasText: 'Attach file' }).click()]);
-  await chooser.setFiles({ name, mimeType, buffer });
+  // Playwright is slow to pass a large buffer to the page.
+  const path = test.info().outputPath(name);
+  writeFileSync(path, buffer);
+  await chooser.setFiles(path);
 }
 
 async function expectDownload(button: Locator, name: string, bytes: Buffer) {
@@ -29,11 +32,11 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await page.getByLabel('Number').fill('POOL');
   await page.getByLabel('Title').fill('Pool rules');
   await page.getByLabel('Effective date').fill(dayFromToday(0));
-  await attach(dan, 'scan.pdf', 'application/pdf', Buffer.alloc(25 * 2 ** 20 + 1));
+  await attach(dan, 'scan.pdf', Buffer.alloc(25 * 2 ** 20 + 1));
   await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*26.2.MB/);
-  await attach(dan, 'rules.pdf', 'application/pdf', first);
+  await attach(dan, 'rules.pdf', first);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
-  await attach(dan, 'more.txt', 'text/plain', Buffer.alloc(0));
+  await attach(dan, 'more.txt', Buffer.alloc(0));
   await expect(page.getByRole('alert')).toContainText('more.txt is empty');
   await look(page, 'policy-upload', true);
   await dan.button('Publish').click();
@@ -51,7 +54,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
 
   await dan.button('Correct').click();
   await dan.button('Remove: rules.pdf').click();
-  await attach(dan, 'rules.pdf', 'application/pdf', second);
+  await attach(dan, 'rules.pdf', second);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
   await dan.button('Save and request approval').click();
   const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
@@ -90,7 +93,7 @@ test('an HTML document is saved as a file, and never shown as a page', async ({ 
   await core.logIn();
   await core.go('policies/FORM');
   await core.button('Correct').click();
-  await attach(core, 'form.html', 'text/html', html);
+  await attach(core, 'form.html', html);
   await expect(core.button('Remove: form.html')).toBeVisible();
   await core.button('Save and request approval').click();
   const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').first().click()]);
