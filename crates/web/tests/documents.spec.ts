@@ -40,7 +40,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await expect(page.getByRole('alert')).toContainText('more.txt is empty');
   await look(page, 'policy-upload', true);
   await dan.button('Publish').click();
-  await dan.choose('Publish');
+  await dan.choose('Publish now');
   await dan.button('Request approval').click();
 
   const arrived = (count: number) => expect.poll(async () => (await core.get('/v1/status')).documents.stored, { timeout: 60_000 }).toBe(count);

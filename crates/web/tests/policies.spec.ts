@@ -73,7 +73,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await button(denver, 'Remove deadline 2').click();
   await page.getByLabel('Denver', { exact: true }).check();
   await button(denver, 'Publish').click();
-  await denver.choose('Publish');
+  await denver.choose('Publish now');
   await button(denver, 'Request approval').click();
   await policyAt(core, 'CAMPS').toMatchObject({
     state: 'proposed',

@@ -468,7 +468,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByLabel('End date').fill(dayFromToday(3));
   await page.getByLabel('Text').fill('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Publish' }).click();
-  await denver.choose('Publish');
+  await denver.choose('Publish now');
   await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Request approval', exact: true }).click();
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.

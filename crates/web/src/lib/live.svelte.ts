@@ -49,9 +49,8 @@ class Live {
 
   #receive(event: StreamEvent) {
     if (event.kind === 'entry') return this.#tell({ ...nothing(), entries: 1, uids: new Set(event.uids) });
-    // Reading after a loss also reveals an expired session. Duties are read again after the first connection, because
-    // one may have opened just before it.
-    this.#tell({ ...nothing(), whole: event.kind === 'lost' || event.hasGap || this.state === 'lost' });
+    // Reading after a loss also reveals an expired session. An entry may have arrived just before the first connection.
+    this.#tell({ ...nothing(), entries: Number(this.state === 'connecting'), whole: event.kind === 'lost' || event.hasGap || this.state === 'lost' });
     this.state = event.kind === 'lost' ? 'lost' : 'live';
   }
 

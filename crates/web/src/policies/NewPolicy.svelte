@@ -35,7 +35,7 @@
   async function create(number: string, form: Form, action: string) {
     const isTaken = await get(pathOf({ uid: number })).then(() => true, (error: unknown) => (error instanceof Problem && error.status === 404 ? false : Promise.reject(error)));
     if (isTaken) throw new Error(t.policies.numberTaken(number));
-    if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.policies.publishButton }))) return;
+    if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.authoring.publishNow }))) return;
     // A submitted policy is a draft too, so that it reaches no calendar or system before its approval.
     const payload = { ...payloadOf(number, form), 'fasti:review': action === 'publish' ? undefined : 'draft' };
     const { uid } = await send('/v1/publish', { type: 'policy_start', payload }, { 'if-none-match': '*' });

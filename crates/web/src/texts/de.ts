@@ -604,6 +604,7 @@ const de: Texts = {
     clash: 'Noch nicht gespeichert: Dieselben Stellen wurden auch anderweitig geändert. Wählen Sie aus, und speichern Sie erneut. Alles andere wird zusammengeführt.',
     mine: 'Meine behalten',
     theirs: 'Andere behalten',
+    publishNow: 'Jetzt veröffentlichen',
     publishes: 'Diese Richtlinie wird sofort und ohne Genehmigung verteilt, auch an angebundene Systeme.',
     approves: 'Ihre Genehmigung wird signiert und sofort an alle gesendet.',
     approvesChange: 'Sie genehmigen die ausstehende Änderung.',

@@ -615,6 +615,7 @@ const en = {
     clash: 'Not saved yet: another author or amendment changed the same passages. Choose which to keep, and save again. All other changes are merged.',
     mine: 'Keep mine',
     theirs: 'Keep theirs',
+    publishNow: 'Publish now',
     publishes: 'Offices and their systems receive this policy at once, without an approval.',
     approves: 'Your approval is signed and sent to all offices at once.',
     approvesChange: 'You are approving the pending change.',

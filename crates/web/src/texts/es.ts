@@ -604,6 +604,7 @@ const es: Texts = {
     clash: 'Aún sin guardar: otra persona o enmienda cambió los mismos pasajes. Elija y vuelva a guardar. Lo demás se combina.',
     mine: 'Conservar la mía',
     theirs: 'Conservar la otra',
+    publishNow: 'Publicar ahora',
     publishes: 'Las oficinas y sus sistemas reciben esta política de inmediato, sin aprobación.',
     approves: 'Su aprobación se firma y se envía de inmediato a todas las oficinas.',
     approvesChange: 'Va a aprobar el cambio pendiente.',

@@ -604,6 +604,7 @@ const fr: Texts = {
     clash: 'Pas encore enregistré : les mêmes passages ont été modifiés ailleurs. Choisissez, puis enregistrez de nouveau. Le reste est fusionné.',
     mine: 'Garder la mienne',
     theirs: 'Garder l’autre',
+    publishNow: 'Publier maintenant',
     publishes: 'Les bureaux et leurs systèmes reçoivent cette politique aussitôt, sans approbation.',
     approves: 'Votre approbation est signée et envoyée aussitôt à tous les bureaux.',
     approvesChange: 'Vous approuvez la modification en attente.',
