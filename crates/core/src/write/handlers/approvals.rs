@@ -6,11 +6,10 @@ use std::collections::BTreeSet;
 
 use super::claims;
 use super::events::write;
-use super::submission::ENTRY_OVERHEAD;
+use super::submission::{ENTRY_OVERHEAD, predecessor};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
 use crate::policy::TIMELINES;
-use crate::policy::fields::REPLACES;
 use crate::replication::statement::Role;
 use crate::state::approvals::{
     Approval, Approve, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX,
@@ -57,20 +56,6 @@ pub(crate) fn approve(
         return Err(invalid("supersedes", problem));
     }
     sign(tx, policy, superseded)
-}
-
-/// The UID of the policy that approving this content supersedes. Later approvals leave that supersession as it is.
-pub(super) fn predecessor(
-    tx: &Transaction<'_>,
-    uid: &str,
-    content: &Object,
-) -> Result<Option<String>, CommandError> {
-    let Some(named) = REPLACES.value(content) else { return Ok(None) };
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
-    let is_repeat = adoption.basis == Basis::Approved
-        && adoption.content.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
-    let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
-    Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
 }
 
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {

@@ -2,9 +2,8 @@
 
 use serde_json::Value;
 
-use super::approvals::predecessor;
 use super::claims;
-use super::submission::ENTRY_OVERHEAD;
+use super::submission::{ENTRY_OVERHEAD, predecessor};
 use crate::base::error::{CommandError, Who, Written, only};
 use crate::base::level::Feature;
 use crate::base::person::Person;

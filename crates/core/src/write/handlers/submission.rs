@@ -1,6 +1,7 @@
 //! Proposes the edits that await approval, so that approvers learn of them.
 
-use crate::base::error::CommandError;
+use crate::base::error::{CommandError, Object};
+use crate::policy::fields::REPLACES;
 use crate::state::approvals::{Approval, Propose, content};
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::permissions::check_public;
@@ -40,4 +41,18 @@ pub(super) fn submit_if_required(tx: &mut Transaction<'_>, uid: &str) {
             "the change to {uid:?} awaits approval, but could not be proposed: {error}"
         ));
     }
+}
+
+/// The UID of the policy that approving this content supersedes. Later approvals leave that supersession as it is.
+pub(super) fn predecessor(
+    tx: &Transaction<'_>,
+    uid: &str,
+    content: &Object,
+) -> Result<Option<String>, CommandError> {
+    let Some(named) = REPLACES.value(content) else { return Ok(None) };
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
+    let is_repeat = adoption.basis == Basis::Approved
+        && adoption.content.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
+    let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
+    Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
 }
