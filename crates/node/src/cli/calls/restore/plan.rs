@@ -73,12 +73,18 @@ impl Group {
         label: &'static str,
         fields: [&'static str; 2],
     ) -> anyhow::Result<Self> {
-        let stored: BTreeMap<String, Value> = match store.setting(label)? {
+        let mut stored: BTreeMap<String, Value> = match store.setting(label)? {
             Some(bytes) => serde_json::from_slice(&bytes)
                 .with_context(|| format!("cannot read the backup's {label}"))?,
             None => BTreeMap::new(),
         };
-        let items = stored.into_iter().map(|(id, item)| [id, print::plain(&item[fields[1]])]);
+        // Up to 0.2, the setting had only the current users, by name.
+        if let Some(Value::Object(users)) = stored.remove("fasti:users") {
+            stored = users.into_iter().collect();
+        }
+        let items = stored.into_iter().map(|(key, item)| {
+            [item[fields[0]].as_str().map_or(key, str::to_owned), print::plain(&item[fields[1]])]
+        });
         Ok(Self { label, fields, items: items.collect() })
     }
 
