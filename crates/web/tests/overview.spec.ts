@@ -77,8 +77,8 @@ test('web addresses in a policy are links, and other schemes stay text', async (
   await core.post('/v1/publish', publication('LINKS', { description, form: 'https://example.org/form' }));
   await core.go('policies/LINKS');
   const links = core.page.getByRole('article').getByRole('link');
-  await expect(links).toHaveText(['https://example.org/a_(b)?c=1', 'https://example.org/d', 'https://example.org/form']);
-  await expect(links.first()).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
+  await expect(links).toHaveText(['https://example.org/form', 'https://example.org/a_(b)?c=1', 'https://example.org/d']);
+  await expect(links.nth(1)).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
   await expect(core.page.getByRole('article')).toContainText(description);
 });
 
