@@ -93,7 +93,7 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
     for line in [
         "link up office=\"Denver (",
         "the operator invited office \"Denver\" with the roles [\"office\"] from=127.0.0.1",
-        "the operator added user \"ann\" with the role \"editor\" from=127.0.0.1",
+        "the operator added user \"ann\" with the role \"editor\", the addresses [] and the ID 49915e0d7d4b402e3017d010 from=127.0.0.1",
         "the operator logged in to the web UI from=127.0.0.1",
         "an external system is not confirming deliveries; retrying system=\"Scheduling\"",
     ] {

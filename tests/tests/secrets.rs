@@ -288,7 +288,7 @@ fn app_passwords_are_added_listed_and_taken_back_and_outlive_restarts() {
     assert_eq!(status(&cluster, "Bob B", bob["password"].as_str().unwrap()), 401);
     for (args, remedy) in [
         (["user", "remove", "Bob B"], "fasti user list"),
-        (["user", "add", "ann"], "fasti user remove"),
+        (["user", "add", "ann"], "fasti user reset-password"),
         (["user", "add", "a:b"], "without colons"),
     ] {
         let said = fasti().says(&dir, &args).unwrap();

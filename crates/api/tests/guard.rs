@@ -89,7 +89,9 @@ fn a_person_edits_and_no_more_unless_told_otherwise() {
     let users = send(&node, "GET /v1/users", &[], "").json();
     assert_eq!(users["users"][0]["name"], "ann");
     assert!(users["users"][0]["added"].is_i64());
-    assert_eq!(users["users"][0].as_object().unwrap().len(), 5, "{users}");
+    let fields = Vec::from_iter(users["users"][0].as_object().unwrap().keys().cloned());
+    let expected = "id name author addresses calendar_addresses ambiguous disabled responsible removed role added passwords signed_on";
+    assert_eq!(fields.join(" "), expected);
 }
 
 #[test]
@@ -181,7 +183,11 @@ fn a_password_that_was_taken_back_ends_at_once() {
 fn names_that_cannot_be_sent_or_are_taken_are_refused() {
     let node = TestNode::start();
     add(&node, "ann");
-    json(&node, "POST /v1/users", r#"{"name":"ann"}"#).assert_problem(409, "exists", "remove");
+    json(&node, "POST /v1/users", r#"{"name":"ann"}"#).assert_problem(
+        409,
+        "exists",
+        "reset-password",
+    );
     for name in ["", " ann", "ann ", "a:b", "a\nb", &"a".repeat(65)] {
         let body = json!({ "name": name }).to_string();
         json(&node, "POST /v1/users", &body).assert_problem(422, "invalid", "1 to 64 bytes");

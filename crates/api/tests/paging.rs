@@ -257,7 +257,6 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
             &json!({ "start": "2020-01-01T09:00:00" }),
         );
         write(&node, "POST /v1/erasures", &json!({ "events": [format!("old-{number}")] }));
-        write(&node, "POST /v1/erasures/people", &json!({ "person": format!("Guest {number}") }));
         let added = ask(&node, "POST /v1/passwords", &KIM, r#"{"label":"Phone"}"#);
         assert_eq!(added.status, 201, "{}", added.text);
     }
@@ -277,6 +276,11 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
                 &json!({}),
             );
         }
+    }
+    // Only level 2 records these requests.
+    write(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
+    for number in 0..3 {
+        write(&node, "POST /v1/erasures/people", &json!({ "person": format!("Guest {number}") }));
     }
     // The previous test checks `LISTS` against the route table.
     let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();

@@ -174,7 +174,7 @@ fn a_name_is_one_person_s() {
     json(&node, "POST /v1/users", r#"{"name":"kim","role":"operator"}"#);
     let (refused, _) = sign_on(&node);
     assert_eq!(refused.status, 409);
-    assert!(refused.text.contains("fasti user remove"), "{}", refused.text);
+    assert!(refused.text.contains("fasti user rename"), "{}", refused.text);
     *who.lock().unwrap() = identity("2", "lee", &[]);
     assert_eq!(role(&node, &sign_on(&node).1), "editor");
     *who.lock().unwrap() = identity("3", "lee", &[]);

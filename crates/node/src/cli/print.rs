@@ -102,6 +102,11 @@ pub(crate) fn signer(office: &str, person: Option<&str>) -> String {
     }
 }
 
+/// The items of an array, as text.
+pub(crate) fn texts(array: &Value) -> Vec<String> {
+    array.as_array().into_iter().flatten().map(plain).collect()
+}
+
 /// Prints a response's `warnings` to standard error.
 pub(crate) fn warnings(answer: &Value) {
     answer["warnings"].as_array().into_iter().flatten().for_each(|text| warning(&plain(text)));

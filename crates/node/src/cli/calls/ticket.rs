@@ -3,9 +3,8 @@
 use fasti_api::path_segment;
 use serde_json::{Value, json};
 
-use super::user::texts;
 use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, plain, pretty, signer, table, time, warnings};
+use crate::cli::print::{cell, clean, plain, pretty, signer, table, texts, time, warnings};
 
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     let tickets: Vec<Value> = client.all("/v1/tickets?limit=100", "tickets")?;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::plan::DRY_RUN;
 use crate::args::{AccountCall, UserCall};
 use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, fact, plain, pretty, table, time, warnings};
+use crate::cli::print::{cell, clean, fact, plain, pretty, table, texts, time, warnings};
 
 /// The output as text and as JSON.
 type Output = anyhow::Result<(String, Value)>;
@@ -51,11 +51,6 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
     }
     warnings(&answer);
     Ok(text)
-}
-
-/// The items of an array, as text.
-pub(super) fn texts(array: &Value) -> Vec<String> {
-    items(array).iter().map(plain).collect()
 }
 
 fn account(client: &Client, call: AccountCall) -> Output {
