@@ -128,3 +128,14 @@ test('a tab takes the stream over from a frozen one', async () => {
   await tab.getByRole('heading', { name: 'Thawed' }).waitFor();
   await core.event('Thawed').waitFor();
 });
+
+test('an event is saved again after a visit to another view', async () => {
+  await core.post('/v1/events', event('Visit', 7, '10:00', { uid: 'visit' }));
+  for (const title of ['Visit 1', 'Visit 2']) {
+    await core.calendar('Day', dayFromToday(7));
+    await core.edit(core.event('Visit'));
+    await core.enter('Title', title);
+    await expect.poll(() => stored('visit')).toMatchObject({ title });
+    await core.go('today');
+  }
+});

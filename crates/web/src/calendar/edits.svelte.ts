@@ -44,7 +44,7 @@ export class Edit {
   problem = $state<string | null>(null);
   #contested = $state.raw<Contested | null>(null);
   /** What somebody else made of the same fields. */
-  theirs = $derived(this.#contested?.theirs.map(said).join('; ') ?? null);
+  get theirs() { return this.#contested?.theirs.map(said).join('; ') ?? null; }
   /** Whether it is sent again by itself. */
   isWaiting = $state(false);
   isBusy = $state(false);
@@ -58,14 +58,15 @@ export class Edit {
   /** The newest that the node has said. */
   #heard: { entry: SavedEntry; askedAt: number } | null = null;
 
-  id = $derived.by(() => idOf(this.occurrence));
+  // Not `$derived`: an edit outlives the view that created it, and Svelte stops updating a destroyed view's derived values.
+  get id() { return idOf(this.occurrence); }
   /** Whether the form has changed since the last Save. */
-  hasDraft = $derived.by(() => !isSame(this.form, this.submitted ?? this.before));
-  isDirty = $derived.by(() => this.hasDraft || this.submitted !== null);
-  isDeleted = $derived.by(() => this.occurrence.event.status === 'cancelled');
+  get hasDraft() { return !isSame(this.form, this.submitted ?? this.before); }
+  get isDirty() { return this.hasDraft || this.submitted !== null; }
+  get isDeleted() { return this.occurrence.event.status === 'cancelled'; }
   /** A guest responds. Deleting the event would cancel it for everyone. */
-  #isGuest = $derived.by(() => ownResponse(this.occurrence.event) !== undefined);
-  mayChange = $derived.by(() => login.mayEdit && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task');
+  get #isGuest() { return ownResponse(this.occurrence.event) !== undefined; }
+  get mayChange() { return login.mayEdit && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task'; }
 
   constructor({ occurrence, before, form, scope, nextUid, submitted }: Stored) {
     if (submitted) [this.submitted, this.isWaiting, this.problem] = [submitted, true, t.event.waits];
