@@ -65,7 +65,7 @@ fn every_credential_is_listed_and_ends_by_revocation_disabling_or_removal() {
         let kinds: Vec<&str> = listed.iter().map(|one| one["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds, ["feed", "feed", "password", "session", "stream", "ticket"]);
         let revoke = |one: &Value| {
-            drop(ok(&node, &format!("DELETE /v1/credentials/{}", one["id"].as_str().unwrap()), ""))
+            drop(ok(&node, &format!("DELETE /v1/credentials/{}", one["id"].as_str().unwrap()), ""));
         };
         match name {
             "revoked" => listed.iter().filter(|one| one["kind"] != "password").for_each(revoke),

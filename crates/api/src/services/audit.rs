@@ -34,7 +34,7 @@ pub struct AuditFailures {
 pub struct Record {
     /// When it was answered (RFC 3339, UTC).
     pub time: String,
-    /// Who; none for strangers, and for whoever has the node's token. Without a role, the account that failed to authenticate.
+    /// The user; none for anonymous requests and the node token. Without a role, the account that failed to authenticate.
     pub person: Option<String>,
     /// What they may do; none for strangers.
     pub role: Option<PersonRole>,

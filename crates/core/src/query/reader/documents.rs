@@ -41,7 +41,7 @@ impl Reader<'_> {
         Ok(read(self.disk, Table::Meta, VERSION)?.unwrap_or_default())
     }
 
-    /// The references to one document or to all, oldest first, whoever the viewer is.
+    /// The references to one document or to all, oldest first, regardless of the viewer.
     ///
     /// # Errors
     /// [`DiskError`]

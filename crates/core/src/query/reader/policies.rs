@@ -7,7 +7,7 @@ use crate::base::disk::{DiskError, Table, key_text, scan};
 use crate::policy::{self, parts};
 
 impl Reader<'_> {
-    /// The IDs of all events that may be policies, whoever the viewer is.
+    /// The IDs of all events that may be policies, regardless of the viewer.
     pub fn policy_ids(&self) -> Result<BTreeSet<String>, DiskError> {
         let mut ids = BTreeSet::new();
         scan(self.disk, Table::Views, policy::uid("").as_bytes(), &[], |id, _| {

@@ -51,7 +51,7 @@ impl DocumentIndex {
             | Update::Undeferred { at, statement } => self.insert(*at, statement),
             Update::BodyArrived { at, statement } => self.insert(*at, statement),
             Update::VerdictChanged { .. } | Update::ErasureChanged { .. } if self.is_used() => {
-                self.advance()
+                self.advance();
             }
             _ => {}
         }
