@@ -10,14 +10,14 @@ const REGENERATE: &str = "FASTI_UPDATE_DOCS=1 .ci/test --test manual reference";
 
 /// The sections of the API reference, each with its resources: a path's first segment after any `/v1`.
 const AREAS: [(&str, &str); 10] = [
-    ("Policies and reports", "publish policies policy-settings four-eyes report"),
+    ("Policies and reports", "publish policies documents duties policy-settings four-eyes report"),
     ("Events and calendars", "events search undo calendars conflicts stream changes import export"),
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
     ("Tokens", "tokens"),
     ("Feeds", "feeds automerge"),
-    ("Users and sessions", "users people me privacy passwords session sign-on"),
-    ("Offices", "members invite successor level"),
+    ("Users and sessions", "users people me privacy passwords credentials session sign-on"),
+    ("Offices", "members offices invite tickets successor level"),
     ("Retention and erasure", "retention erasures records"),
     ("Node", "status doctor healthz readyz metrics openapi.json backup restore faults"),
 ];
