@@ -151,6 +151,7 @@ fn a_document_is_erased_with_the_last_policy_that_names_it() {
     erase("policy-A", &old);
     erase("policy-B --past", &replaced);
     assert_eq!([core, denver].map(|node| download_status(node, &shared)), [200; 2]);
+    upload(core, b"shared");
     erase("policy-B", &shared);
 }
 

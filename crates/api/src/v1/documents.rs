@@ -114,7 +114,10 @@ async fn receive(
     }
     let sha256 = incoming.hash();
     app.handle.aside(move || inventory.files().store_upload(incoming)).await?.map_err(storage)?;
-    Ok(Document { name, sha256, size })
+    let document = Document { name, sha256, size };
+    // The copy of a published document gets no grace period, which would outlast an erasure.
+    published::finish(app, vec![document.clone()]).await;
+    Ok(document)
 }
 
 #[derive(Deserialize, JsonSchema)]
