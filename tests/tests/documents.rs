@@ -189,6 +189,25 @@ fn backups_have_the_documents() {
 }
 
 #[test]
+fn a_check_names_the_documents_that_a_backup_lacks() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let backup = cluster.root().join("backup").display().to_string();
+    let core = &mut cluster.nodes[0];
+    let hashes = ["A", "B", "C"].map(|policy| publish(core, policy, policy.as_bytes()));
+    core.stop().unwrap();
+    run(core, &format!("backup {backup}"));
+    assert!(run(core, &format!("restore --check {backup}")).contains("intact"));
+    fs::write(file(core, &hashes[0]), "X").unwrap();
+    fs::remove_file(file(core, &hashes[2])).unwrap();
+    run(core, &format!("backup {backup} --force"));
+    let names = r#"damaged: "rules.pdf" of "policy-A", "rules.pdf" of "policy-C";"#;
+    refuses(core.dir(), &["restore", "--check", &backup], names);
+    fs::remove_dir_all(core.dir()).unwrap();
+    let restored = fasti().says(core.dir(), &["restore", &backup]).unwrap();
+    assert!(restored.status == 0 && restored.err.contains(names), "{restored:?}");
+}
+
+#[test]
 fn a_repair_keeps_the_documents() {
     let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &mut cluster.nodes[0];

@@ -1,10 +1,14 @@
 //! Policies' documents in backups and repairs. In a backup, each is an attachment that is named by its hash.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write as _};
+use std::io::{self, BufReader, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use fasti_core::Disk;
 use fasti_core::policy::documents::DocumentHash;
+use fasti_core::query::Reader;
+use sha2::{Digest as _, Sha256};
 
 /// Their directory inside the data directory.
 pub(crate) const FOLDER: &str = "documents";
@@ -22,6 +26,29 @@ pub(crate) fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let documents =
         entries.iter().filter(|entry| entry.file_name().to_str().is_some_and(is_document));
     Ok(documents.map(fs::DirEntry::path).collect())
+}
+
+/// The documents that the policies in a backup name, and that it lacks or has with other content. `disk` is its restored store.
+pub(crate) fn lacking(mut backup: &File, disk: &dyn Disk) -> anyhow::Result<Vec<String>> {
+    let references = Reader::office(disk).document_references(None)?;
+    if references.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut hashers: BTreeMap<DocumentHash, Sha256> = BTreeMap::new();
+    backup.rewind()?;
+    fasti_store::read_attachments(BufReader::new(backup), |name, chunk| {
+        if let Ok(hash) = name.parse() {
+            hashers.entry(hash).or_default().update(chunk);
+        }
+        Ok(())
+    })?;
+    hashers.retain(|hash, hasher| DocumentHash(hasher.clone().finalize().into()) == *hash);
+    let names: BTreeSet<String> = references
+        .iter()
+        .filter(|found| found.is_valid && !hashers.contains_key(&found.document.sha256))
+        .map(|found| format!("{:?} of {:?}", found.document.name, found.uid))
+        .collect();
+    Ok(names.into_iter().collect())
 }
 
 /// Appends a chunk from a backup to a document in an unfinished data directory.

@@ -12,13 +12,8 @@ use fasti_core::{Config, Core, Digest, Disk, Instant, NetworkId, Now};
 use fasti_store::{Contents, Store};
 use jiff::Timestamp;
 
-/// Restores a backup in this folder, opens a node's core on it, and reads each of its entries. Gives the digest of the
-/// frontier, by which nodes see that they hold the same.
-pub(crate) fn restore(backup: &File, contents: &Contents, folder: &Path) -> anyhow::Result<Digest> {
-    Ok(open(backup, contents, folder)?.1)
-}
-
-/// Like [`restore`], and also returns the temporary store.
+/// Restores a backup in this folder, opens a node's core on it, and reads each of its entries. Returns the temporary store
+/// and the digest of its frontier.
 pub(crate) fn open(
     mut backup: &File,
     contents: &Contents,
@@ -89,7 +84,7 @@ mod tests {
         let store = Store::create(folder.path(), &meta, &[], rows)?;
         let file = tempfile::tempfile()?;
         let contents = backup::take_with_key(&store.snapshot()?, &[], KEY, &file)?;
-        let restored = restore(&file, &contents, folder.path())?;
+        let restored = open(&file, &contents, folder.path())?.1;
         assert_eq!(std::fs::read_dir(folder.path())?.count(), 1, "something was left there");
         Ok((restored, frontier(Arc::new(store), network, &KEY)?))
     }

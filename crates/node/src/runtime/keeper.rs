@@ -174,7 +174,9 @@ impl Shelf {
                 .with_context(|| format!("cannot write {}", file.display()))?;
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));
-        let restored = trial::restore(&plain, &contents, room)?;
+        let (store, restored) = trial::open(&plain, &contents, room)?;
+        let lacking = crate::folder::documents::lacking(&plain, &*store)?.len();
+        drop(store);
         if restored != held {
             bail!("its entries differ from the node's; please report this");
         }
@@ -186,6 +188,11 @@ impl Shelf {
             .with_context(|| format!("cannot write {}", file.display()))?;
         }
         backup::finish(unfinished, &file, false).map_err(|error| self.unusable(error))?;
+        if lacking > 0 {
+            let file = file.display();
+            tracing::warn!(%file, lacking, "created a backup with missing or damaged documents; `fasti restore --check` names them");
+            return Ok(time);
+        }
         tracing::info!(
             file = %file.display(),
             entries = contents.head.entries,

@@ -56,9 +56,12 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         );
     };
     if args.check {
-        let frontier = trial::restore(&file, &contents, &room)
-            .with_context(|| format!("{name} failed verification"))?
-            .to_string();
+        let (store, frontier) = trial::open(&file, &contents, &room)
+            .with_context(|| format!("{name} failed verification"))?;
+        if let Some(problem) = document_problem(&file, &store)? {
+            bail!("{name} can be restored, but {problem}");
+        }
+        let frontier = frontier.to_string();
         if json {
             let mut facts = facts(&contents);
             facts["frontier"] = frontier.into();
@@ -70,7 +73,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         return Ok(print::card(&name, cells) + whole);
     }
     let plan = if args.dry_run {
-        Plan::of(&trial::open(&file, &contents, &room)?.0)?
+        plan_and_warn(&file, &trial::open(&file, &contents, &room)?.0)?
     } else {
         file.rewind()?;
         make(dir, &file, &contents, &key)
@@ -95,6 +98,28 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
          the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
         dir = dir.display()
     ))
+}
+
+fn plan_and_warn(backup: &File, store: &Store) -> anyhow::Result<Plan> {
+    if let Some(problem) = document_problem(backup, store)? {
+        anstream::eprintln!("warning: {problem}");
+    }
+    Plan::of(store)
+}
+
+fn document_problem(backup: &File, store: &Store) -> anyhow::Result<Option<String>> {
+    const NAMED_MAX: usize = 20;
+    let mut names = folder::documents::lacking(backup, store)?;
+    if names.len() > NAMED_MAX {
+        let more = names.split_off(NAMED_MAX).len();
+        names.push(format!("and {more} more"));
+    }
+    Ok((!names.is_empty()).then(|| {
+        format!(
+            "documents in the backup are missing or damaged: {}; unless another office has them, use `fasti policy upload`",
+            names.join(", ")
+        )
+    }))
 }
 
 /// `fasti restore --skip-catch-up`
@@ -189,7 +214,7 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     }
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
     store.commit(&[fasti_core::backup::require_catch_up()])?;
-    let plan = Plan::of(&store)?;
+    let plan = plan_and_warn(backup, &store)?;
     drop(store);
     if unfinished.path().join(folder::JOURNAL).exists() {
         bail!("could not finish writing the database: free some disk space and try again");
