@@ -168,6 +168,22 @@ fn an_office_keeps_everything_when_its_stolen_key_is_replaced() {
 }
 
 #[test]
+fn a_request_that_was_canceled_too_late_can_be_resumed() {
+    let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
+    let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };
+    refuses(erie.dir(), &["key", "replace", "--resume"], "no key replacement was canceled");
+    let request = call(erie, "key replace");
+    call(hub, &format!("member replace-key Erie {request} --yes"));
+    call(erie, "key replace --cancel");
+    restart(erie);
+    assert_eq!(call(erie, "key replace --resume"), request);
+    restart(erie);
+    wait_for("Erie to be ready", || Ok(erie.api().without_token("/readyz", None)?.status == 200))
+        .unwrap();
+    assert_replicates(erie, hub, "A");
+}
+
+#[test]
 fn a_lost_key_is_replaced_with_or_without_the_database() {
     let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
     let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };

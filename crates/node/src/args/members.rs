@@ -50,6 +50,9 @@ pub struct KeyReplaceArgs {
     /// Discard the new key and return to the old one, if no admin has replaced it yet
     #[arg(long, conflicts_with = "office")]
     pub cancel: bool,
+    /// Undo --cancel, for a request that an admin has already accepted
+    #[arg(long, conflicts_with = "cancel")]
+    pub resume: bool,
 }
 
 /// `fasti recover`

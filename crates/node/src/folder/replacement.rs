@@ -11,13 +11,25 @@ use super::keys::{self, NEXT, OFFICE, PREVIOUS, SUCCESSOR};
 use super::{DirectoryError, has_node, make, write_private};
 
 const REQUEST: &str = "office.key.request";
+/// The key of a canceled request. The node cannot always know whether an admin has accepted it.
+const CANCELED: &str = "office.key.canceled";
 
 pub(crate) fn pending(dir: &Path) -> Option<KeyRequest> {
     KeyRequest::from_text(&fs::read_to_string(dir.join(REQUEST)).ok()?)
 }
 
-/// Creates the key that the node uses from its next start. `office` is one of the office's earlier keys.
-pub(crate) fn prepare(dir: &Path, office: OfficeId) -> Result<KeyRequest, DirectoryError> {
+pub(crate) fn is_canceled(dir: &Path) -> bool {
+    dir.join(CANCELED).exists()
+}
+
+/// Creates the key that the node uses from its next start. `office` is one of the office's earlier keys. With `resumes`, it is the
+/// key of the canceled request.
+pub(crate) fn prepare(
+    dir: &Path,
+    office: OfficeId,
+    resumes: bool,
+) -> Result<KeyRequest, DirectoryError> {
+    let canceled = resumes.then(|| keys::read_as(dir, CANCELED)).transpose()?;
     make(dir).map_err(|error| DirectoryError::Create(dir.to_owned(), error))?;
     if !dir.join(PREVIOUS).exists()
         && let Ok(old) = keys::read(dir)
@@ -26,15 +38,24 @@ pub(crate) fn prepare(dir: &Path, office: OfficeId) -> Result<KeyRequest, Direct
     }
     // The keys of an unfinished rotation may have been stolen too.
     remove(dir, &[REQUEST, NEXT, next_key(dir)])?;
+    if let Some(seed) = &canceled {
+        keys::keep_as(dir, next_key(dir), seed)?;
+    }
     let seed = keys::find_or_draw_as(dir, next_key(dir))?;
     let request = KeyRequest::new(office, &Signer::from_seed(&seed));
     write_private(dir, REQUEST, &request.to_text())
         .map_err(|error| DirectoryError::WriteKey(dir.to_owned(), error))?;
+    remove(dir, &[CANCELED])?;
     Ok(request)
 }
 
 /// Returns to the old key from the next start, unless it is lost. Returns whether it did.
-pub(crate) fn cancel(dir: &Path) -> Result<bool, DirectoryError> {
+pub(crate) fn cancel(dir: &Path, request: &KeyRequest) -> Result<bool, DirectoryError> {
+    let mut seeds =
+        [SUCCESSOR, OFFICE].into_iter().filter_map(|name| keys::read_as(dir, name).ok());
+    if let Some(seed) = seeds.find(|seed| Signer::from_seed(seed).office() == request.key) {
+        keys::keep_as(dir, CANCELED, &seed)?;
+    }
     remove(dir, &[SUCCESSOR])?;
     let old = dir.join(PREVIOUS).exists().then(|| keys::read_as(dir, PREVIOUS)).transpose()?;
     if let Some(old) = &old

@@ -66,15 +66,22 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
     let pending = replacement::pending(dir);
     if args.cancel {
         let request = pending.context("no key replacement is pending")?;
-        return Ok(match replacement::cancel(dir)? {
+        let has_old_key = replacement::cancel(dir, &request)?;
+        anstream::eprintln!(
+            "if an admin has already accepted the request, the old key stays revoked: run `fasti key replace --resume`"
+        );
+        return Ok(match has_old_key {
             _ if json => pretty(&json!({ "canceled": request.key })),
             true => "canceled; the node uses the old key from its next start\n".into(),
             false => "canceled; the old key is still missing\n".into(),
         });
     }
+    if args.resume && pending.is_none() && !replacement::is_canceled(dir) {
+        bail!("no key replacement was canceled; start one with `fasti key replace`");
+    }
     let request = match pending {
         Some(request) if args.office.is_none_or(|office| office == request.previous) => request,
-        _ => replacement::prepare(dir, args.office.map_or_else(|| own_key(dir), Ok)?)?,
+        _ => replacement::prepare(dir, args.office.map_or_else(|| own_key(dir), Ok)?, args.resume)?,
     };
     if json {
         return Ok(pretty(
@@ -83,8 +90,9 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
     }
     let next =
         if folder::has_node(dir) { "restart this node" } else { "run `fasti recover ADDRESS`" };
+    let unless = if args.resume { "unless it was already accepted, " } else { "" };
     anstream::eprintln!(
-        "the new key is {}\nhave an admin at another office run `fasti member replace-key OFFICE REQUEST` with the request below\nthen {next}, and take a new backup",
+        "the new key is {}\n{unless}have an admin at another office run `fasti member replace-key OFFICE REQUEST` with the request below\nthen {next}, and take a new backup",
         request.key
     );
     Ok(fact("request", &request.to_text(), false))
