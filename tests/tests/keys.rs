@@ -214,6 +214,7 @@ fn a_lost_key_is_replaced_with_or_without_the_database() {
     call(hub, "key replace");
     restart(hub);
     call(hub, "key replace --cancel");
+    refuses(hub.dir(), &["key", "replace"], "restart it");
     restart(hub);
     assert_replicates(hub, erie, "A");
 }

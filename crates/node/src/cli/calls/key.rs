@@ -76,6 +76,10 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
             false => "canceled; the old key is still missing\n".into(),
         });
     }
+    // The only copy of the old key waits in the file that a request would overwrite.
+    if pending.is_none() && replacement::is_canceled(dir) && dir.join(SUCCESSOR).exists() {
+        bail!("the node changes its key at the next start; restart it, then repeat this command");
+    }
     if args.resume && pending.is_none() && !replacement::is_canceled(dir) {
         bail!("no key replacement was canceled; start one with `fasti key replace`");
     }
