@@ -36,7 +36,8 @@ fn carries(delivery: &Delivery, version: &str) -> bool {
     let note = delivery.event.get("description").and_then(|text| text.as_str());
     if delivery.state == DeliveryState::Cancelled {
         statuses = vec![Some(json!("cancelled"))];
-    } else if note.is_some_and(|text| text.starts_with("[Fasti] Superseded")) {
+    }
+    if note.is_some_and(|text| text.starts_with("[Fasti] Superseded")) {
         // A superseded version is sent as canceled, which hides its own status.
         statuses.extend([None, Some(json!("confirmed"))]);
     }
