@@ -150,6 +150,12 @@ fn reports_show_late_retracted_and_missed_sign_offs() {
             .map(|list| page["policies"][0][list].as_array().unwrap().len())
     };
     assert_eq!(counts(), [0, 1, 3, 2, 0]);
+    let mut row = get(&node, "/v1/report/overview").json()["policies"][0].take();
+    row["due_on"].as_array_mut().unwrap().sort_by_key(ToString::to_string);
+    assert_eq!(row["due_on"], json!(["2020-02-01", "2020-02-01", "2089-12-01"]));
+    let totals = "request original: 1 signed off, 2 overdue; request 2090-01-01: 0 signed off";
+    let html = get(&node, "/v1/report?format=html").text;
+    assert!(html.contains(totals), "{html}");
     let unknown =
         common::json(&node, "POST /v1/policies/A/sign-off", r#"{"requests": ["2091-01-01"]}"#);
     unknown.assert_problem(422, "invalid", "2090-01-01");

@@ -2267,6 +2267,8 @@ export interface components {
             standings: components["schemas"]["Standing"][];
             /** @description The day of the latest sign-off by each office of `applies_to`, in the same order. */
             signed_on: (string | null)[];
+            /** @description The earliest unanswered due date at each office of `applies_to`, in the same order. */
+            due_on: (string | null)[];
             /**
              * Format: int64
              * @description The number of edits that an auditor should review.

@@ -8,12 +8,13 @@ import { endOf } from '../lib/time';
 /** The bits of an office's progress on one policy. */
 export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, OPEN, LATE, MISSED] = [1, 2, 4, 8, 16, 32, 64, 128];
 
-type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on';
+type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on' | 'due_on';
 
 export interface Progress {
   bits: number;
   standing: Standing | undefined;
   signedOn: string | null | undefined;
+  dueOn: string | null | undefined;
 }
 
 export interface Row extends Omit<OverviewPolicy, Lists> {
@@ -30,12 +31,12 @@ interface Page {
 
 function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
   // The defaults are for a response that the browser cached from an earlier release.
-  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open = [], late = [], missed = [], standings = [], signed_on = [], ...policy }) => {
+  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open = [], late = [], missed = [], standings = [], signed_on = [], due_on = [], ...policy }) => {
     const bits = offices.map(() => 0);
     for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue], [OPEN, open], [LATE, late], [MISSED, missed]] as const) {
       for (const index of indexes) bits[index]! |= bit;
     }
-    const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place] }] as const);
+    const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place], dueOn: due_on[place] }] as const);
     return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
   });
   return { rows, drafts, offices, next };

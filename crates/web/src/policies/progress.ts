@@ -2,6 +2,7 @@
 
 import type { OverviewOffice, Standing } from '../lib/answers';
 import { t } from '../lib/texts';
+import { atWall } from '../lib/time';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
 
 /** Worst first. */
@@ -26,10 +27,11 @@ export function worstOf(row: Row, offices: OverviewOffice[]): { stage: Stage; na
   return { stage, names: offices.filter((_, index) => stages[index] === stage).map(({ name }) => name) };
 }
 
-/** An office's stages in words, then its standing if that differs from the row's. */
+/** An office's stages in words, then its due date and standing if they differ from the row's. */
 export function describeProgress(row: Row, office: string): string[] {
-  const standing = row.progress[office]?.standing;
+  const { standing, dueOn } = row.progress[office] ?? {};
   const stages = stagesOf(row.progress[office]).map((stage) => t.overview.stages[stage]);
+  if (dueOn && dueOn !== row.implement_by) stages.push(t.signOff.due(atWall(dueOn, true)));
   return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, t.timeline.standings[standing]] : stages;
 }
 

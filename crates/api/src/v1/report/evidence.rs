@@ -1,7 +1,9 @@
 //! Phrases for a policy's versions and each office's evidence, shared by the text and HTML reports.
 
+use std::collections::BTreeMap;
+
 use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
-use fasti_core::policy::Standing;
+use fasti_core::policy::{DutyState, Standing};
 
 use super::wording::{signer, utc};
 
@@ -20,13 +22,32 @@ pub(super) fn heading(version: &VersionReport, compliance: Option<&Compliance>) 
     )
 }
 
-pub(super) fn summary(version: &VersionReport) -> String {
+pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) -> String {
     let VersionTotals { offices, received, confirmed, signed_off, overdue } = version.totals;
-    let due = version.implement_by.as_ref().map(|day| format!("; due {day}, {overdue} overdue"));
-    format!(
-        "{received} of {offices} received, {confirmed} confirmed by systems, {signed_off} signed off{}",
-        due.unwrap_or_default()
-    )
+    let receipts = format!("{received} of {offices} received, {confirmed} confirmed by systems");
+    let requests = compliance.map(request_totals).unwrap_or_default();
+    // A version's sign-offs can answer different requests, so no single due date belongs to their number.
+    if requests.len() > 1 && version.current {
+        return format!("{receipts}; {}", requests.join("; "));
+    }
+    let due = version.implement_by.as_ref().filter(|_| requests.len() <= 1);
+    let due = due.map(|day| format!("; due {day}, {overdue} overdue"));
+    format!("{receipts}, {signed_off} signed off{}", due.unwrap_or_default())
+}
+
+/// The progress of each sign-off request, with the original one first.
+fn request_totals(compliance: &Compliance) -> Vec<String> {
+    let mut totals: BTreeMap<(bool, &str), (usize, usize)> = BTreeMap::new();
+    for duty in compliance.offices.iter().flat_map(|office| &office.duties) {
+        let key = (duty.request != "original", duty.request.as_str());
+        let (signed, overdue) = totals.entry(key).or_default();
+        *signed += usize::from(duty.signed.is_some());
+        *overdue += usize::from(duty.state == DutyState::Overdue);
+    }
+    let lines = totals.into_iter().map(|((_, request), (signed, overdue))| {
+        format!("request {request}: {signed} signed off, {overdue} overdue")
+    });
+    lines.collect()
 }
 
 pub(super) fn office_name(office: &OfficeEvidence) -> String {

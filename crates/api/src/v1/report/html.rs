@@ -173,7 +173,7 @@ fn html_version(out: &mut String, version: &VersionReport, compliance: Option<&C
         "<table><caption>Version {}<br><span class=\"state\">{}</span></caption><thead><tr><th>Office</th>\
          <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
         escaped(&heading(version, compliance)),
-        escaped(&summary(version))
+        escaped(&summary(version, compliance))
     );
     let cell = |evidence: Option<&EvidenceView>, warning: Option<&str>| match (evidence, warning) {
         (Some(evidence), _) => {

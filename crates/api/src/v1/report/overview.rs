@@ -103,6 +103,8 @@ pub(crate) struct OverviewPolicy {
     standings: Vec<Standing>,
     /// The day of the latest sign-off by each office of `applies_to`, in the same order.
     signed_on: Vec<Option<String>>,
+    /// The earliest unanswered due date at each office of `applies_to`, in the same order.
+    due_on: Vec<Option<String>>,
     /// The number of edits that an auditor should review.
     flags: usize,
     /// The number of fields whose concurrent values await a decision.
@@ -191,10 +193,7 @@ impl Overview {
             Some(zone.to_local(Timestamp::from_millisecond(last.by.time).ok()?).date().to_string())
         };
         let duties = compliance.offices.iter().flat_map(|office| &office.duties);
-        let unanswered = duties
-            .clone()
-            .filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
-        let next_due = unanswered.map(|duty| &duty.due).min();
+        let next_due = compliance.offices.iter().filter_map(earliest_due).min();
         let next_due = next_due
             .or_else(|| {
                 duties
@@ -237,6 +236,7 @@ impl Overview {
             missed: select(&|office| has_duty(office, DutyState::Missed)),
             standings: members.iter().map(|(_, office)| office.standing).collect(),
             signed_on: members.iter().map(|(_, office)| signed_on(office)).collect(),
+            due_on: members.iter().map(|(_, office)| earliest_due(office).cloned()).collect(),
             flags: compliance.flags.len(),
             conflicts: compliance.conflicts.len(),
         });
@@ -288,4 +288,12 @@ fn decode_cursor(text: &str) -> Result<(Vec<EntryHash>, String), Problem> {
             .then(|| (heads.iter().copied().map(EntryHash).collect(), uid.to_owned()))
     };
     decode().ok_or_else(|| Problem::malformed("after must be the next value of the previous page"))
+}
+
+/// The first due date among an office's unanswered requests.
+fn earliest_due(office: &OfficeDuties) -> Option<&String> {
+    let duties = office.duties.iter();
+    let unanswered =
+        duties.filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
+    unanswered.map(|duty| &duty.due).min()
 }

@@ -138,7 +138,7 @@ fn holders(out: &mut String, policy: &PolicyReport) {
 fn versions(out: &mut String, Section { policy, compliance }: Section<'_>) {
     for version in policy.versions.iter().rev() {
         wrap(out, "  version   ", &heading(version, compliance));
-        wrap(out, INDENT, &summary(version));
+        wrap(out, INDENT, &summary(version, compliance));
         for office in &version.offices {
             let received =
                 office.received.as_ref().map(|found| format!("received {}", describe(found)));
