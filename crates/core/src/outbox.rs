@@ -322,11 +322,13 @@ impl Outbox {
                 continue;
             }
             // The call in flight may cover everything that a plain subscription wants. If it fails, the retry has
-            // newer content, so it still needs the new version.
+            // newer content, so it still needs the new version. A change that already waits behind it must still be sent.
+            let queued = line.slots.get(uid).map(|slot| slot.owed.version);
             let interest = line.subscription.as_ref().into();
             if let Some(Flight { cursor: Some(cursor), holding: Some(holding), covers, .. }) =
                 line.slots.get_mut(uid).and_then(|slot| slot.flying.as_mut())
                 && line.subscription.target.format() == Format::Plain
+                && queued == Some(*covers)
                 && holding.ruling == current.ruling(interest)
                 && !current.is_absent(interest)
                 && selector.select_from(&self.pages, &line.subscription, || *cursor).is_none()

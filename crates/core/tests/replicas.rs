@@ -153,6 +153,17 @@ fn a_withdrawal_follows_a_start_that_is_still_in_flight() {
 }
 
 #[test]
+fn an_unapproved_edit_does_not_drop_an_approval_that_waits_behind_a_call() {
+    for (options, filter) in [(PLAIN, approved()), (EFFECTIVE, Filter::default())] {
+        let mut network = Network::with(WEBHOOK, options, filter);
+        network.write([start(), approve()]);
+        network.write([update(json!({"budget": 1})), approve()]);
+        let calls = network.calls([update(json!({"budget": 2}))]);
+        assert_eq!(calls[1], json!(["policy_update", payload(json!({"budget": 1}))]), "{calls}");
+    }
+}
+
+#[test]
 fn the_working_copy_gets_a_call_for_each_decision() {
     for options in [PLAIN, "{}"] {
         for filter in [Filter::default(), only("policy_start")] {
