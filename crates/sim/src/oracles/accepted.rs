@@ -4,6 +4,7 @@ use fasti_core::OfficeId;
 use fasti_core::approval::content;
 use fasti_core::command::{Object, PolicyState, PolicyView};
 use fasti_core::outbox::{Delivery, DeliveryState, Subscription};
+use jiff::civil::{Date, date};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
@@ -32,24 +33,50 @@ pub(super) fn was_held(
 /// A version is named by the first 8 bytes of the SHA-256 of its content, under any publication type.
 fn carries(delivery: &Delivery, version: &str) -> bool {
     let mut event = without_labels(delivery);
-    let mut statuses = vec![event.get("status").cloned()];
-    let note = delivery.event.get("description").and_then(|text| text.as_str());
+    if !event.contains_key("fasti:policy") {
+        return false;
+    }
     if delivery.state == DeliveryState::Cancelled {
-        statuses = vec![Some(json!("cancelled"))];
+        event.insert("status".into(), json!("cancelled"));
     }
-    if note.is_some_and(|text| text.starts_with("[Fasti] Superseded")) {
-        // A superseded version is sent as canceled, which hides its own status.
-        statuses.extend([None, Some(json!("confirmed"))]);
-    }
-    event.contains_key("fasti:policy")
-        && statuses.into_iter().any(|status| {
-            event.shift_remove("status");
-            event.extend(status.map(|status| ("status".to_owned(), status)));
-            TYPES.iter().any(|kind| {
-                event["fasti:policy"]["type"] = json!(kind);
-                hex::encode(&Sha256::digest(content(&event))[..8]) == version
-            })
+    let note = delivery.event.get("description").and_then(|text| text.as_str());
+    let takeover = note.and_then(|text| {
+        let (_, day) = text.split_once("[Fasti] Superseded")?.1.split_once(" from ")?;
+        day.get(..10)?.parse().ok()
+    });
+    let originals = takeover.map(|day| before_supersession(&event, day)).unwrap_or_default();
+    std::iter::once(event).chain(originals).any(|mut event| {
+        TYPES.iter().any(|kind| {
+            event["fasti:policy"]["type"] = json!(kind);
+            hex::encode(&Sha256::digest(content(&event))[..8]) == version
         })
+    })
+}
+
+/// The versions that a successor could have turned into this event. It cancels a version, or ends it on the day before its own
+/// start. Simulated policies end in September 2024 or never.
+fn before_supersession(event: &Object, takeover: Date) -> Vec<Object> {
+    let day = |name: &str| event["fasti:policy"][name].as_str()?.parse::<Date>().ok();
+    let mut versions = vec![event.clone()];
+    if let Some(start) = day("start").filter(|_| day("end") == takeover.yesterday().ok()) {
+        for end in (1..=30).map(|day| Some(date(2024, 9, day))).chain([None]) {
+            let (mut version, days) =
+                (event.clone(), (end.unwrap_or(start) - start).get_days() + 1);
+            version.insert("duration".into(), json!(format!("P{days}D")));
+            if let Some(policy) = version["fasti:policy"].as_object_mut() {
+                policy.shift_remove("end");
+                policy.extend(end.map(|end| ("end".to_owned(), json!(end.to_string()))));
+            }
+            versions.push(version);
+        }
+    }
+    let with_either_status = |mut version: Object| {
+        let mut confirmed = version.clone();
+        confirmed.insert("status".into(), json!("confirmed"));
+        version.shift_remove("status");
+        [confirmed, version]
+    };
+    versions.into_iter().flat_map(with_either_status).collect()
 }
 
 /// Undoes what calendars add. Simulated policies have no text of their own, and are never published as tentative.
