@@ -350,6 +350,7 @@ impl Oracles {
             if states == (DeliveryState::Settled, DeliveryState::Tentative)
                 && last.life == *life
                 && !disk.rows[last.entries..].iter().any(|row| may_open(row, uid))
+                && !has_changed_successor(&disk.rows, last.entries, uid)
                 && !is_booked(disk, uid)
                 && !(world.scenario.faults.liars > 0 && is_beside_another(disk, uid))
             {
@@ -405,6 +406,15 @@ fn may_open(row: &Kept, uid: &str) -> bool {
         ) => false,
         _ => true,
     }
+}
+
+/// Whether an entry from `first` on is about a policy's successor, which sets the policy's last day.
+fn has_changed_successor(rows: &[Rc<Kept>], first: usize, uid: &str) -> bool {
+    rows.iter().filter(|row| is_about(row, uid)).any(|row| {
+        let Some(Statement::Approval(approval)) = &*row.said else { return false };
+        let successor = approval.uids().next();
+        successor.is_some_and(|successor| rows[first..].iter().any(|new| is_about(new, successor)))
+    })
 }
 
 fn is_about(row: &Kept, uid: &str) -> bool {
