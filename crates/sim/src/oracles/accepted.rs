@@ -40,11 +40,9 @@ fn carries(delivery: &Delivery, version: &str) -> bool {
         event.insert("status".into(), json!("cancelled"));
     }
     let note = delivery.event.get("description").and_then(|text| text.as_str());
-    let takeover = note.and_then(|text| {
-        let (_, day) = text.split_once("[Fasti] Superseded")?.1.split_once(" from ")?;
-        day.get(..10)?.parse().ok()
-    });
-    let originals = takeover.map(|day| before_supersession(&event, day)).unwrap_or_default();
+    let is_superseded = json!(delivery.payload)["fasti:status"] == "superseded"
+        || note.is_some_and(|text| text.contains("[Fasti] Superseded"));
+    let originals = before_supersession(&event, is_superseded);
     std::iter::once(event).chain(originals).any(|mut event| {
         TYPES.iter().any(|kind| {
             event["fasti:policy"]["type"] = json!(kind);
@@ -55,10 +53,12 @@ fn carries(delivery: &Delivery, version: &str) -> bool {
 
 /// The versions that a successor could have turned into this event. It cancels a version, or ends it on the day before its own
 /// start. Simulated policies end in September 2024 or never.
-fn before_supersession(event: &Object, takeover: Date) -> Vec<Object> {
+fn before_supersession(event: &Object, is_superseded: bool) -> Vec<Object> {
     let day = |name: &str| event["fasti:policy"][name].as_str()?.parse::<Date>().ok();
     let mut versions = vec![event.clone()];
-    if let Some(start) = day("start").filter(|_| day("end") == takeover.yesterday().ok()) {
+    if let Some(start) =
+        day("start").filter(|_| day("end").is_some_and(|end| end < date(2024, 9, 1)))
+    {
         for end in (1..=30).map(|day| Some(date(2024, 9, day))).chain([None]) {
             let (mut version, days) =
                 (event.clone(), (end.unwrap_or(start) - start).get_days() + 1);
@@ -69,6 +69,9 @@ fn before_supersession(event: &Object, takeover: Date) -> Vec<Object> {
             }
             versions.push(version);
         }
+    }
+    if !is_superseded {
+        return versions;
     }
     let with_either_status = |mut version: Object| {
         let mut confirmed = version.clone();
