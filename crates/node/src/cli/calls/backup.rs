@@ -82,7 +82,7 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     {
         return match seal(stream, key, sink) {
             Err(BackupError::Short) => bail!(
-                "{failed}: the node stopped sending it; run `fasti doctor`, and see the node's log"
+                "{failed}: it is truncated, because the node stopped sending it; run `fasti doctor`, and see the node's log"
             ),
             result => result.context(failed),
         };

@@ -95,9 +95,9 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
     let MemberView { office, name, .. } = find(client, who)?;
     if !yes {
-        anstream::eprint!("{}", office::preview_removal(client, office, false)?);
+        let affected = office::preview_removal(client, office, false)?;
         ask::confirm(&format!(
-            "This ends {name}'s membership. Its key and open tickets become permanently invalid.\nRemove {name}?"
+            "{affected}This ends {name}'s membership. Its key and open tickets become permanently invalid.\nRemove {name}?"
         ))?;
     }
     client.ask("DELETE", &format!("/v1/members/{office}"), None, None)?;
