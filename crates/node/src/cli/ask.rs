@@ -11,12 +11,19 @@ use crate::cli::print::clean;
 /// # Errors
 /// They don't, or nobody is there to be asked: programs have to say `--yes`.
 pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
+    confirm_effects("", question)
+}
+
+/// Like [`confirm`], and lists the effects before the question, or in the error if there is no terminal.
+pub(crate) fn confirm_effects(effects: &str, question: &str) -> anyhow::Result<()> {
+    let effects = clean(effects);
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        let text =
-            "this cannot be undone, and there is no terminal to confirm it; add --yes to proceed\n";
+        let text = format!(
+            "this cannot be undone, and there is no terminal to confirm it; add --yes to proceed\n{effects}"
+        );
         return Err(clap::Error::raw(clap::error::ErrorKind::MissingRequiredArgument, text).into());
     }
-    anstream::eprint!("{} [y/N] ", clean(question));
+    anstream::eprint!("{effects}{} [y/N] ", clean(question));
     io::stderr().flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("cannot read the answer")?;

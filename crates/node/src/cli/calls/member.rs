@@ -96,9 +96,12 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
     let MemberView { office, name, .. } = find(client, who)?;
     if !yes {
         let affected = office::preview_removal(client, office, false)?;
-        ask::confirm(&format!(
-            "{affected}This ends {name}'s membership. Its key and open tickets become permanently invalid.\nRemove {name}?"
-        ))?;
+        ask::confirm_effects(
+            &affected,
+            &format!(
+                "This ends {name}'s membership. Its key and open tickets become permanently invalid.\nRemove {name}?"
+            ),
+        )?;
     }
     client.ask("DELETE", &format!("/v1/members/{office}"), None, None)?;
     Ok(if json {
