@@ -196,7 +196,7 @@ test('the review predicts each office’s due date, and the table shows what is 
   await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston .*terms\s*$/s, /Denver .*Already overdue/s]);
   const { sign_offs } = await core.get('/v1/policies/OWED/review');
   await approve('OWED');
-  expect((await core.get('/v1/report?policy=OWED')).policies[0].compliance.offices).toMatchObject(sign_offs.map(({ name, due }: any) => ({ name, duties: [{ due }] })));
+  expect((await core.get('/v1/report?policy=OWED')).policies[0].compliance.offices).toMatchObject(sign_offs.map(({ name, due }: { name: string; due: string }) => ({ name, duties: [{ due }] })));
 
   await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'IDEA', title: 'Picnics', start_date: '2030-01-01', 'fasti:review': 'draft' } });
   await author.go('policies');
