@@ -157,12 +157,20 @@ impl Client {
         path: &str,
         field: &str,
     ) -> anyhow::Result<Vec<T>> {
+        read(&self.joined(path, field, false)?[field])
+    }
+
+    /// A list's last page, with the items of all pages. In a `backward` list, each page precedes the previous one.
+    pub(crate) fn joined(&self, path: &str, field: &str, backward: bool) -> anyhow::Result<Value> {
         let (mut page, mut items) = (self.get(path)?, Vec::new());
         loop {
-            items.extend(read::<Vec<T>>(&page[field])?);
-            let Some(next) = page["next"].as_str() else { return Ok(items) };
+            let at = if backward { 0 } else { items.len() };
+            items.splice(at..at, read::<Vec<Value>>(&page[field])?);
+            let Some(next) = page["next"].as_str() else { break };
             page = self.get(&format!("{path}&after={}", path_segment(next)))?;
         }
+        page[field] = Value::Array(items);
+        Ok(page)
     }
 
     /// Sends a request that makes the node scan all events.

@@ -58,12 +58,8 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
             let _ = write!(path, "&{name}={}", path_segment(value));
         }
     }
-    let (mut page, mut all) = (client.get(&path)?, Vec::<BookingView>::new());
-    loop {
-        all.extend(read::<Vec<_>>(&page["bookings"])?);
-        let Some(next) = page["next"].as_str() else { break };
-        page = client.get(&format!("{path}&after={}", path_segment(next)))?;
-    }
+    let page = client.joined(&path, "bookings", false)?;
+    let all: Vec<BookingView> = read(&page["bookings"])?;
     if json {
         return Ok(pretty(&json!({ "bookings": all, "more": page["more"] })));
     }

@@ -1,8 +1,7 @@
 //! `fasti event history` and `fasti event restore`: who edited an event, and making it what it was.
 
-use fasti_api::path_segment;
 use fasti_core::command::WrittenView;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::path;
 use crate::args::RestoreEventArgs;
@@ -10,17 +9,7 @@ use crate::cli::client::{Client, read};
 use crate::cli::print::{cell, pretty, signer, table, time, word, written};
 
 pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<String> {
-    let first = format!("{}/history?limit=1000", path(uid));
-    let mut answer = client.get(&first)?;
-    while let Some(next) = answer["next"].as_str() {
-        let mut earlier = client.get(&format!("{first}&after={}", path_segment(next)))?;
-        if let (Value::Array(edits), Value::Array(later)) =
-            (&mut earlier["edits"], answer["edits"].take())
-        {
-            edits.extend(later);
-        }
-        answer = earlier;
-    }
+    let answer = client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true)?;
     if json {
         return Ok(pretty(&answer));
     }
