@@ -346,11 +346,14 @@ impl Oracles {
                     "office {at} tells {id} two things as one: {delivery:?} and {before:?}"
                 ));
             }
+            let has_changed = || {
+                disk.rows[last.entries..].iter().any(|row| may_open(row, uid))
+                    || has_changed_successor(&disk.rows, last.entries, uid)
+            };
             let states = (before.state, delivery.state);
             if states == (DeliveryState::Settled, DeliveryState::Tentative)
                 && last.life == *life
-                && !disk.rows[last.entries..].iter().any(|row| may_open(row, uid))
-                && !has_changed_successor(&disk.rows, last.entries, uid)
+                && !has_changed()
                 && !is_booked(disk, uid)
                 && !(world.scenario.faults.liars > 0 && is_beside_another(disk, uid))
             {
