@@ -262,7 +262,7 @@ pub(crate) fn visibility_row(is_per_user: bool) -> Write {
     Write { table: Table::Meta, key: PER_USER.to_vec(), value: is_per_user.then(Vec::new) }
 }
 
-/// A row of personal data for a disk that numbers its changes anew.
+/// A row of personal data for a disk that renumbers its changes.
 pub(crate) fn without_change_number(row: &[u8]) -> Result<Vec<u8>, DiskError> {
     let row = PersonalRow { number: 0, ..decoded(Table::Meta, row)? };
     Ok(postcard::to_stdvec(&row).unwrap_or_default())
