@@ -18,7 +18,7 @@ impl Secrets {
     pub(crate) fn new(given: Vec<Secret>, file: Option<PathBuf>) -> anyhow::Result<Self> {
         ensure!(
             !given.is_empty() || file.is_some(),
-            "no delivery can be verified without a secret: set FASTI_SECRET to the one that `fasti system add` printed"
+            "no delivery can be verified without a secret: set FASTI_SECRET to the one that `fasti subscription add` printed"
         );
         let secrets = Self { given, file, receiver: RwLock::new(Arc::new(Receiver::new([]))) };
         if secrets.file.as_ref().is_none_or(|file| file.exists()) {

@@ -164,7 +164,7 @@ fn unmatched_names(unmatched: &[String]) -> Check {
     Check::warning(
         ID,
         format!("These match nothing at this office: {}.", list(unmatched)),
-        "Correct them with `fasti system edit` or `fasti keep`; `fasti calendar list` shows the IDs. A future calendar or \
+        "Correct them with `fasti subscription edit` or `fasti retention`; `fasti calendar list` shows the IDs. A future calendar or \
          another office's private calendar needs no change.",
     )
 }
@@ -181,7 +181,7 @@ fn sync_loops(policies: &[String]) -> Check {
             list(policies)
         ),
         "Make the system return each delivery's base, and publish only its users' edits. If it stores whole payloads, run \
-         `fasti system edit NAME --keep-options --option two_way=true`, then `fasti system replay NAME --since beginning`.",
+         `fasti subscription edit NAME --keep-options --option two_way=true`, then `fasti subscription replay NAME --since beginning`.",
     )
 }
 

@@ -190,7 +190,7 @@ pub enum OAuthError {
     #[error("the server rejected a new OAuth token; check its scope: {0}")]
     Rejected(ResponseSummary),
     #[error(
-        "the refresh token has expired or was revoked; give a new one with `fasti system edit --oauth` and `--keep-options` ({0})"
+        "the refresh token has expired or was revoked; give a new one with `fasti subscription edit --oauth` and `--keep-options` ({0})"
     )]
     RefreshToken(ResponseSummary),
 }

@@ -235,8 +235,8 @@ pub enum Call {
     ///
     /// A subscription delivers each event's latest state at least once, and retries until the system confirms it.
     ///
-    ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
-    ///   fasti system deliveries CRM         (unconfirmed deliveries and their errors)
+    ///   fasti subscription add CRM https://crm.example.org/fasti --kind webhook
+    ///   fasti subscription deliveries CRM         (unconfirmed deliveries and their errors)
     #[command(verbatim_doc_comment, visible_alias = "subscription")]
     System {
         /// What to do with systems.
@@ -275,10 +275,10 @@ pub enum Call {
     /// Changes require an admin office. Expired events are erased at every office. A calendar without a retention
     /// period is kept forever.
     ///
-    ///   fasti keep                          (shows periods and holds)
-    ///   fasti keep default 7y
-    ///   fasti keep default --hold "audit of 2024"
-    ///   fasti keep --event UID --hold "case 12"
+    ///   fasti retention                          (shows periods and holds)
+    ///   fasti retention default 7y
+    ///   fasti retention default --hold "audit of 2024"
+    ///   fasti retention --event UID --hold "case 12"
     #[command(verbatim_doc_comment, visible_alias = "retention")]
     Keep(KeepArgs),
     /// Show this node's audit log

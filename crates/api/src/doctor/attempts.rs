@@ -4,8 +4,8 @@ use super::{Check, list};
 
 pub(super) fn flagged(subscriptions: &[String]) -> Check {
     const ID: &str = "flagged_deliveries";
-    const REMEDY: &str = "Run `fasti system attempts NAME --errors` for the events. Make the receiver respond with 4xx or 5xx when \
-                          it fails, then run `fasti system replay NAME --since beginning`.";
+    const REMEDY: &str = "Run `fasti subscription attempts NAME --errors` for the events. Make the receiver respond with 4xx or 5xx when \
+                          it fails, then run `fasti subscription replay NAME --since beginning`.";
     if subscriptions.is_empty() {
         return Check::ok(
             ID,

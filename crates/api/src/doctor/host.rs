@@ -116,7 +116,7 @@ pub(super) fn certificate(host: &HostFacts, now: i64) -> Check {
 
 pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check {
     const ID: &str = "client_certificates";
-    const REMEDY: &str = "Renew the certificate, then run `fasti system edit NAME --keep-options` with `--client-cert FILE --client-key FILE`. \
+    const REMEDY: &str = "Renew the certificate, then run `fasti subscription edit NAME --keep-options` with `--client-cert FILE --client-key FILE`. \
                           For OAuth, upload it to the application and use `--oauth FILE`.";
     let soon = || expiries.iter().filter(|(_, expires)| expires - now < CERTIFICATE_NOTICE_MS);
     let systems = list(soon().map(|(name, expires)| format!("{name} ({})", date(*expires))));
@@ -135,8 +135,8 @@ pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check
 
 pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "integrations";
-    const REMEDY: &str = "Run `fasti system show NAME` for the error. After fixing it, run `fasti system resume NAME`, \
-                          and `fasti system replay NAME` for dead deliveries.";
+    const REMEDY: &str = "Run `fasti subscription show NAME` for the error. After fixing it, run `fasti subscription resume NAME`, \
+                          and `fasti subscription replay NAME` for dead deliveries.";
     let (mut problems, mut is_error) = (Vec::new(), false);
     for (system, read_error) in subscriptions {
         let (problem, is_failure) = match system.state {
@@ -161,8 +161,8 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
 /// Plain callbacks usually read only the payload, in which an unapproved change looks like any other.
 pub(super) fn policy_versions(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "policy_versions";
-    const REMEDY: &str = "If a system should match the calendars, switch it to the effective version with `fasti system edit NAME \
-                          --keep-options --option effective=true`, then run `fasti system replay NAME --since beginning`. Keep the working copy \
+    const REMEDY: &str = "If a system should match the calendars, switch it to the effective version with `fasti subscription edit NAME \
+                          --keep-options --option effective=true`, then run `fasti subscription replay NAME --since beginning`. Keep the working copy \
                           only for a system that reviews or edits pending changes.";
     let gets_working_copy = |system: &&SubscriptionView| {
         let target = Target { url: system.url.clone(), options: system.options.clone() };

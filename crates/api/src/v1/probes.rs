@@ -198,7 +198,7 @@ fn numbers(
         ("fasti_deliveries_pending", "Pending deliveries to a system.", gauge, it.pending as f64),
         (
             "fasti_deliveries_dead",
-            "Dead-lettered deliveries; see fasti system replay.",
+            "Dead-lettered deliveries; see fasti subscription replay.",
             gauge,
             it.dead as f64,
         ),

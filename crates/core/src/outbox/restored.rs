@@ -44,7 +44,7 @@ impl Outbox {
         let count = count_erased_since(log, calendars, first_fetched);
         (count > 0).then(|| format!(
             "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
-             cancel each with `fasti system replay NAME --event UID`"
+             cancel each with `fasti subscription replay NAME --event UID`"
         ))
     }
 }

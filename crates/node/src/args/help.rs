@@ -54,8 +54,8 @@ const HEADINGS: [(&str, &[&str]); 3] = [
 const OTHER_WORDS: [(&str, &str); 4] = [
     ("book", "fasti booking add"),
     ("rotate-key", "fasti key rotate"),
-    ("subscribe", "fasti system add"),
-    ("subscriptions", "fasti system list"),
+    ("subscribe", "fasti subscription add"),
+    ("subscriptions", "fasti subscription list"),
 ];
 
 /// The command line, with a help that fits on one screen.

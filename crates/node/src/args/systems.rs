@@ -84,8 +84,8 @@ pub enum SystemCall {
     /// The node delivers each event's latest state at least once, and retries until the system confirms it. For a
     /// webhook, the command prints the signing secret once.
     ///
-    ///   fasti system add CRM https://crm.example.org/fasti --kind webhook
-    ///   fasti system add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from beginning
+    ///   fasti subscription add CRM https://crm.example.org/fasti --kind webhook
+    ///   fasti subscription add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from beginning
     #[command(verbatim_doc_comment)]
     Add(Box<SystemArgs>),
     /// List this office's subscriptions and their status
@@ -149,8 +149,8 @@ pub enum SystemCall {
     },
     /// List deliveries and their status; by default, only unconfirmed ones
     ///
-    ///   fasti system deliveries
-    ///   fasti system deliveries CRM --event policy-YSP-2024 --body
+    ///   fasti subscription deliveries
+    ///   fasti subscription deliveries CRM --event policy-YSP-2024 --body
     #[command(verbatim_doc_comment)]
     Deliveries(DeliveriesArgs),
     /// List a subscription's recent delivery attempts, newest first
@@ -169,10 +169,10 @@ pub enum SystemCall {
     },
     /// Deliver again: dead deliveries (the default), one event, or all changes since a date
     ///
-    ///   fasti system replay CRM
-    ///   fasti system replay CRM --from 2024-04-01 --to 2024-04-08
-    ///   fasti system replay CRM --event policy-YSP-2024
-    ///   fasti system replay CRM --since beginning
+    ///   fasti subscription replay CRM
+    ///   fasti subscription replay CRM --from 2024-04-01 --to 2024-04-08
+    ///   fasti subscription replay CRM --event policy-YSP-2024
+    ///   fasti subscription replay CRM --since beginning
     #[command(verbatim_doc_comment)]
     Replay(ReplayArgs),
     /// Accept or reject the changes held because a synced calendar was rolled back or emptied

@@ -66,9 +66,9 @@ fn hint(problem: &str) -> Option<&'static str> {
         "unknown-conflict" => "see `fasti conflicts`",
         "unknown-resource" => "see `fasti resource list`",
         "ambiguous-resource" => "use its ID; see `fasti resource list --json`",
-        "unknown-system" => "see `fasti system list`",
+        "unknown-system" => "see `fasti subscription list`",
         "not-owed" => {
-            "`fasti system deliveries` lists pending deliveries, and `fasti system replay` sends an event again"
+            "`fasti subscription deliveries` lists pending deliveries, and `fasti subscription replay` sends an event again"
         }
         "unknown-member" | "admin-only" | "approver-only" => {
             "see `fasti member list` for offices and their roles"

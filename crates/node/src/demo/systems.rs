@@ -27,7 +27,7 @@ impl Systems {
             let wanted =
                 json!({ "name": NAME, "callback_url": url, "kind": "webhook", "secret": secret });
             node.api().send("POST", "/v1/subscriptions", &wanted)?;
-            show.aside(&format!("{}: fasti system add {NAME} {url}", node.name));
+            show.aside(&format!("{}: fasti subscription add {NAME} {url}", node.name));
             systems.push((node.name.clone(), system));
         }
         Ok(Self(systems))
@@ -102,7 +102,7 @@ impl Systems {
             listed = cluster.fasti().call(node.dir(), &["system", "deliveries"])?;
             has_failed_twice()
         })?;
-        show.aside(&format!("{office}: fasti system deliveries"));
+        show.aside(&format!("{office}: fasti subscription deliveries"));
         listed.lines().take(2).for_each(|line| show.say(&line.replace("client error ", "")));
         let seen = || Ok(self.confirmed(core)?.0 + 1 == self.0.len() as u64);
         wait_for("the other systems to confirm", seen)?;

@@ -129,7 +129,7 @@ impl Importer {
             let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
             let name = &self.subscription.name;
             let mut warning = format!(
-                "held for a decision: {} (such as {}). Run `fasti system resolve {name:?}` with `--keep fasti` or `--keep remote`",
+                "held for a decision: {} (such as {}). Run `fasti subscription resolve {name:?}` with `--keep fasti` or `--keep remote`",
                 counts.join(", and "),
                 examples.join(", ")
             );

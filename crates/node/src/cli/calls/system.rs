@@ -251,7 +251,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     let all: Vec<SubscriptionView> = read(&answer["subscriptions"])?;
     if all.is_empty() {
-        return Ok("no subscriptions; add one with fasti system add NAME URL\n".into());
+        return Ok("no subscriptions; add one with fasti subscription add NAME URL\n".into());
     }
     let row = |(index, it): (usize, &SubscriptionView)| {
         [
