@@ -6,7 +6,9 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::doctor::assert_check;
 
 fn run(node: &Node, line: &str) -> String {
     node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
@@ -21,7 +23,7 @@ fn upload(node: &Node, content: &[u8]) -> (String, String) {
     (path, document["sha256"].as_str().unwrap().into())
 }
 
-fn publish(node: &Node, options: &str, content: &[u8]) -> String {
+pub(crate) fn publish(node: &Node, options: &str, content: &[u8]) -> String {
     let (path, hash) = upload(node, content);
     run(
         node,
@@ -175,7 +177,9 @@ fn backups_have_the_documents() {
         ["running", "stopped"].map(|name| cluster.root().join(name).display().to_string());
     let (core, content) = (&mut cluster.nodes[0], b"several chunks".repeat(50_000));
     let hash = publish(core, "A", &content);
-    run(core, &format!("backup {running}"));
+    let summary: Value =
+        serde_json::from_str(&run(core, &format!("backup {running} --json"))).unwrap();
+    assert_eq!(summary["documents"], 1);
     core.stop().unwrap();
     run(core, &format!("backup {stopped}"));
     for backup in [running, stopped] {
@@ -199,12 +203,19 @@ fn a_check_names_the_documents_that_a_backup_lacks() {
     assert!(run(core, &format!("restore --check {backup}")).contains("intact"));
     fs::write(file(core, &hashes[0]), "X").unwrap();
     fs::remove_file(file(core, &hashes[2])).unwrap();
-    run(core, &format!("backup {backup} --force"));
+    let taken = fasti().says(core.dir(), &["backup", &backup, "--force"]).unwrap();
+    assert!(taken.status == 0 && taken.err.contains("cannot restore: 1;"), "{taken:?}");
+    assert!(
+        taken.out.lines().any(|line| line.split_whitespace().eq(["documents", "1"])),
+        "{taken:?}"
+    );
     let names = r#"damaged: "rules.pdf" of "policy-A", "rules.pdf" of "policy-C";"#;
     refuses(core.dir(), &["restore", "--check", &backup], names);
     fs::remove_dir_all(core.dir()).unwrap();
     let restored = fasti().says(core.dir(), &["restore", &backup]).unwrap();
     assert!(restored.status == 0 && restored.err.contains(names), "{restored:?}");
+    core.start().unwrap();
+    assert_eq!(status(core)["missing"], 2);
 }
 
 #[test]
@@ -228,4 +239,25 @@ fn a_repair_keeps_the_documents() {
     core.start().unwrap();
     assert_eq!(status(core)["stored"], 1);
     assert_arrives(core, &hash, b"rules");
+}
+
+#[test]
+fn a_repair_finds_a_damaged_document_and_a_peer_replaces_it() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let hash = publish(&cluster.nodes[0], "A", b"rules");
+    assert_arrives(&cluster.nodes[1], &hash, b"rules");
+    let core = &mut cluster.nodes[0];
+    core.stop().unwrap();
+    assert!(run(core, "repair --dry-run").contains("no damage found"));
+    let (path, name) = (file(core, &hash), r#""rules.pdf" of "policy-A""#);
+    fs::write(&path, "ruled").unwrap();
+    assert_check(core.dir(), "documents", "warning", "rules.pdf");
+    assert!(run(core, "repair --dry-run").contains(name) && path.exists());
+    let report: Value = serde_json::from_str(&run(core, "repair --json")).unwrap();
+    assert_eq!(report["lost"], json!({ "documents": { "count": 1, "names": [name] } }));
+    assert_eq!(fs::read(path.with_extension("damaged")).unwrap(), b"ruled");
+    assert!(run(core, "repair --dry-run").contains(name));
+    core.start().unwrap();
+    wait_for("the peer's copy", || Ok(fs::read(&path).is_ok_and(|bytes| bytes == b"rules")))
+        .unwrap();
 }

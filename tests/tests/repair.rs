@@ -156,11 +156,17 @@ fn a_damaged_node_says_so_and_a_repair_heals_it() {
 #[test]
 fn a_lost_log_returns_from_a_peer_and_local_data_stays() {
     let mut office = Office::new(&["Core", "Denver"]);
+    let hash = crate::documents::publish(office.node(), "A", b"rules");
+    office.cluster.wait_until_equal().unwrap();
     let before = office.events();
     office.node().stop().unwrap();
     office.spoil("entries", b"");
     let report = office.repair();
     assert_eq!(report["entries"], 0);
+    let kept = Path::new(report["kept"].as_str().unwrap());
+    let text = fs::read_to_string(kept.join("report.txt")).unwrap();
+    assert!(text.contains("rescued") && text.contains(&hash), "{text}");
+    assert_eq!(fs::read(kept.join("documents").join(&hash)).unwrap(), b"rules");
     assert_eq!(office.events(), before);
     for uid in ["private1", "confidential1"] {
         assert!(office.shows("ann", uid, "Title of") && !office.shows("bob", uid, "Title of"));
@@ -187,7 +193,11 @@ fn a_single_office_rebuilds_from_its_own_log() {
         (office.events(), office.node().api().get("/v1/policies/Core1").unwrap());
     office.node().stop().unwrap();
     ["views", "events", "times"].iter().for_each(|table| office.spoil(table, b""));
-    assert_eq!(office.repair()["lost"], json!({}));
+    let report = office.repair();
+    assert_eq!(report["lost"], json!({}));
+    let kept = Path::new(report["kept"].as_str().unwrap());
+    assert!(!kept.join("events.jsonl").exists());
+    assert!(!fs::read_to_string(kept.join("report.txt")).unwrap().contains("events.jsonl"));
     assert_eq!(office.events(), before);
     assert_eq!(office.node().api().get("/v1/policies/Core1").unwrap(), policy);
     office.write(3);

@@ -12,10 +12,12 @@
 
 mod attachment;
 mod content;
+mod hashes;
 mod pack;
 mod passing;
 mod unpack;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
@@ -29,6 +31,8 @@ use crate::error::{CommitError, CreateError, ReadError};
 pub const BACKUP_FORMAT: u32 = 2;
 
 const MAGIC: [u8; 12] = *b"fasti backup";
+/// Begins the names of the settings that are chunks of attached files.
+const ATTACHMENT_PREFIX: &str = "attachment/";
 
 /// What a backup is of.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,6 +82,8 @@ pub struct Contents {
     pub sha256: [u8; 32],
     /// Its length in bytes.
     pub bytes: u64,
+    /// The SHA-256 of each attached file, by its name.
+    pub attachments: BTreeMap<String, [u8; 32]>,
 }
 
 impl std::fmt::Debug for Contents {

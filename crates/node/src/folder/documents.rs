@@ -1,17 +1,87 @@
 //! Policies' documents in backups and repairs. In a backup, each is an attachment that is named by its hash.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufReader, Seek as _, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
 use fasti_core::Disk;
 use fasti_core::policy::documents::DocumentHash;
-use fasti_core::query::Reader;
+use fasti_core::query::{DocumentReference, Reader};
+use fasti_store::Contents;
 use sha2::{Digest as _, Sha256};
 
 /// Their directory inside the data directory.
 pub(crate) const FOLDER: &str = "documents";
+/// The extension of a file that no longer has its hash.
+const DAMAGED: &str = "damaged";
+
+/// The documents in a backup or a data directory, by whether their content has their hash.
+#[derive(Default)]
+pub(crate) struct Verified {
+    pub(crate) intact: BTreeSet<DocumentHash>,
+    pub(crate) damaged: BTreeSet<DocumentHash>,
+}
+
+impl Verified {
+    pub(crate) fn of_backup(contents: &Contents) -> Self {
+        let mut found = Self::default();
+        contents.attachments.iter().for_each(|(name, actual)| found.add(name, Some(*actual)));
+        found
+    }
+
+    /// Reads every document, and changes nothing. One that the disk cannot read is damaged.
+    pub(crate) fn of_directory(dir: &Path) -> anyhow::Result<Self> {
+        let mut found = Self::default();
+        for path in files(dir).context("cannot list the documents")? {
+            let file =
+                File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;
+            found.add(&path.file_name().unwrap_or_default().to_string_lossy(), sha256(file).ok());
+        }
+        Ok(found)
+    }
+
+    /// Names the documents that the policies on a disk have, and that are missing or damaged here.
+    pub(crate) fn lacking(&self, disk: &dyn Disk) -> anyhow::Result<Vec<String>> {
+        let references = Reader::office(disk).document_references(None)?;
+        let lacking = references
+            .iter()
+            .filter(|found| found.is_valid && !self.intact.contains(&found.document.sha256));
+        // Two versions can have one name.
+        let names: BTreeSet<_> =
+            lacking.map(|found| (describe(found), found.document.sha256)).collect();
+        Ok(names.into_iter().map(|(name, _)| name).collect())
+    }
+
+    /// The intact documents that no policy on the disk `new` has: each one's hash, and its name if `old` still tells it.
+    pub(crate) fn orphans(&self, old: &dyn Disk, new: &dyn Disk) -> anyhow::Result<Vec<String>> {
+        let mut orphans = Vec::new();
+        for &hash in &self.intact {
+            if Reader::office(new).document_references(Some(hash))?.is_empty() {
+                let earlier =
+                    Reader::office(old).document_references(Some(hash)).unwrap_or_default();
+                orphans.push(match earlier.last() {
+                    Some(reference) => format!("{hash} ({})", describe(reference)),
+                    None => hash.to_string(),
+                });
+            }
+        }
+        Ok(orphans)
+    }
+
+    /// Renames the damaged files as a running node does, so that the node fetches them when it starts.
+    pub(crate) fn set_aside(&self, dir: &Path) -> io::Result<()> {
+        let mut paths = self.damaged.iter().map(|hash| dir.join(FOLDER).join(hash.to_string()));
+        paths.try_for_each(|path| fs::rename(&path, path.with_extension(DAMAGED)))
+    }
+
+    fn add(&mut self, name: &str, actual: Option<[u8; 32]>) {
+        let Ok(hash) = name.parse::<DocumentHash>() else { return };
+        let set = if actual == Some(hash.0) { &mut self.intact } else { &mut self.damaged };
+        set.insert(hash);
+    }
+}
 
 pub(crate) fn is_document(name: &str) -> bool {
     name.parse::<DocumentHash>().is_ok()
@@ -28,27 +98,20 @@ pub(crate) fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(documents.map(fs::DirEntry::path).collect())
 }
 
-/// The documents that the policies in a backup name, and that it lacks or has with other content. `disk` is its restored store.
-pub(crate) fn lacking(mut backup: &File, disk: &dyn Disk) -> anyhow::Result<Vec<String>> {
-    let references = Reader::office(disk).document_references(None)?;
-    if references.is_empty() {
-        return Ok(Vec::new());
+/// The number of damaged documents that the node has set aside, and not yet replaced.
+pub(crate) fn count_set_aside(dir: &Path) -> usize {
+    let entries = fs::read_dir(dir.join(FOLDER)).into_iter().flatten().flatten();
+    entries.filter(|entry| entry.path().extension().is_some_and(|end| end == DAMAGED)).count()
+}
+
+/// Joins the first names of [`Verified::lacking`] for a message.
+pub(crate) fn list(mut names: Vec<String>) -> String {
+    const NAMED_MAX: usize = 20;
+    if names.len() > NAMED_MAX {
+        let more = names.split_off(NAMED_MAX).len();
+        names.push(format!("and {more} more"));
     }
-    let mut hashers: BTreeMap<DocumentHash, Sha256> = BTreeMap::new();
-    backup.rewind()?;
-    fasti_store::read_attachments(BufReader::new(backup), |name, chunk| {
-        if let Ok(hash) = name.parse() {
-            hashers.entry(hash).or_default().update(chunk);
-        }
-        Ok(())
-    })?;
-    hashers.retain(|hash, hasher| DocumentHash(hasher.clone().finalize().into()) == *hash);
-    let names: BTreeSet<String> = references
-        .iter()
-        .filter(|found| found.is_valid && !hashers.contains_key(&found.document.sha256))
-        .map(|found| format!("{:?} of {:?}", found.document.name, found.uid))
-        .collect();
-    Ok(names.into_iter().collect())
+    names.join(", ")
 }
 
 /// Appends a chunk from a backup to a document in an unfinished data directory.
@@ -87,4 +150,16 @@ pub(crate) fn keep(dir: &Path, kept: &Path) -> io::Result<()> {
             .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))?;
     }
     File::open(folder)?.sync_all()
+}
+
+fn describe(reference: &DocumentReference) -> String {
+    format!("{:?} of {:?}", reference.document.name, reference.uid)
+}
+
+fn sha256(mut file: File) -> io::Result<[u8; 32]> {
+    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; 64 << 10]);
+    while let count @ 1.. = file.read(&mut buffer)? {
+        hasher.update(&buffer[..count]);
+    }
+    Ok(hasher.finalize().into())
 }

@@ -175,7 +175,8 @@ impl Shelf {
         // Others may take theirs, and the store use its old pages again.
         drop((snapshot, turn));
         let (store, restored) = trial::open(&plain, &contents, room)?;
-        let lacking = crate::folder::documents::lacking(&plain, &*store)?.len();
+        let documents = crate::folder::documents::Verified::of_backup(&contents);
+        let lacking = documents.lacking(&*store)?.len();
         drop(store);
         if restored != held {
             bail!("its entries differ from the node's; please report this");
@@ -196,6 +197,7 @@ impl Shelf {
         tracing::info!(
             file = %file.display(),
             entries = contents.head.entries,
+            documents = documents.intact.len(),
             bytes = contents.bytes,
             millis = started.elapsed().as_millis() as u64,
             "created and verified a backup"

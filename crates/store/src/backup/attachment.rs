@@ -9,9 +9,8 @@ use std::path::Path;
 
 use super::pack::Packer;
 use super::unpack::Unpacker;
-use super::{BackupError, Contents, Record};
+use super::{ATTACHMENT_PREFIX, BackupError, Contents, Record};
 
-pub(super) const PREFIX: &str = "attachment/";
 const CHUNK_BYTES: u64 = 256 * 1024;
 
 /// Passes each chunk of each attached file to `each`, in order, with the file's name. The name
@@ -27,7 +26,7 @@ pub fn read_attachments(
     while let Some(block) = unpacker.next_block()? {
         for record in block.records {
             let Record::Setting { name, value } = record else { continue };
-            let Some(name) = name.strip_prefix(PREFIX) else { continue };
+            let Some(name) = name.strip_prefix(ATTACHMENT_PREFIX) else { continue };
             if Path::new(name).file_name().is_none_or(|file| file != name) {
                 return Err(BackupError::Unsound { what: format!("invalid file name {name:?}") });
             }
@@ -40,7 +39,8 @@ pub fn read_attachments(
 
 pub(super) fn attach(packer: &mut Packer<impl Write>, path: &Path) -> Result<(), BackupError> {
     let failed = |source: io::Error| BackupError::Attachment { path: path.into(), source };
-    let name = format!("{PREFIX}{}", path.file_name().unwrap_or_default().to_string_lossy());
+    let name =
+        format!("{ATTACHMENT_PREFIX}{}", path.file_name().unwrap_or_default().to_string_lossy());
     let file = match File::open(path) {
         // An erasure can delete a document while the backup runs.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),

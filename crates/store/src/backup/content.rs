@@ -8,7 +8,7 @@ use fasti_core::{Disk as _, Table, Write as Row};
 use super::pack::Packer;
 use super::passing::Passing;
 use super::unpack::Unpacker;
-use super::{BackupError, Contents, Head, Record, RestoreError, attachment};
+use super::{ATTACHMENT_PREFIX, BackupError, Contents, Head, Record, RestoreError, attachment};
 use crate::error::CreateError;
 use crate::snapshot::Snapshot;
 use crate::store::Store;
@@ -39,7 +39,7 @@ impl Snapshot {
         let format = tables::read_format(self.txn())?.unwrap_or(tables::FORMAT);
         let mut packer = Packer::begin(sink, &head, format)?;
         for (name, value) in tables::read_settings(self.txn())? {
-            if !leave_out.contains(&&name[..]) && !name.starts_with(attachment::PREFIX) {
+            if !leave_out.contains(&&name[..]) && !name.starts_with(ATTACHMENT_PREFIX) {
                 packer.add(&Record::Setting { name, value })?;
             }
         }
@@ -109,7 +109,7 @@ impl Store {
             let mut rows = Vec::new();
             for record in block.records {
                 match record {
-                    Record::Setting { name, .. } if name.starts_with(attachment::PREFIX) => {}
+                    Record::Setting { name, .. } if name.starts_with(ATTACHMENT_PREFIX) => {}
                     Record::Setting { name, value } => store.set(&name, &value)?,
                     Record::Row { table, key, value } => {
                         let table = Table::ALL.into_iter().find(|it| it.name() == table);

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use super::hashes::Hashes;
 use super::{BackupError, Contents, Head, Record, opening};
 use crate::blocks::{BLOCK_BYTES_MAX, BlockWriter};
 
@@ -9,16 +10,18 @@ pub(super) struct Packer<W> {
     blocks: BlockWriter<W>,
     head: Head,
     key: Option<[u8; 32]>,
+    hashes: Hashes,
 }
 
 impl<W: Write> Packer<W> {
     pub(super) fn begin(sink: W, head: &Head, format: u32) -> Result<Self, BackupError> {
         let mut blocks = BlockWriter::begin(sink, &opening(format))?;
         blocks.block(&encode(head)?)?;
-        Ok(Self { blocks, head: head.clone(), key: None })
+        Ok(Self { blocks, head: head.clone(), key: None, hashes: Hashes::default() })
     }
 
     pub(super) fn add(&mut self, record: &Record) -> Result<(), BackupError> {
+        self.hashes.note(record);
         if let Record::Key(key) = record {
             self.key = Some(*key);
         }
@@ -32,7 +35,13 @@ impl<W: Write> Packer<W> {
 
     pub(super) fn finish(self) -> Result<Contents, BackupError> {
         let (sha256, bytes) = self.blocks.finish()?;
-        Ok(Contents { head: self.head, key: self.key, sha256, bytes })
+        Ok(Contents {
+            head: self.head,
+            key: self.key,
+            sha256,
+            bytes,
+            attachments: self.hashes.finish(),
+        })
     }
 }
 

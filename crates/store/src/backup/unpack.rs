@@ -1,10 +1,11 @@
 //! Reading a backup: gives nothing out before its checksum was found right, and knows at the end whether it was
-//! whole. Needs the memory of one block, whatever the file says.
+//! whole. Needs the memory of one block, and a hash for each attached file.
 
 use std::io::{Read, Write};
 
 use fasti_core::entry::Signer;
 
+use super::hashes::Hashes;
 use super::pack::Packer;
 use super::{BackupError, Contents, Head, Record, opening};
 use crate::blocks::{BlockReader, unpack};
@@ -32,9 +33,9 @@ pub fn seal(source: impl Read, key: [u8; 32], sink: impl Write) -> Result<Conten
     while let Some(block) = unpacker.next_block()? {
         packer.pass(&block.packed)?;
     }
-    unpacker.finish()?;
+    let attachments = unpacker.finish()?.attachments;
     packer.add(&Record::Key(key))?;
-    packer.finish()
+    Ok(Contents { attachments, ..packer.finish()? })
 }
 
 pub(super) struct Unpacker<R> {
@@ -43,6 +44,7 @@ pub(super) struct Unpacker<R> {
     /// The format of the store that it was taken of.
     format: u32,
     key: Option<[u8; 32]>,
+    hashes: Hashes,
 }
 
 pub(super) struct Block {
@@ -56,7 +58,7 @@ impl<R: Read> Unpacker<R> {
         let (mut blocks, found) = BlockReader::open_any(source, &formats.map(opening))?;
         let head = blocks.next()?.ok_or_else(|| unsound("it has no header"))?;
         let head = postcard::from_bytes(&head).map_err(|_| unsound("its header is unreadable"))?;
-        Ok(Self { blocks, head, format: formats[found], key: None })
+        Ok(Self { blocks, head, format: formats[found], key: None, hashes: Hashes::default() })
     }
 
     /// The next block; none at the end.
@@ -75,6 +77,7 @@ impl<R: Read> Unpacker<R> {
     }
 
     fn note(&mut self, record: &Record) -> Result<(), BackupError> {
+        self.hashes.note(record);
         if let Record::Key(key) = record {
             fits(key, &self.head)?;
             self.key = Some(*key);
@@ -85,7 +88,13 @@ impl<R: Read> Unpacker<R> {
     /// After the last block: whether that was all of it.
     pub(super) fn finish(self) -> Result<Contents, BackupError> {
         let (sha256, bytes) = self.blocks.finish()?;
-        Ok(Contents { head: self.head, key: self.key, sha256, bytes })
+        Ok(Contents {
+            head: self.head,
+            key: self.key,
+            sha256,
+            bytes,
+            attachments: self.hashes.finish(),
+        })
     }
 }
 

@@ -15,6 +15,7 @@ use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
+use crate::folder::documents::{self, Verified};
 use crate::folder::{self, backup, encryption, host, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
@@ -26,11 +27,12 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     let is_encrypted = !args.recipients.is_empty();
     let key = keys::read(dir)?;
     let write = |sink: &mut dyn Write| {
-        if is_encrypted {
+        let result = if is_encrypted {
             encryption::encrypt(&args.recipients, sink, |sink| take(dir, *key, sink))
         } else {
             take(dir, *key, sink)
-        }
+        };
+        result.inspect(|contents| warn_of_damage(dir, contents))
     };
     let file = &args.file;
     if file == Path::new("-") {
@@ -54,6 +56,15 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         .with_context(|| format!("cannot write {}", file.display()))?;
     note(dir, &contents, file.metadata());
     Ok(told(&file.display().to_string(), &contents, is_encrypted, json))
+}
+
+fn warn_of_damage(dir: &Path, contents: &Contents) {
+    let count = Verified::of_backup(contents).damaged.len() + documents::count_set_aside(dir);
+    if count > 0 {
+        anstream::eprintln!(
+            "warning: damaged documents that this backup cannot restore: {count}; `fasti restore --check` names them. Keep an earlier backup"
+        );
+    }
 }
 
 /// Records the backup for `fasti doctor`. A full or read-only data directory must not fail the backup.
@@ -124,6 +135,7 @@ pub(crate) fn facts(contents: &Contents) -> Value {
         "name": head.name,
         "network": head.network,
         "entries": head.entries,
+        "documents": Verified::of_backup(contents).intact.len(),
         "time": head.time,
         "version": head.version,
         "key": contents.key.is_some(),
@@ -143,6 +155,7 @@ pub(crate) fn cells(contents: &Contents) -> Vec<(&'static str, print::Cell)> {
             let entries = if head.entries == 1 { "entry" } else { "entries" };
             print::cell(format!("{} {entries} in {} bytes", head.entries, contents.bytes))
         }),
+        ("documents", print::cell(Verified::of_backup(contents).intact.len().to_string())),
         ("checksum", print::cell(hex::encode(contents.sha256))),
     ]
 }

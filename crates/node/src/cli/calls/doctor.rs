@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::cli::client::{Client, NotRunning, read};
 use crate::cli::print::{self, GREEN, RED, YELLOW, clean, word};
+use crate::folder::documents::{self, Verified};
 use crate::folder::{self, host, keys};
 
 /// Prints the checks, and fails if any of them is an error.
@@ -40,14 +41,16 @@ fn offline(dir: &Path, error: &anyhow::Error) -> Vec<Check> {
     let seed = keys::read(dir);
     let office = seed.as_ref().ok().map(|seed| Signer::from_seed(seed).office());
     let mut checks = match error.downcast_ref() {
-        Some(NotRunning::Stopped(_)) => vec![
-            Check::error(
+        Some(NotRunning::Stopped(_)) => {
+            let node = Check::error(
                 "node",
                 "The node is not running, so peers, clock, versions and external systems were not checked.",
                 format!("Start its service, or run `fasti run --dir {}`.", dir.display()),
-            ),
-            database(dir),
-        ],
+            );
+            let store = Store::open_verified(dir, CACHE_BYTES);
+            let documents = store.as_ref().ok().map(|store| check_documents(dir, store));
+            [node, database(store)].into_iter().chain(documents).collect()
+        }
         Some(NotRunning::Starting(_)) => vec![Check::error(
             "node",
             "The node is starting. After a crash it first checks the whole database.",
@@ -73,11 +76,28 @@ fn offline(dir: &Path, error: &anyhow::Error) -> Vec<Check> {
     checks
 }
 
-fn database(dir: &Path) -> Check {
+fn check_documents(dir: &Path, store: &Store) -> Check {
+    const ID: &str = "documents";
+    match Verified::of_directory(dir).and_then(|found| found.lacking(store)) {
+        Ok(names) if names.is_empty() => Check::ok(ID, "No policy document is missing or damaged."),
+        Ok(names) => Check::warning(
+            ID,
+            format!("Missing or damaged documents: {}.", documents::list(names)),
+            "Run `fasti repair`, and start the node. If no other office has them, add a copy with `fasti policy upload FILE`.",
+        ),
+        Err(error) => Check::error(
+            ID,
+            format!("The documents were not checked: {error:#}."),
+            "See the database check, and the permissions of `documents` in the data directory.",
+        ),
+    }
+}
+
+fn database(opened: Result<Store, OpenError>) -> Check {
     const ID: &str = "database";
     const REMEDY: &str =
         "If it is damaged, check the disk, and run `fasti repair --dry-run`, then `fasti repair`.";
-    match Store::open_verified(dir, CACHE_BYTES) {
+    match opened {
         Ok(store) => match store.check() {
             Err(error) => Check::error(ID, format!("{:#}.", anyhow::Error::from(error)), REMEDY),
             Ok(()) if store.condition().torn_records() > 0 => Check::warning(

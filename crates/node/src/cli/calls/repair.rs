@@ -17,9 +17,10 @@ use fasti_core::command::PersonRole;
 use fasti_store::{CACHE_BYTES, OpenError, Store};
 use jiff::Timestamp;
 
-use self::report::Report;
+use self::report::{Loss, Report};
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
+use crate::folder::documents::{self, Verified};
 use crate::folder::{self, damaged, keys, trial};
 
 const WORK: &str = ".repairing";
@@ -55,10 +56,18 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
     if work.path().metadata()?.uid() != dir.join(DATABASE).metadata()?.uid() {
         bail!("run this command as the owner of {DATABASE}, as in `sudo -u fasti fasti repair`");
     }
-    let mut report =
-        Report { dry_run, damage: find_damage(dir, &copy, &key)?, ..Report::default() };
-    if report.damage.is_none() {
-        return Ok(report);
+    let documents = Verified::of_directory(dir)?;
+    let mut report = Report { dry_run, ..Report::default() };
+    report.damaged_documents = documents.damaged.len();
+    match find_damage(dir, &copy, &key)? {
+        Finding::Damage(what) => report.damage = Some(what),
+        Finding::Intact(store) => {
+            report.add_all(Loss::Documents, documents.lacking(&*store)?);
+            if !dry_run {
+                documents.set_aside(dir)?;
+            }
+            return Ok(report);
+        }
     }
     fs::remove_dir_all(&copy)?;
     folder::make(&kept)?;
@@ -66,9 +75,10 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
     report.corrected_pages = salvaged.corrected_pages;
     let result = if salvaged.is_complete() && opens(&salvaged.store, &key).is_ok() {
         report.entries = fasti_core::log::count(&salvaged.store)?.into();
+        report.add_all(Loss::Documents, documents.lacking(&salvaged.store)?);
         salvage
     } else {
-        rebuild::rebuild(&salvaged, &key, &rebuilt, &kept, &mut report)?
+        rebuild::rebuild(&salvaged, &documents, &key, &rebuilt, &kept, &mut report)?
             .then_some(rebuilt)
             .context(UNREPAIRABLE)?
     };
@@ -77,13 +87,19 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
         bail!("could not finish writing the database: free some disk space and try again");
     }
     if !dry_run {
+        documents.set_aside(dir)?;
         install(dir, &result, &kept, &mut report)?;
     }
     Ok(report)
 }
 
+enum Finding {
+    Intact(Box<Store>),
+    Damage(String),
+}
+
 /// Checks a copy, because opening a database writes to it.
-fn find_damage(dir: &Path, copy: &Path, key: &[u8; 32]) -> anyhow::Result<Option<String>> {
+fn find_damage(dir: &Path, copy: &Path, key: &[u8; 32]) -> anyhow::Result<Finding> {
     use io::ErrorKind::{NotFound, PermissionDenied, QuotaExceeded, StorageFull};
     folder::make(copy)?;
     for name in Store::FILES {
@@ -94,22 +110,24 @@ fn find_damage(dir: &Path, copy: &Path, key: &[u8; 32]) -> anyhow::Result<Option
                 bail!("a repair needs free space of three times the size of {DATABASE}")
             }
             PermissionDenied => bail!("no permission to read {name}; check its owner"),
-            _ => return Ok(Some(format!("cannot read {name}: {error}"))),
+            _ => return Ok(Finding::Damage(format!("cannot read {name}: {error}"))),
         }
     }
     let store = match Store::open_verified(copy, CACHE_BYTES) {
         Ok(store) => store,
-        Err(OpenError::Damaged { what, .. }) => return Ok(Some(what)),
+        Err(OpenError::Damaged { what, .. }) => return Ok(Finding::Damage(what)),
         // The salvage tells a damaged format number from an unsupported one.
         Err(OpenError::Foreign { .. } | OpenError::Older { .. } | OpenError::Newer { .. }) => {
-            return Ok(Some("its header is unreadable".into()));
+            return Ok(Finding::Damage("its header is unreadable".into()));
         }
         Err(error) => return Err(error.into()),
     };
-    let error = store.check().map_err(anyhow::Error::from).and_then(|()| opens(&store, key)).err();
-    Ok(error.map(|error| {
-        store.condition().damage().map_or_else(|| format!("{error:#}"), str::to_owned)
-    }))
+    Ok(match store.check().map_err(anyhow::Error::from).and_then(|()| opens(&store, key)) {
+        Ok(()) => Finding::Intact(Box::new(store)),
+        Err(error) => Finding::Damage(
+            store.condition().damage().map_or_else(|| format!("{error:#}"), str::to_owned),
+        ),
+    })
 }
 
 fn opens(store: &Store, key: &[u8; 32]) -> anyhow::Result<()> {
@@ -129,7 +147,7 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
             .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))
             .with_context(|| format!("cannot keep {name}"))?;
     }
-    crate::folder::documents::keep(dir, kept).context("cannot keep the documents")?;
+    documents::keep(dir, kept).context("cannot keep the documents")?;
     let mut file = File::create(kept.join(damaged::REPORT))?;
     file.write_all(report.text(usize::MAX).as_bytes())?;
     file.sync_all()?;

@@ -20,6 +20,7 @@ use crate::cli::calls::backup::{cells, facts};
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::{self, AuditLog};
+use crate::folder::documents::{self, Verified};
 use crate::folder::{
     self, RESTORING, backup, encryption, has_node, is_half_restored, keys, settings, trial,
 };
@@ -58,7 +59,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     if args.check {
         let (store, frontier) = trial::open(&file, &contents, &room)
             .with_context(|| format!("{name} failed verification"))?;
-        if let Some(problem) = document_problem(&file, &store)? {
+        if let Some(problem) = document_problem(&contents, &store)? {
             bail!("{name} can be restored, but {problem}");
         }
         let frontier = frontier.to_string();
@@ -73,7 +74,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         return Ok(print::card(&name, cells) + whole);
     }
     let plan = if args.dry_run {
-        plan_and_warn(&file, &trial::open(&file, &contents, &room)?.0)?
+        plan_and_warn(&contents, &trial::open(&file, &contents, &room)?.0)?
     } else {
         file.rewind()?;
         make(dir, &file, &contents, &key)
@@ -100,24 +101,19 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     ))
 }
 
-fn plan_and_warn(backup: &File, store: &Store) -> anyhow::Result<Plan> {
+fn plan_and_warn(backup: &Contents, store: &Store) -> anyhow::Result<Plan> {
     if let Some(problem) = document_problem(backup, store)? {
         anstream::eprintln!("warning: {problem}");
     }
     Plan::of(store)
 }
 
-fn document_problem(backup: &File, store: &Store) -> anyhow::Result<Option<String>> {
-    const NAMED_MAX: usize = 20;
-    let mut names = folder::documents::lacking(backup, store)?;
-    if names.len() > NAMED_MAX {
-        let more = names.split_off(NAMED_MAX).len();
-        names.push(format!("and {more} more"));
-    }
+fn document_problem(backup: &Contents, store: &Store) -> anyhow::Result<Option<String>> {
+    let names = Verified::of_backup(backup).lacking(store)?;
     Ok((!names.is_empty()).then(|| {
         format!(
             "documents in the backup are missing or damaged: {}; unless another office has them, use `fasti policy upload`",
-            names.join(", ")
+            documents::list(names)
         )
     }))
 }
@@ -202,19 +198,18 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     let log = AuditLog::new(unfinished.path(), None);
     backup.rewind()?;
     let reread =
-        read_attachments(
-            BufReader::new(backup),
-            |name, chunk| match folder::documents::is_document(name) {
-                true => folder::documents::restore(unfinished.path(), name, chunk),
+        read_attachments(BufReader::new(backup), |name, chunk| {
+            match documents::is_document(name) {
+                true => documents::restore(unfinished.path(), name, chunk),
                 false => log.restore(name, chunk),
-            },
-        )?;
+            }
+        })?;
     if contents != *checked || reread != *checked {
         bail!("the backup changed while it was read: try again");
     }
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
     store.commit(&[fasti_core::backup::require_catch_up()])?;
-    let plan = plan_and_warn(backup, &store)?;
+    let plan = plan_and_warn(checked, &store)?;
     drop(store);
     if unfinished.path().join(folder::JOURNAL).exists() {
         bail!("could not finish writing the database: free some disk space and try again");
@@ -227,7 +222,8 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     }
     fs::rename(unfinished.path().join(audit::FOLDER), &audit)?;
     File::open(&audit)?.sync_all()?;
-    folder::documents::finish_restore(unfinished.path(), dir)?;
+    documents::finish_restore(unfinished.path(), dir)?;
+    Verified::of_backup(checked).set_aside(dir)?;
     keys::keep(dir, key)?;
     fs::rename(unfinished.path().join("fasti.redb"), dir.join("fasti.redb"))?;
     File::open(dir)?.sync_all()?;

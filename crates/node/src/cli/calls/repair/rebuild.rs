@@ -1,7 +1,7 @@
 //! Builds a database from an incomplete salvage, and records the losses.
 
 use std::collections::BTreeMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use std::sync::Arc;
@@ -13,11 +13,13 @@ use fasti_store::{Meta, Salvaged, Store};
 use jiff::Timestamp;
 
 use super::report::{Loss, Report};
+use crate::folder::documents::Verified;
 use crate::folder::{self, damaged, settings};
 
 /// Creates the store in `target`, and saves the affected events in `kept`. Returns false if no node could run on it.
 pub(super) fn rebuild(
     salvaged: &Salvaged,
+    documents: &Verified,
     key: &[u8; 32],
     target: &Path,
     kept: &Path,
@@ -65,6 +67,8 @@ pub(super) fn rebuild(
     (report.entries, report.missing_entries) = (rebuilt.entries, rebuilt.missing_entries);
     report.peers = rebuilt.peers.len();
     report.add_all(Loss::Owners, rebuilt.ownerless);
+    report.add_all(Loss::Documents, documents.lacking(&*store)?);
+    report.add_all(Loss::DocumentPolicies, documents.orphans(old, &*store)?);
     note_local_losses(salvaged, report)?;
     save_affected(&repair, &kept.join(damaged::EVENTS), report)?;
     Ok(rebuilt.entries > 0 || report.peers > 0)
@@ -105,10 +109,14 @@ fn save_affected(repair: &Repair<'_>, path: &Path, report: &mut Report) -> anyho
         let loss =
             if event.lost_private_details { Loss::PrivateDetails } else { Loss::SharedChanges };
         report.add(loss, Some(event.uid.into()));
+        report.saved_events += 1;
         written = writeln!(file, "{}", event.text);
         written.is_ok()
     })?;
     written?;
+    if report.saved_events == 0 {
+        return Ok(fs::remove_file(path)?);
+    }
     file.flush()?;
     Ok(file.get_ref().sync_all()?)
 }

@@ -15,8 +15,10 @@ const NAMES_MAX: usize = 10_000;
 #[derive(Default, Serialize)]
 pub(super) struct Report {
     pub(super) dry_run: bool,
-    /// The first damage that was found.
+    /// The first damage that was found in the database.
     pub(super) damage: Option<String>,
+    /// The number of files in `documents` that a repair sets aside.
+    pub(super) damaged_documents: usize,
     pub(super) corrected_pages: u64,
     /// Whether the calendar was derived from the log again.
     pub(super) rebuilt: bool,
@@ -24,6 +26,8 @@ pub(super) struct Report {
     pub(super) missing_entries: u64,
     pub(super) peers: usize,
     pub(super) lost: BTreeMap<Loss, Names>,
+    /// The number of lines in the file of events, which is absent if there are none.
+    pub(super) saved_events: usize,
     /// The directory with the damaged files.
     pub(super) kept: Option<String>,
 }
@@ -40,6 +44,9 @@ pub(super) enum Loss {
     #[serde(rename = "subscriptions_except")]
     Subscriptions,
     LocalRecords,
+    Documents,
+    /// The names begin with the hashes of the rescued documents.
+    DocumentPolicies,
 }
 
 #[derive(Default, Serialize)]
@@ -60,17 +67,25 @@ impl Report {
     }
 
     pub(super) fn text(&self, names_max: usize) -> String {
-        let Some(damage) = &self.damage else {
-            return "no damage found; nothing was changed\n".into();
+        let mut lines = match &self.damage {
+            Some(damage) => vec![
+                format!("damage: {}", clean(damage)),
+                format!(
+                    "log entries: {} salvaged, {} unusable",
+                    self.entries, self.missing_entries
+                ),
+            ],
+            None if self.lost.is_empty() && self.damaged_documents == 0 => {
+                return "no damage found; nothing was changed\n".into();
+            }
+            None => vec!["the database is intact".into()],
         };
-        let mut lines = vec![format!("damage: {}", clean(damage))];
         if self.corrected_pages > 0 {
             lines.push(format!("pages with a corrected bit: {}", self.corrected_pages));
         }
-        lines.push(format!(
-            "log entries: {} salvaged, {} unusable",
-            self.entries, self.missing_entries
-        ));
+        if self.damaged_documents > 0 {
+            lines.push(format!("damaged files in documents/: {}", self.damaged_documents));
+        }
         if self.lost.is_empty() {
             lines.push("no data is lost".into());
         }
@@ -84,10 +99,15 @@ impl Report {
             lines.push("as after a restore, the node catches up with any other offices and then replays every subscription".into());
         }
         match &self.kept {
-            None => lines.push("dry run: nothing was changed".into()),
+            None if self.dry_run => lines.push("dry run: nothing was changed".into()),
+            None if self.damaged_documents == 0 => lines.push("nothing was changed".into()),
+            None => lines.push("renamed the damaged files to HASH.damaged; check the disk, start the node, and run `fasti doctor`".into()),
             Some(kept) => {
                 lines.push(format!("repaired; the damaged files and {REPORT} are in {kept}"));
-                if self.rebuilt {
+                if self.lost.contains_key(&Loss::DocumentPolicies) {
+                    lines.push("documents/ there has the rescued documents, named by their hashes".into());
+                }
+                if self.saved_events > 0 {
                     lines.push(format!(
                         "{EVENTS} there has the last readable version of each affected event"
                     ));
@@ -120,6 +140,13 @@ impl Loss {
                 "lost: settings, if this office had them. Add them again, or restore a backup instead"
             }
             Self::Subscriptions => "lost: all subscriptions except any listed here. Add them again",
+            Self::Documents => {
+                "missing or damaged: these documents. The node fetches them if another office has them. Otherwise add a copy \
+                 with `fasti policy upload FILE`"
+            }
+            Self::DocumentPolicies => {
+                "rescued: these documents, which no remaining policy version has. Attach them again if their policies do not return"
+            }
             Self::LocalRecords => {
                 "possibly lost: personal reminders, import history, write-back bases, OAuth refresh tokens, and stored \
                  acknowledgments. Private events are now visible per user; see `fasti user privacy`"
