@@ -155,3 +155,17 @@ groups:
         annotations:
           summary: "The node at {{ $labels.instance }} is dropping log lines"
           description: "Check the program or disk that takes its standard error."
+      - alert: FastiDocumentsMissing
+        expr: fasti_documents_missing > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} policy documents are missing or damaged at {{ $labels.instance }}"
+          description: "`fasti doctor` names them."
+      - alert: FastiAutomergeFails
+        expr: fasti_automerge_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The node at {{ $labels.instance }} cannot update its Automerge document"
+          description: "Run `fasti doctor` to see the error."

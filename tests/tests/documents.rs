@@ -121,6 +121,11 @@ fn a_missing_document_is_reported_and_holds_back_no_entry() {
     assert_eq!([core, denver].map(|node| download_status(node, &hash)), [503; 2]);
     assert!(denver.api().text("/metrics").unwrap().contains("\nfasti_documents_missing 1"));
     assert!(denver.api().text("/v1/doctor").unwrap().contains("lacks 1 of"));
+    assert_check(core.dir(), "documents", "warning", "rules.pdf (policy-A) is damaged");
+    let saved = cluster.root().join("saved").display().to_string();
+    for (node, words) in [(core, "is damaged"), (denver, "does not have")] {
+        refuses(node.dir(), &["policy", "download", "A", "rules.pdf", "-o", &saved], words);
+    }
 
     upload(denver, b"rules");
     assert_arrives(core, &hash, b"rules");

@@ -51,6 +51,8 @@ pub struct PolicyDocument {
     pub(crate) jobs: mpsc::SyncSender<Job>,
     /// The current document's ID, sent again after each change. Each receiver counts as a connected client.
     pub(crate) updates: Arc<watch::Sender<Option<String>>>,
+    /// The error of the last update.
+    pub(crate) error: watch::Receiver<Option<String>>,
 }
 
 type Work = Box<dyn FnOnce(Result<&mut Content, CommandError>) + Send>;

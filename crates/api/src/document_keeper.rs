@@ -34,6 +34,7 @@ pub struct DocumentKeeper {
     store: Option<Box<dyn DocumentStore>>,
     jobs: mpsc::Receiver<Job>,
     updates: Arc<watch::Sender<Option<String>>>,
+    error: watch::Sender<Option<String>>,
     content: Result<Content, CommandError>,
     /// The end and the duration of the last update.
     last_update: (Instant, Duration),
@@ -44,9 +45,14 @@ impl DocumentKeeper {
     pub fn new(node: &Handle, store: Option<Box<dyn DocumentStore>>) -> (Self, PolicyDocument) {
         let (sender, jobs) = mpsc::sync_channel(JOBS_MAX);
         let updates = Arc::new(watch::Sender::new(None));
-        let document = PolicyDocument { jobs: sender, updates: Arc::clone(&updates) };
+        let error = watch::Sender::new(None);
+        let document = PolicyDocument {
+            jobs: sender,
+            updates: Arc::clone(&updates),
+            error: error.subscribe(),
+        };
         let (content, last_update) = (Err(not_loaded()), (Instant::now(), Duration::ZERO));
-        (Self { node: node.clone(), store, jobs, updates, content, last_update }, document)
+        (Self { node: node.clone(), store, jobs, updates, error, content, last_update }, document)
     }
 
     /// Blocks until [`PolicyDocument::stop`], or until the last [`PolicyDocument`] is dropped.
@@ -101,6 +107,7 @@ impl DocumentKeeper {
                 Err(unavailable("internal error"))
             });
         self.last_update = (Instant::now(), start.elapsed());
+        self.error.send_replace(self.content.as_ref().err().map(ToString::to_string));
         if heads(&self.content) == before {
             return;
         }

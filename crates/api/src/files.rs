@@ -100,7 +100,7 @@ impl DocumentFiles {
             hasher.update(&buffer[..count]);
         }
         if DocumentHash(hasher.finalize().into()) != hash {
-            tracing::error!(%hash, "a stored document is damaged; fetching it from another office");
+            tracing::error!(%hash, "a stored document is damaged; unless another office has it, add a copy with `fasti policy upload`");
             self.change(|| if_found(fs::rename(&path, path.with_extension(DAMAGED))).map(drop))?;
             return Ok(None);
         }
@@ -132,6 +132,11 @@ impl DocumentFiles {
 
     pub(crate) fn is_upload(&self, hash: DocumentHash) -> bool {
         self.path(hash).with_extension(UPLOAD).exists()
+    }
+
+    /// Whether a damaged copy was set aside, and has not been replaced.
+    pub(crate) fn is_damaged(&self, hash: DocumentHash) -> bool {
+        self.path(hash).with_extension(DAMAGED).exists()
     }
 
     /// `None` if the document is not stored.

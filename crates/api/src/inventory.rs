@@ -27,6 +27,7 @@ pub struct DocumentInventory {
     files: DocumentFiles,
     last: Mutex<Option<Scan>>,
     elsewhere: Mutex<BTreeMap<OfficeId, MissingDocuments>>,
+    store_error: Mutex<Option<String>>,
 }
 
 /// The documents that this office should have.
@@ -76,6 +77,7 @@ impl DocumentInventory {
             files: DocumentFiles::new(dir)?,
             last: Mutex::default(),
             elsewhere: Mutex::default(),
+            store_error: Mutex::default(),
         })
     }
 
@@ -129,6 +131,15 @@ impl DocumentInventory {
         let newest = missing.newest.iter().take(LISTED_MAX).copied().collect();
         let missing = MissingDocuments { count: missing.count, newest };
         locked(&self.elsewhere).insert(office, missing.clone()) != Some(missing)
+    }
+
+    /// Records why a document from a peer could not be stored, or that this failure has ended.
+    pub fn set_store_error(&self, error: Option<&io::Error>) {
+        *locked(&self.store_error) = error.map(ToString::to_string);
+    }
+
+    pub(crate) fn store_error(&self) -> Option<String> {
+        locked(&self.store_error).clone()
     }
 
     pub(crate) fn missing_at(&self, office: OfficeId) -> Option<MissingDocuments> {

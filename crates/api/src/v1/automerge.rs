@@ -1,5 +1,6 @@
 //! The policy calendar as an Automerge document: its bytes, its WebSocket, and the secret URLs that open the WebSocket.
 
+pub(super) mod health;
 mod messages;
 mod session;
 mod upgrade;

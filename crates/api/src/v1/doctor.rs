@@ -81,6 +81,7 @@ async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
     };
     let mut checks = doctor::run(&facts);
     checks.extend(super::documents::status::check(app).await);
+    checks.extend(super::automerge::health::check(app));
     checks.push(doctor::audit_log(&services.audit.failures()));
     checks.extend(super::users::check_ambiguous(app).await);
     Ok(checks)

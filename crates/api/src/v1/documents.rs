@@ -162,7 +162,12 @@ pub(crate) async fn download(
         };
         let Some(file) = files.open(hash).map_err(storage)? else {
             files.note_missing();
-            let detail = format!("this office does not have {stored_name:?} yet; it arrives when an office that has it is connected");
+            let problem = if files.is_damaged(hash) {
+                format!("this office's copy of {stored_name:?} is damaged")
+            } else {
+                format!("this office does not have {stored_name:?}")
+            };
+            let detail = format!("{problem}; it arrives when an office that has it is connected, or when a copy is uploaded");
             return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "document-missing", detail));
         };
         Ok((stored_name, file.metadata().map_err(storage)?.len(), file))

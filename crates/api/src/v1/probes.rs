@@ -93,6 +93,7 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
     if let Ok(all) = app.handle.ask(Subscriptions).await {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
+    metrics.extend(super::automerge::health::metric(app));
     metrics.extend(super::documents::status::metrics(app).await);
     if let Ok(offices) = app.handle.ask(ErasureBacklog).await {
         let most = offices.iter().map(|office| office.erasures).max().unwrap_or_default();

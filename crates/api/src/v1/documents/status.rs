@@ -81,22 +81,37 @@ pub(crate) async fn read(
 /// `None` for a node without a directory of documents.
 pub(crate) async fn check(app: &AppState) -> Option<Check> {
     const ID: &str = "documents";
-    app.handle.inventory().ok()?;
-    Some(match read(app, &[]).await.map(|status| status.here.missing) {
-        Ok(0) => Check::ok(ID, "No policy document is missing."),
-        Ok(missing) => Check::warning(
+    let inventory = app.handle.inventory().ok()?;
+    let failure = |action: &str, error: &str| {
+        Check::error(
             ID,
-            format!(
-                "This office lacks {missing} of the policies' documents; `fasti status` names them."
-            ),
-            "Connect an office that has them, or add a copy with `fasti policy upload FILE`.",
-        ),
-        Err(problem) => Check::error(
-            ID,
-            format!("The node cannot check its documents: {}.", problem.detail()),
+            format!("The node cannot {action} its documents: {error}."),
             "Check the disk, and the permissions of `documents` in the data directory.",
-        ),
-    })
+        )
+    };
+    let Shortfall { missing, missing_documents } = match read(app, &[]).await {
+        Ok(status) => status.here,
+        Err(problem) => return Some(failure("check", problem.detail())),
+    };
+    if missing == 0 {
+        return Some(Check::ok(ID, "No policy document is missing."));
+    }
+    if let Some(error) = inventory.store_error() {
+        return Some(failure("store", &error));
+    }
+    let describe = move |MissingDocument { document, uid }: MissingDocument| {
+        let is_damaged = inventory.files().is_damaged(document.sha256);
+        let state = if is_damaged { "damaged on this disk" } else { "missing" };
+        format!(" {} ({uid}) is {state}.", document.name)
+    };
+    let details =
+        app.handle.aside(move || String::from_iter(missing_documents.into_iter().map(describe)));
+    let details = details.await.unwrap_or_default();
+    Some(Check::warning(
+        ID,
+        format!("This office lacks {missing} of the policies' documents.{details}"),
+        "Connect an office that has them, or add a copy with `fasti policy upload FILE`.",
+    ))
 }
 
 pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {

@@ -124,7 +124,7 @@ fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {
             cell(&document.name),
             cell(document.size.to_string()),
             cell(if adopted.contains(&document) { "yes" } else { "no" }),
-            if item["available"] == true { cell("yes") } else { styled("not yet", YELLOW) },
+            if item["available"] == true { cell("yes") } else { styled("no", YELLOW) },
             cell(document.sha256.to_string()),
         ]);
     }

@@ -86,6 +86,9 @@ impl Fetcher {
             let frame = Message::Missing(attempts.reported.insert(summary).clone()).encode();
             self.net.linked().into_iter().for_each(|peer| self.net.push(peer, frame.clone()));
         }
+        if holdings.missing.is_empty() {
+            self.inventory.set_store_error(None);
+        }
         if verifies {
             self.verify_one(&holdings).await?;
         }
@@ -117,8 +120,10 @@ impl Fetcher {
         // Spreads a backlog over the peers.
         peers.sort_by_key(|peer| peer.0[0] ^ hash.0[0]);
         for peer in peers {
-            match self.fetch(peer, hash).await? {
+            let outcome = self.fetch(peer, hash).await;
+            match outcome.inspect_err(|error| self.inventory.set_store_error(Some(error)))? {
                 Outcome::Stored => {
+                    self.inventory.set_store_error(None);
                     attempts.unavailable.remove(&hash);
                     break;
                 }
