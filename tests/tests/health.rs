@@ -110,6 +110,19 @@ fn failures_to_store_documents_are_reported() {
     assert_check(dir, "automerge", "ok", "");
 }
 
+/// The directory has no node, so the command ends before it listens.
+#[test]
+fn an_empty_list_of_listen_addresses_gets_a_warning() {
+    let home = tempfile::tempdir().unwrap();
+    let config = home.path().join("fasti.toml").display().to_string();
+    fs::write(&config, "http = '127.0.0.1:0'\nlisten = []").unwrap();
+    fasti_tests::refuses(
+        &home.path().join("node"),
+        &["run", "--config", &config],
+        "line 2: `listen = []` has no effect",
+    );
+}
+
 struct Process(Child);
 
 impl Drop for Process {

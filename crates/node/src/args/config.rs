@@ -81,6 +81,15 @@ fn read(
         let at = |problem: String| wrong(format!("{} {problem}", line(&text, key.span().start)));
         let (id, said) = option(key.get_ref(), value.get_ref()).map_err(at)?;
         if !is_given(given, &id) {
+            // Earlier releases accept this, so it is not an error.
+            if id == "listen" && said.is_empty() {
+                anstream::eprintln!(
+                    "warning: {}{} `listen = []` has no effect, so the node listens on all IPv4 interfaces; to accept no \
+                     connections from other machines, set listen = [\"/ip4/127.0.0.1/tcp/8378\"]",
+                    file.display(),
+                    line(&text, key.span().start)
+                );
+            }
             args.extend(said.into_iter().map(OsString::from));
         }
     }

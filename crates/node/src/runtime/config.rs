@@ -26,7 +26,7 @@ const PEER_PORT: u16 = 8378;
 pub struct Config {
     /// The data directory. Only one node at a time can use it.
     pub dir: PathBuf,
-    /// Where to listen for other offices. Port 0 picks a free port.
+    /// Where to listen for other offices. Port 0 picks a free port, and an empty list a free port on all IPv4 interfaces.
     pub listen: Vec<Multiaddr>,
     /// Additional addresses at which other offices reach this node, such as a forwarded port.
     pub announce: Vec<Multiaddr>,
