@@ -9,6 +9,8 @@ use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
 use serde_json::{Value, json};
 
 use crate::doctor::assert_check;
+use crate::health::metric;
+use crate::stall::{DOCUMENT_WRITES, Stall};
 
 fn run(node: &Node, line: &str) -> String {
     node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
@@ -132,6 +134,41 @@ fn a_missing_document_is_reported_and_holds_back_no_entry() {
     wait_for("a clean status", || Ok(!run(core, "status").contains("lacks"))).unwrap();
     fs::remove_file(file(denver, &hash)).unwrap();
     assert_arrives(denver, &hash, b"rules");
+}
+
+#[test]
+fn log_entries_overtake_a_document_in_transfer() {
+    let stall = Stall::of(DOCUMENT_WRITES);
+    let cluster = Cluster::of(&stall.program, &["Core", "Denver"]).unwrap();
+    let [core, denver] = [&cluster.nodes[0], &cluster.nodes[1]];
+    let mut content = vec![0; 1 << 20];
+    getrandom::fill(&mut content).unwrap();
+    let (_, hash) = upload(core, &content);
+    let stalled = stall.begin();
+    let document = json!({ "name": "rules.pdf", "sha256": hash, "size": content.len() });
+    let payload =
+        json!({ "policy_id": "A", "start_date": "2024-01-01", "fasti:documents": [document] });
+    core.api()
+        .send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
+        .unwrap();
+    let is_in_transfer = || {
+        let mut files = fs::read_dir(denver.dir().join("documents")).into_iter().flatten();
+        files.any(|file| file.unwrap().path().extension().is_some_and(|end| end == "partial"))
+    };
+    wait_for("the first chunk", || Ok(is_in_transfer())).unwrap();
+
+    for (from, to) in [(core, denver), (denver, core)] {
+        from.api().publish(&from.name, "2024-01-01", "Later").unwrap();
+        let uid = format!("policy-{}", from.name);
+        wait_for("the later entry", || Ok(to.api().event(&uid)?.is_some())).unwrap();
+    }
+    assert!(is_in_transfer());
+    // The rest of the document was not on the link ahead of the entries.
+    let sent = || metric(core.api(), r#"fasti_bytes_out_total{lane="sync"}"#);
+    assert!(sent() < 256 << 10);
+    drop(stalled);
+    assert_arrives(denver, &hash, &content);
+    assert!(sent() > 1 << 20);
 }
 
 #[test]

@@ -2,13 +2,14 @@
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use fasti_node::NodeFile;
 use fasti_tests::{Api, Cluster, Node, fasti, has, says, wait_for};
 use serde_json::json;
 
 use crate::doctor::assert_check;
+use crate::stall::{SYNCS, Stall};
 
 pub(crate) fn metric(api: &Api, name: &str) -> u64 {
     let text = api.text("/metrics").unwrap();
@@ -161,33 +162,13 @@ fn a_blocked_log_reader_does_not_stop_the_node() {
     assert_check(dir, "log", "warning", "standard error");
 }
 
-/// Makes every sync of a process wait while the file `$STALL` exists.
-const STALLING_SYNC: &str = r#"
-#include <stdlib.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-int fsync(int file) {
-    while (access(getenv("STALL"), F_OK) == 0) usleep(10000);
-    return syscall(SYS_fsync, file);
-}
-int fdatasync(int file) { return fsync(file); }
-"#;
-
 #[test]
 fn a_stalled_disk_is_reported_while_it_hangs() {
-    let home = tempfile::tempdir().unwrap();
-    let [source, library, stall] =
-        ["stall.c", "stall.so", "stall"].map(|name| home.path().join(name).display().to_string());
-    fs::write(&source, STALLING_SYNC).unwrap();
-    let compiled = Command::new("cc").args(["-shared", "-fPIC", "-o", &library, &source]).status();
-    assert!(compiled.unwrap().success());
-    let program = fasti().with_env("LD_PRELOAD", &library).with_env("STALL", &stall);
-    let cluster = Cluster::found(&program, "Core").unwrap();
+    let stall = Stall::of(SYNCS);
+    let cluster = Cluster::found(&stall.program, "Core").unwrap();
     let (api, dir) = (cluster.nodes[0].api(), cluster.nodes[0].dir());
     std::thread::scope(|scope| {
-        // Removed even by a panic, which would otherwise wait for the write forever.
-        let _stall =
-            tempfile::Builder::new().prefix("stall").rand_bytes(0).tempfile_in(&home).unwrap();
+        let _stalled = stall.begin();
         scope.spawn(|| api.publish("A", "2090-04-01", "Waits"));
         wait_for("the stall", || Ok(readiness(api) == 503)).unwrap();
         assert_eq!(metric(api, "fasti_database_stalled"), 1);

@@ -66,6 +66,7 @@ mod roles;
 mod secrets;
 mod sign_on;
 mod spreadsheets;
+mod stall;
 mod subscription_options;
 mod subscription_urls;
 mod timeline;

@@ -6,6 +6,8 @@ use fasti_tests::{Cluster, Dav, Node, fasti};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Map, Value, json};
 
+use crate::stall::{SYNCS, Stall};
+
 /// A node that aborts if it allocates 400 MiB more than it has at startup.
 fn capped_node() -> Cluster {
     // Otherwise the allocator reserves a gigabyte before the cap applies.
@@ -119,6 +121,50 @@ fn concurrent_batches_share_one_budget() {
         }
     });
     node.api().publish("A", "2030-01-01", "Still running").unwrap();
+}
+
+/// A batch or an import holds the whole budget while the disk hangs, until the others have waited for too long.
+#[test]
+fn requests_over_the_budget_are_told_to_retry() {
+    let stall = Stall::of(SYNCS);
+    let cluster = Cluster::found(&stall.program, "Core").unwrap();
+    let api = cluster.nodes[0].api();
+    let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
+    let (agent, (url, token)) = (ureq::Agent::from(config.build()), api.address());
+    let send = |uid: &str| {
+        let (path, media_type, body) = if uid.starts_with("batch") {
+            (
+                "events",
+                "application/json",
+                json!([{ "uid": uid, "start": "2030-01-01T09:00:00" }]).to_string(),
+            )
+        } else {
+            let event = format!("BEGIN:VEVENT\nUID:{uid}\nDTSTART:20300101T090000Z\nEND:VEVENT");
+            ("import/events", "text/calendar", format!("BEGIN:VCALENDAR\n{event}\nEND:VCALENDAR\n"))
+        };
+        let request = agent.post(format!("{url}/v1/{path}")).content_type(media_type);
+        request
+            .header("authorization", format!("Bearer {token}"))
+            .send(body + &" ".repeat(4 << 20))
+            .unwrap()
+    };
+    let (sender, responses) = std::sync::mpsc::channel();
+    let refused = std::thread::scope(|scope| {
+        let _stalled = stall.begin();
+        for uid in ["batch1", "import1", "batch2", "import2"] {
+            let (send, sender) = (&send, &sender);
+            scope.spawn(move || sender.send((uid, send(uid).into_parts().0)).unwrap());
+        }
+        Vec::from_iter(responses.iter().take(3))
+    });
+    assert!(responses.recv().unwrap().1.status.is_success());
+    for (uid, response) in refused {
+        assert_eq!(response.status, 503);
+        assert_eq!(response.headers["retry-after"], "5");
+        assert!(api.event(uid).unwrap().is_none());
+        assert!(send(uid).status().is_success());
+        assert!(api.event(uid).unwrap().is_some());
+    }
 }
 
 #[test]
