@@ -15,6 +15,7 @@ pub(crate) mod fields;
 mod id;
 pub(crate) mod marks;
 pub(crate) mod meeting;
+pub(crate) mod paragraphs;
 pub(crate) mod parts;
 mod payload;
 pub(crate) mod readable;
@@ -32,12 +33,13 @@ pub use self::amendments::published_amendments;
 pub use self::cells::{CANCELED_MARK, cell_digests};
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
-pub use self::display::differences;
+pub use self::display::{differences, path_label};
 pub use self::duties::DutyState;
 #[doc(hidden)]
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+pub use self::paragraphs::ChangedParagraph;
 pub(crate) use self::payload::{amended_fields, name_in_payload, payload, published};
 pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;

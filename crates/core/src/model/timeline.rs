@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{ApprovalView, PolicyView, SignOff, SignOffView, SignatureView};
 use crate::base::error::Object;
 use crate::base::ids::OfficeId;
-use crate::policy::{DutyState, Standing};
+use crate::policy::{ChangedParagraph, DutyState, Standing, text};
 
 requests! {
     /// End this office's proposal. It never ends the policy.
@@ -111,12 +111,16 @@ pub struct PeriodView {
     pub amendments: Vec<String>,
     /// The fields that those amendments set.
     pub changes: Vec<FieldView>,
+    /// The paragraphs of the text that those amendments remove and add. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub paragraphs: Vec<ChangedParagraph>,
 }
 
 impl std::fmt::Display for PeriodView {
     /// One line, such as `from 2025-01-01: in force; weekly: 1128`. Long values are shortened.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         const CHARS_MAX: usize = 200;
+        const PARAGRAPHS_MAX: usize = 20;
         match &self.until {
             Some(until) => write!(f, "{} to {until}: {}", self.from, self.standing)?,
             None => write!(f, "from {}: {}", self.from, self.standing)?,
@@ -124,7 +128,15 @@ impl std::fmt::Display for PeriodView {
         if let Some(successor) = &self.superseded_by {
             write!(f, " by {successor}")?;
         }
-        self.changes.iter().try_for_each(|FieldView { label, text, .. }| {
+        for paragraph in self.paragraphs.iter().take(PARAGRAPHS_MAX) {
+            write!(f, "; {paragraph}")?;
+        }
+        if self.paragraphs.len() > PARAGRAPHS_MAX {
+            write!(f, "; {} more changed paragraphs", self.paragraphs.len() - PARAGRAPHS_MAX)?;
+        }
+        let is_listed =
+            |field: &&FieldView| field.name != text::FIELD || self.paragraphs.is_empty();
+        self.changes.iter().filter(is_listed).try_for_each(|FieldView { label, text, .. }| {
             let rest = if text.chars().nth(CHARS_MAX).is_some() { "..." } else { "" };
             write!(f, "; {label}: {text:.CHARS_MAX$}{rest}")
         })

@@ -9,7 +9,7 @@ use super::amendments::{self, ORIGINAL, published_amendments};
 use super::fields::{CUSTOM, Kind, Term};
 use super::meeting::Meeting;
 use super::payload::published;
-use super::text;
+use super::{paragraphs, parse_day, text};
 use crate::base::error::Object;
 use crate::events::event::flatten;
 use crate::events::policy_terms::Policy;
@@ -37,10 +37,28 @@ pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> 
     all.retain(|_, [old, new]| old != new);
     let row = |((day, name), values): ((String, String), [Option<String>; 2])| {
         let (absent, from) = if day.is_empty() { (ABSENT, "") } else { ("not amended", " from ") };
-        let [old, new] = values.map(|value| value.unwrap_or_else(|| absent.to_owned()));
+        let excerpts = (name == text::FIELD).then(|| changed_text([old, new], &day)).flatten();
+        let [old, new] = excerpts
+            .map_or(values, |texts| texts.map(Some))
+            .map(|value| value.unwrap_or_else(|| absent.to_owned()));
         (format!("{}{from}{day}", label(&name)), old, new)
     };
     all.into_iter().map(row).collect()
+}
+
+/// The paragraphs in which two versions' texts differ on a day. `None` if they are equal or have one paragraph each.
+fn changed_text(versions: [&Object; 2], day: &str) -> Option<[String; 2]> {
+    let [old, new] = versions.map(|version| {
+        let amended = parse_day(day).map(|day| amendments::on(version, day));
+        text::of(amended.as_ref().unwrap_or(version)).unwrap_or_default().to_owned()
+    });
+    let changes = paragraphs::changed(&old, &new);
+    let side = |added: bool| {
+        let own = changes.iter().filter(|change| change.added == added);
+        own.fold("[...]".to_owned(), |all, change| all + " " + &change.text + " [...]")
+    };
+    ((old.contains('\n') || new.contains('\n')) && !changes.is_empty())
+        .then(|| [false, true].map(side))
 }
 
 /// The fields that an approval covers beside the terms, such as a location or a time of day, by path.
@@ -74,11 +92,13 @@ pub(crate) fn label(name: &str) -> &str {
 }
 
 /// The label of a field path. `None` if it is no term.
-pub(crate) fn path_label(path: &str) -> Option<String> {
+#[doc(hidden)]
+pub fn path_label(path: &str) -> Option<String> {
     let name = match (Term::at(path), amendments::locate(path)) {
         (Some(term), _) if term.kind == Kind::Internal => return None,
         (_, Some((day, name))) if day != ORIGINAL => {
-            return Some(format!("{} from {day}", label(name)));
+            let label = Term::at(path).map_or_else(|| label(name), |term| term.label);
+            return Some(format!("{label} from {day}"));
         }
         (Some(term), _) => term.name,
         _ if path == "status" => "Status",

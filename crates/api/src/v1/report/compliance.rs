@@ -73,10 +73,13 @@ pub(super) fn duties(office: &OfficeDuties) -> Vec<String> {
 }
 
 /// Each sign-off with the wording that it covers, and its retraction.
-pub(super) fn sign_offs(office: &OfficeDuties) -> Vec<String> {
+pub(super) fn sign_offs(section: Section<'_>, office: &OfficeDuties) -> Vec<String> {
     let note = |note: &String| format!("with the note {note:?}");
     let describe = |record: &SignOffRecord| {
-        let version = record.version.as_ref().map(|version| format!("version {version}"));
+        let version = record
+            .version
+            .as_ref()
+            .map(|version| format!("version {}", section.version_name(version, &record.by)));
         let parts = [
             Some(format!("signed {}", version.as_deref().unwrap_or("an unlisted version"))),
             (!record.requests.is_empty())

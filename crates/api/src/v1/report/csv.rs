@@ -74,8 +74,10 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
         ]
         .map(|phrases| phrases.join("; "));
         let audience = compliance.map_or(&[][..], |compliance| &compliance.offices);
-        let duties: BTreeMap<_, _> =
-            audience.iter().map(|office| (office.office.to_string(), duty_cells(office))).collect();
+        let duties: BTreeMap<_, _> = audience
+            .iter()
+            .map(|office| (office.office.to_string(), duty_cells(section, office)))
+            .collect();
         let no_duties = Default::default();
         let mut row = |office: [String; 5], evidence: [String; EVIDENCE_COLUMNS]| {
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
@@ -123,7 +125,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
 }
 
 /// The office's standing, its worst duty, its requests and its sign-offs.
-fn duty_cells(office: &OfficeDuties) -> [String; 5] {
+fn duty_cells(section: Section<'_>, office: &OfficeDuties) -> [String; 5] {
     let worst = office.duties.iter().map(|duty| duty.state).min();
     let [standing, worst] = [json!(office.standing), json!(worst)]
         .map(|word| word.as_str().unwrap_or_default().to_owned());
@@ -131,7 +133,7 @@ fn duty_cells(office: &OfficeDuties) -> [String; 5] {
         standing,
         worst,
         duties(office).join("; "),
-        sign_offs(office).join("; "),
+        sign_offs(section, office).join("; "),
         own_timeline(office).join(" | "),
     ]
 }

@@ -5,17 +5,18 @@ use std::collections::BTreeMap;
 use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
 use fasti_core::policy::{DutyState, Standing};
 
-use super::wording::{signer, utc};
+use super::wording::{Section, signer, utc};
 
-pub(super) fn heading(version: &VersionReport, compliance: Option<&Compliance>) -> String {
-    let label = match compliance.map(|compliance| compliance.standing) {
+pub(super) fn heading(section: Section<'_>, position: usize) -> String {
+    let version = &section.policy.versions[position];
+    let label = match section.compliance.map(|compliance| compliance.standing) {
         _ if !version.current => "",
         Some(Standing::InForce) => " (in effect)",
         _ => " (current)",
     };
     format!(
         "{}{label}, {} by {} at {}",
-        version.version,
+        section.version_at(position),
         if version.approved { "approved" } else { "published" },
         signer(&version.by),
         utc(version.by.time)

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::{Compliance, DatedReport, EvidenceView, VersionReport};
+use fasti_core::command::{Compliance, DatedReport, EvidenceView};
 
 use super::compliance::{
     duties, facts, notable_offices, own_timeline, sign_offs, successor_caveat,
@@ -85,7 +85,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
                 escaped(&signer(by)),
                 dated(by),
                 by.not_before.map(|it| format!(", not before {}", utc(it))).unwrap_or_default(),
-                version.version,
+                section.version_name(&version.version, by),
                 by.office,
                 by.entry
             );
@@ -113,7 +113,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
     }
     if let Some(compliance) = compliance {
-        html_duties(out, compliance);
+        html_duties(out, section, compliance);
     }
     let held = policy.holders.len() - missing(policy).count();
     if policy.versions.iter().any(|version| version.current) {
@@ -138,14 +138,14 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         }
         out.push_str("</tbody></table>");
     }
-    policy.versions.iter().rev().for_each(|version| html_version(out, version, compliance));
+    (0..policy.versions.len()).rev().for_each(|position| html_version(out, section, position));
     if let Some(note) = omitted(policy.omitted_versions) {
         let _ = writeln!(out, "<p>{note}</p>");
     }
     out.push_str("</section>\n");
 }
 
-fn html_duties(out: &mut String, compliance: &Compliance) {
+fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) {
     if notable_offices(compliance).next().is_none() {
         return;
     }
@@ -155,7 +155,7 @@ fn html_duties(out: &mut String, compliance: &Compliance) {
     );
     for office in notable_offices(compliance) {
         let [timeline, duties, sign_offs] =
-            [own_timeline(office), duties(office), sign_offs(office)].map(|lines| {
+            [own_timeline(office), duties(office), sign_offs(section, office)].map(|lines| {
                 lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>")
             });
         let (name, standing) = (escaped(&office.name), office.standing);
@@ -167,12 +167,13 @@ fn html_duties(out: &mut String, compliance: &Compliance) {
     out.push_str("</tbody></table>");
 }
 
-fn html_version(out: &mut String, version: &VersionReport, compliance: Option<&Compliance>) {
+fn html_version(out: &mut String, section: Section<'_>, position: usize) {
+    let (version, compliance) = (&section.policy.versions[position], section.compliance);
     let _ = writeln!(
         out,
         "<table><caption>Version {}<br><span class=\"state\">{}</span></caption><thead><tr><th>Office</th>\
          <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
-        escaped(&heading(version, compliance)),
+        escaped(&heading(section, position)),
         escaped(&summary(version, compliance))
     );
     let cell = |evidence: Option<&EvidenceView>, warning: Option<&str>| match (evidence, warning) {

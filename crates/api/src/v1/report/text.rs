@@ -56,8 +56,12 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
         }
         for version in &view.approved {
             for by in &version.by {
-                let line =
-                    format!("version {} by {} at {}", version.version, signer(by), dated(by));
+                let line = format!(
+                    "version {} by {} at {}",
+                    section.version_name(&version.version, by),
+                    signer(by),
+                    dated(by)
+                );
                 wrap(&mut out, "  approved  ", &line);
                 if let Some(moment) = by.not_before {
                     let _ = writeln!(out, "            not before {}", utc(moment));
@@ -89,7 +93,8 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
         }
         for office in compliance.into_iter().flat_map(notable_offices) {
             wrap(&mut out, "  office    ", &format!("{}: {}", office.name, office.standing));
-            for line in [own_timeline(office), duties(office), sign_offs(office)].concat() {
+            for line in [own_timeline(office), duties(office), sign_offs(section, office)].concat()
+            {
                 wrap(&mut out, INDENT, &line);
             }
         }
@@ -135,9 +140,9 @@ fn holders(out: &mut String, policy: &PolicyReport) {
 }
 
 /// Newest first.
-fn versions(out: &mut String, Section { policy, compliance }: Section<'_>) {
-    for version in policy.versions.iter().rev() {
-        wrap(out, "  version   ", &heading(version, compliance));
+fn versions(out: &mut String, section @ Section { policy, compliance }: Section<'_>) {
+    for (position, version) in policy.versions.iter().enumerate().rev() {
+        wrap(out, "  version   ", &heading(section, position));
         wrap(out, INDENT, &summary(version, compliance));
         for office in &version.offices {
             let received =

@@ -6,7 +6,7 @@ use fasti_core::command::{
     AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyReport, RejectionView,
     ReportView, SignatureView,
 };
-use fasti_core::policy::differences;
+use fasti_core::policy::{differences, path_label};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -16,6 +16,25 @@ pub(super) struct Section<'a> {
     pub(super) policy: &'a PolicyReport,
     /// `None` in a bundle from release 0.1 or 0.2.
     pub(super) compliance: Option<&'a Compliance>,
+}
+
+impl Section<'_> {
+    /// The number and digest of a listed version. Older bundles have no numbers.
+    pub(super) fn version_at(self, position: usize) -> String {
+        let digest = &self.policy.versions[position].version;
+        let number =
+            self.compliance.and_then(|compliance| compliance.version_numbers.get(position));
+        number.map_or_else(|| digest.clone(), |number| format!("{number} [{digest}]"))
+    }
+
+    /// Names the version that an entry refers to. A wording can return, so this prefers the last one before the entry.
+    pub(super) fn version_name(self, digest: &str, by: &SignatureView) -> String {
+        let versions = || self.policy.versions.iter();
+        versions()
+            .rposition(|version| version.version == digest && version.by.time <= by.time)
+            .or_else(|| versions().position(|version| version.version == digest))
+            .map_or_else(|| digest.to_owned(), |position| self.version_at(position))
+    }
 }
 
 pub(super) fn sections<'a>(
@@ -105,7 +124,7 @@ pub(super) fn rejections(policy: &PolicyReport) -> Vec<String> {
 }
 
 /// What a field is to people; none for those that say how an event is written and not what it says.
-fn field_name(path: &str) -> Option<&str> {
+fn field_name(path: &str) -> Option<String> {
     let name = path.strip_prefix("fasti:policy/payload/").or(path.strip_prefix("fasti:policy/"));
     let is_form = matches!(
         path,
@@ -118,11 +137,20 @@ fn field_name(path: &str) -> Option<&str> {
             | "fasti:name"
     ) || path.starts_with("fasti:policy/verbatim/")
         || path.ends_with("/fasti:request");
-    (!is_form).then(|| name.unwrap_or(path))
+    let other = match path.split('/').next() {
+        Some("start" | "duration" | "timeZone" | "recurrenceRules" | "recurrenceOverrides") => {
+            "Schedule"
+        }
+        Some("links") => "Attachments",
+        Some("locations") => "Location",
+        Some("participants") => "Attendees",
+        _ => name.unwrap_or(path),
+    };
+    (!is_form).then(|| path_label(path).unwrap_or_else(|| other.to_owned()))
 }
 
 pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> String {
-    let names: BTreeSet<&str> = paths.filter_map(field_name).collect();
+    let names: BTreeSet<String> = paths.filter_map(field_name).collect();
     match names.is_empty() {
         true => "metadata".into(),
         false => names.into_iter().collect::<Vec<_>>().join(", "),
@@ -180,10 +208,10 @@ mod tests {
     }
 
     #[test]
-    fn fields_have_the_names_that_publishers_use() {
+    fn fields_are_named_by_their_labels() {
         let paths =
             ["@type", "title", "fasti:policy/payload/budget", "start", "fasti:policy/start"];
-        assert_eq!(field_names(paths.into_iter()), "budget, start, title");
+        assert_eq!(field_names(paths.into_iter()), "First day, Schedule, Title, budget");
         assert_eq!(field_names(["@type"].into_iter()), "metadata");
     }
 }

@@ -56,19 +56,7 @@ impl Audit<'_> {
         for office in offices.members() {
             let (origin, own) =
                 (&office.origin, by_office.remove(&office.origin).unwrap_or_default());
-            let duty = |request: &Request| {
-                let mut valid = own.iter().filter(|signed| signed.retraction.is_none());
-                let signed = valid
-                    .find(|signed| self.versions.answers(signed, request))
-                    .map(|signed| scope.day_of(signed.at));
-                let request = request.extended(additions.day(origin));
-                DutyView {
-                    request: request.name(),
-                    due: request.due.to_string(),
-                    state: request.state(timeline, origin, day, signed),
-                    signed: signed.map(|day| day.to_string()),
-                }
-            };
+            let duty = |request: &Request| self.duty(origin, &own, request, additions.day(origin));
             if timeline.ever_covers(origin) || !own.is_empty() {
                 rows.push(OfficeDuties {
                     office: office.newest_key,
@@ -79,7 +67,11 @@ impl Audit<'_> {
                         Some(common) if *common != timeline.periods(origin) => {
                             let periods = terms::timeline(adopted, &[*origin]).into_iter();
                             periods
-                                .map(|period| PeriodView { changes: Vec::new(), ..period })
+                                .map(|period| PeriodView {
+                                    changes: Vec::new(),
+                                    paragraphs: Vec::new(),
+                                    ..period
+                                })
                                 .collect()
                         }
                         _ => Vec::new(),
@@ -118,6 +110,27 @@ impl Audit<'_> {
             flags: self.flags(&edits),
             conflicts: self.conflicts(&edits),
             key_replacements: self.key_replacements(),
+        }
+    }
+
+    /// `own` are the office's accepted sign-offs, and `added` is the day on which it entered the audience.
+    pub(super) fn duty(
+        &self,
+        origin: &OfficeId,
+        own: &[&Signed],
+        request: &Request,
+        added: Option<Date>,
+    ) -> DutyView {
+        let mut valid = own.iter().filter(|signed| signed.retraction.is_none());
+        let signed = valid
+            .find(|signed| self.versions.answers(signed, request))
+            .map(|signed| self.scope.day_of(signed.at));
+        let request = request.extended(added);
+        DutyView {
+            request: request.name(),
+            due: request.due.to_string(),
+            state: request.state(&self.adopted.timeline, origin, self.day, signed),
+            signed: signed.map(|day| day.to_string()),
         }
     }
 

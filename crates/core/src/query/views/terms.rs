@@ -9,7 +9,7 @@ use crate::model::{
 };
 use crate::policy::fields::ID;
 use crate::policy::timeline::Period;
-use crate::policy::{self, Standing, amendments, display};
+use crate::policy::{self, Standing, amendments, display, paragraphs, text};
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::timelines::Adopted;
@@ -92,6 +92,7 @@ pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
 /// Each period has the most binding standing among the offices.
 pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeId]) -> Vec<PeriodView> {
     let mut amendments = amendments::all(adopted.content()).into_iter().peekable();
+    let mut wording = text::of(adopted.content()).unwrap_or_default();
     let view = |Period { from, until, standing }| {
         let begun =
             Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));
@@ -99,7 +100,13 @@ pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeId]) -> Vec<Perio
             .iter()
             .find_map(|office| adopted.timeline.successor(office, from))
             .filter(|_| standing == Standing::Superseded);
+        let amended = begun.iter().rev().find_map(|&(_, fields)| fields.get(text::FIELD));
+        let paragraphs = amended.map_or_else(Vec::new, |new| {
+            let old = std::mem::replace(&mut wording, new.as_str().unwrap_or_default());
+            new.as_str().map(|new| paragraphs::changed(old, new)).unwrap_or_default()
+        });
         PeriodView {
+            paragraphs,
             from: from.to_string(),
             until: until.map(|day| day.to_string()),
             standing,
