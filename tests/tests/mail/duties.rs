@@ -1,9 +1,9 @@
 //! Mail and the CLI tell users about their own duties.
 
-use fasti_tests::{closed_origin, fasti, wait_for};
+use fasti_tests::{Dav, closed_origin, fasti, wait_for};
 use serde_json::json;
 
-use super::{MARIA, World, notices_with, text_in};
+use super::{MARIA, World, meeting, notices_with, text_in, tomorrow};
 
 #[test]
 #[ignore = "needs Postfix and Dovecot: .ci/test has them"]
@@ -50,4 +50,34 @@ fn users_are_mailed_their_own_duties_once_across_a_restart() {
         ["policies/MEALS", "Payroll", "approval"].map(|text| mail.matches(text).count())
     };
     assert_eq!([counts(&maria), counts(&tom)], [[1, 0, 0], [0, 1, 1]], "{maria}{tom}");
+}
+
+#[test]
+#[ignore = "needs Postfix and Dovecot: .ci/test has them"]
+fn a_users_mail_omits_the_details_of_private_events() {
+    let world = World::at(0, &["duties=true"]);
+    let api = world.core().api();
+    api.send("POST", "/v1/resources", &json!({ "name": "Hall" })).unwrap();
+    for (name, bookings) in [
+        ("dana", &[("Interview", "private")][..]),
+        ("tom", &[("Dentist", "private"), ("Review", "public")]),
+    ] {
+        let user = json!({ "name": name, "role": "operator", "addresses": [format!("{name}@denver.example.org")] });
+        let added = api.send("POST", "/v1/users", &user).unwrap();
+        let user = Dav::new(api.address().0, name, added["password"].as_str().unwrap());
+        for (title, privacy) in bookings {
+            let mut event = meeting(title);
+            (event["start"], event["privacy"]) = (tomorrow(), json!(privacy));
+            let body = json!({ "resource": "Hall", "event": event }).to_string();
+            let headers = [("content-type", "application/json")];
+            assert_eq!(user.request("POST", "/v1/bookings", &headers, &body).unwrap().status, 201);
+        }
+    }
+    let notices = notices_with(&world, "tom, Core: Review");
+    assert_eq!(notices.matches("/#/today/").count(), 2, "{notices}");
+    // The raw messages include the subjects.
+    let all = notices + &*String::from_utf8_lossy(&world.mail.messages("tom").concat());
+    for secret in ["Interview", "dana", "Dentist"] {
+        assert!(!all.contains(secret), "{secret} is in {all}");
+    }
 }
